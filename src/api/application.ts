@@ -5,6 +5,7 @@ import { z } from "zod";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import { type RouteName, routes } from "../features/routes.ts";
 import type { Json } from "../ids/json.ts";
+import { limitConnections } from "./connections.ts";
 import type { Endpoint } from "./contract/endpoint.ts";
 import { asyncEnvelope, errorEnvelope, syncEnvelope } from "./contract/envelope.ts";
 import { eventsQuery, meshEvent } from "./contract/events.ts";
@@ -14,6 +15,7 @@ import { withDeadline } from "./deadline.ts";
 import { asyncReply, codedError, errorReply, syncReply } from "./envelopes.ts";
 import type { EventStreams } from "./event-stream.ts";
 import type { ForwardRequest, RequestContext, Served } from "./handlers.ts";
+import { bodyLimitBytes, type ConnectionLimits, connectionLimits } from "./limits.ts";
 import { ownFields } from "./microceph-fields.ts";
 import { addMicrocluster } from "./microcluster.ts";
 import { describeRoutes } from "./openapi.ts";
@@ -25,7 +27,6 @@ export const forwardedHeader = "x-microceph-forwarded";
 
 /** Of the two seconds that an answer may take, what the operation gets. */
 const defaultDeadlineMs = 1900;
-const bodyLimitBytes = 1024 * 1024;
 
 /** Characters of a name or path in a URL; what each may have is said by its schema. */
 const longestParam = 4096;
@@ -33,6 +34,7 @@ const longestParam = 4096;
 export interface RoutesOptions {
   readonly version: string;
   readonly deadlineMs?: number;
+  readonly connections?: ConnectionLimits;
 }
 
 export interface RoutesDeps extends Served {
@@ -53,6 +55,7 @@ export async function buildRoutes(options: RoutesOptions, deps: RoutesDeps): Pro
   });
   app.setValidatorCompiler(validatorCompiler);
   app.setSerializerCompiler(serializerCompiler);
+  limitConnections(app, options.connections ?? connectionLimits);
   parseEveryBodyAsJson(app);
   answerFaults(app, deps.log);
   await describeRoutes(app, options.version);

@@ -7,6 +7,7 @@ import type { Envelope } from "./contract/envelope.ts";
 import type { MeshEvent } from "./contract/events.ts";
 import type { Job } from "./contract/jobs.ts";
 import { errorFromEnvelope } from "./envelopes.ts";
+import { bodyLimitBytes, bodyTooLarge } from "./limits.ts";
 import { readLines } from "./read-lines.ts";
 import { type Route, waitingMs } from "./route.ts";
 
@@ -14,12 +15,13 @@ import { type Route, waitingMs } from "./route.ts";
 const noServerName: object = { servername: "" };
 /** What the server answers at once is out within two seconds; this allows for a slow machine. */
 const defaultDeadlineMs = 10_000;
-/** What a call meets while a daemon restarts, is paused or its node is cut off. */
+/** What a call meets while a daemon restarts, is paused or crowded, or its node is cut off. */
 const awayCodes: ReadonlySet<string> = new Set([
   "DAEMON_NOT_RUNNING",
   "CANCELLED",
   "DEADLINE_EXCEEDED",
   "PEER_UNREACHABLE",
+  "TOO_MANY_CONNECTIONS",
 ]);
 const answerLimitBytes = 64 * 1024 * 1024;
 
@@ -186,6 +188,8 @@ export class ApiClient extends (Object as unknown as new () => Calls) {
     const { socketPath, target } = this.#options;
     const mark = path.includes("?") ? "&" : "?";
     const payload = body === undefined ? undefined : JSON.stringify(body);
+    // The daemon would hang up while this is still being sent, and its answer would be lost.
+    if (Buffer.byteLength(payload ?? "") > bodyLimitBytes) throw bodyTooLarge();
     return new Promise((resolve, reject) => {
       const request = http.request(
         {

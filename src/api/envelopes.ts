@@ -2,6 +2,7 @@ import { isErrorCode } from "../errors/codes.ts";
 import { type ErrorData, isMicrocephError, MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import type { Json } from "../ids/json.ts";
 import type { Envelope, ErrorEnvelope } from "./contract/envelope.ts";
+import { bodyTooLarge } from "./limits.ts";
 
 export function syncReply(metadata: unknown): Envelope {
   return {
@@ -59,6 +60,7 @@ export function codedError(error: unknown): MicrocephError {
     const problems = validation.map((problem) => issueText(validationContext ?? "request", problem));
     return new MicrocephError("USAGE", problems.slice(0, 5).join("; ") || messageOf(error), { cause: error });
   }
+  if (statusCode === 413) return bodyTooLarge();
   if (typeof statusCode === "number" && statusCode >= 400 && statusCode < 500) {
     return new MicrocephError("USAGE", messageOf(error), { cause: error });
   }

@@ -5,9 +5,7 @@ import { buildRoutes, forwardedHeader } from "./application.ts";
 import { type ControlSocket, openControlSocket } from "./control-socket.ts";
 import { EventStreams } from "./event-stream.ts";
 import type { ForwardReply, ForwardRequest, Served } from "./handlers.ts";
-
-/** More callers than this at once are a fault of some script. */
-const mostConnections = 512;
+import type { ConnectionLimits } from "./limits.ts";
 
 export interface ApiServerOptions {
   /** `<state>/control.socket` */
@@ -15,6 +13,7 @@ export interface ApiServerOptions {
   readonly version: string;
   /** Milliseconds that an operation gets; default 1900, so that the answer is out within two seconds. */
   readonly deadlineMs?: number;
+  readonly connections?: ConnectionLimits;
 }
 
 export interface ApiServerDeps extends Served {
@@ -38,7 +37,6 @@ export class ApiServer {
   async start(): Promise<void> {
     const app = await buildRoutes(this.#options, { ...this.#deps, streams: this.#streams });
     await app.ready();
-    app.server.maxConnections = mostConnections;
     this.#socket = await openControlSocket(this.#options.socketPath, async (path) => {
       await app.listen({ path });
     });

@@ -24,6 +24,18 @@ export const errorCodes = {
     meaning: "The command line or request is not understood.",
     remedy: "See `microceph COMMAND --help`, or `microcephd --help` for the daemon.",
   },
+  BODY_TOO_LARGE: {
+    http: 413,
+    exit: 2,
+    meaning: "The request is larger than the 1 MiB that the API takes.",
+    remedy: "Check that you named the right file, or send the request in parts. Nothing was changed.",
+  },
+  TOO_MANY_CONNECTIONS: {
+    http: 429,
+    exit: 3,
+    meaning: "The daemon answers 512 callers at a time, and 64 more commands of `microceph`.",
+    remedy: "End the program that keeps connections or event streams open; `ss -xp` lists them.",
+  },
   DAEMON_NOT_RUNNING: {
     http: 503,
     exit: 3,

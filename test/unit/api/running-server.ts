@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
 import { ApiClient } from "../../../src/api/client.ts";
-import { ApiServer } from "../../../src/api/server.ts";
+import { ApiServer, type ApiServerOptions } from "../../../src/api/server.ts";
 import { StubOperations } from "./stub-operations.ts";
 
 /** A real server with stub operations in a directory of its own. */
@@ -18,7 +18,9 @@ export interface RunningServer extends AsyncDisposable {
 
 export const silent = pino({ level: "silent" });
 
-export async function runServer(options: { readonly deadlineMs?: number } = {}): Promise<RunningServer> {
+export async function runServer(
+  options: Pick<ApiServerOptions, "deadlineMs" | "connections"> = {},
+): Promise<RunningServer> {
   const stateDir = await mkdtemp(join(tmpdir(), "mc-api-"));
   const socketPath = join(stateDir, "control.socket");
   const operations = new StubOperations();

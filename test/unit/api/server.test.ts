@@ -111,8 +111,8 @@ describe("bad requests are coded", () => {
       "POST",
       "/1.0/mesh/deny",
       JSON.stringify({ node: "x".repeat(1_100_000) }),
-      400,
-      "USAGE",
+      413,
+      "BODY_TOO_LARGE",
     ],
   ];
   test.each(cases)("%s", async (_name, method, path, body, status, code) => {
