@@ -54,6 +54,21 @@ const inEnglish: Plugin = {
   },
 };
 
+/**
+ * libp2p learns that a packet is used up from a RangeError, whose stack trace was 6 % of the daemon's processor time at
+ * rest. It stops at an empty buffer instead.
+ */
+const noErrorPerPacket: Plugin = {
+  name: "no-error-per-packet",
+  setup({ onLoad }) {
+    onLoad({ filter: /@libp2p\/utils\/dist\/src\/length-prefixed-decoder\.js$/ }, ({ path }) => {
+      const parts = readFileSync(path, "utf8").split("while (true) {");
+      if (parts.length !== 2) throw new Error(`${path} has changed: is this plugin still needed?`);
+      return { contents: parts.join("while (this.buffer.byteLength > 0) {"), resolveDir: dirname(path) };
+    });
+  },
+};
+
 /** Bundle a program as the text of one function, which src/start runs. */
 export async function bundleProgram(
   entry: string,
@@ -67,7 +82,7 @@ export async function bundleProgram(
     outfile,
     sourcemap: true,
     metafile: true,
-    plugins: [inEnglish, ...(lateModules ? [loadedLate] : [])],
+    plugins: [inEnglish, noErrorPerPacket, ...(lateModules ? [loadedLate] : [])],
     banner: { js: `//${blank}\n(function (require, __filename, __dirname) {` },
     footer: { js: "})" },
   });

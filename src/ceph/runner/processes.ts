@@ -9,8 +9,12 @@ export interface ProcessRecord {
   readonly boot: string;
 }
 
+/** No process outlives a boot, so it is read once. */
+let boot: string | undefined;
+
 export async function bootId(): Promise<string> {
-  return (await readFile("/proc/sys/kernel/random/boot_id", "utf8")).trim();
+  boot ??= (await readFile("/proc/sys/kernel/random/boot_id", "utf8")).trim();
+  return boot;
 }
 
 /** Start time of a running process; undefined when it is gone or only a zombie. */

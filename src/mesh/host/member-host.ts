@@ -4,6 +4,7 @@ import { noise } from "@libp2p/noise";
 import { ping } from "@libp2p/ping";
 import { createLibp2p, type Libp2p } from "libp2p";
 import type { Gossip } from "./gossip.ts";
+import { libp2pLogger } from "./libp2p-logger.ts";
 import type { TcpDoor } from "./tcp-door.ts";
 import { thriftyYamux } from "./thrifty-yamux.ts";
 
@@ -18,6 +19,7 @@ export interface MemberHostOptions {
 /** The libp2p host of a member, not started: its parts and their limits. */
 export function createMemberHost({ privateKey, door, gossip, refuses }: MemberHostOptions): Promise<Libp2p> {
   return createLibp2p({
+    ...libp2pLogger(),
     start: false,
     privateKey,
     addresses: { listen: [] },

@@ -10,6 +10,7 @@ import { meshProtocol } from "../../version/protocol.ts";
 import { cutConnection } from "../host/cut-connection.ts";
 import { withDeadline } from "../host/deadline.ts";
 import { jsonFrames } from "../host/frames.ts";
+import { libp2pLogger } from "../host/libp2p-logger.ts";
 import { TcpDoor } from "../host/tcp-door.ts";
 import type { NodeIdentity } from "../identity/node-identity.ts";
 import { type Rate, RateLimiter, rateKey } from "./rate-limit.ts";
@@ -92,6 +93,7 @@ export class LobbyHost {
     const { identity, listen, port } = this.#options;
     const { requestMs } = this.#limits;
     this.#host = await createLibp2p({
+      ...libp2pLogger(),
       start: false,
       privateKey: identity.privateKey,
       addresses: { listen: [] },

@@ -5,6 +5,7 @@ import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { MeshHost } from "../host/mesh-host.ts";
 import type { Overlay } from "../overlay/overlay.ts";
+import { PingSchedule } from "./ping-schedule.ts";
 import {
   type PresenceChange,
   PresenceCore,
@@ -69,7 +70,7 @@ export class Presence {
   readonly #deps: PresenceDeps;
   readonly #core: PresenceCore;
   readonly #listeners = new Set<PresenceListener>();
-  readonly #pinged = new Map<PeerId, number>();
+  readonly #pings: PingSchedule;
   readonly #work = new Set<Promise<unknown>>();
   readonly #stopped = new AbortController();
   #overlay: Overlay | undefined;
@@ -80,6 +81,7 @@ export class Presence {
   constructor(options: PresenceOptions, deps: PresenceDeps) {
     this.#intervalMs = options.intervalMs ?? 1000;
     this.#deps = deps;
+    this.#pings = new PingSchedule(this.#intervalMs);
     // A later run has a higher number; should the clock have been set back, the first accusation raises it.
     const self = { peer: deps.mesh.self, incarnation: Math.max(0, Math.floor(deps.now())) };
     this.#core = new PresenceCore(timingsFor(this.#intervalMs), self);
@@ -105,10 +107,14 @@ export class Presence {
     });
     const stops = [
       mesh.onConnection((other, up) => {
-        if (up && this.#core.isWatched(other)) this.#track(this.#ping(other));
+        this.#pings.disturbed(other);
+        if (up) this.#pingIfDue(other);
       }),
       // Cheaper than a ping, so it gets through when both hosts are short of CPU.
-      mesh.onHeard((other) => this.#tell(this.#core.heard(other, now()))),
+      mesh.onHeard((other) => {
+        this.#pings.pulse(other, now());
+        this.#tell(this.#core.heard(other, now()));
+      }),
       mesh.subscribe("presence", (from, body) => {
         const rumour = rumourSchema.safeParse(body);
         if (rumour.success) this.#tell(this.#core.hear(rumour.data, from, now()));
@@ -131,7 +137,7 @@ export class Presence {
   /** All members; this node itself may be among them and is left out. */
   setMembers(peers: readonly PeerId[]): void {
     this.#core.setMembers(peers, this.#deps.now());
-    for (const other of this.#pinged.keys()) if (!this.#core.has(other)) this.#pinged.delete(other);
+    this.#pings.keep((other) => this.#core.has(other));
   }
 
   /** Who is linked to whom, after `setMembers`: of many members this node pings its neighbours only. */
@@ -182,22 +188,17 @@ export class Presence {
     for (const { about, witnesses } of calls) {
       for (const witness of witnesses) this.#track(this.#ask(witness, about));
     }
-    for (const other of this.#deps.mesh.connected()) {
-      if (this.#core.isWatched(other)) this.#track(this.#ping(other));
-    }
+    for (const other of this.#deps.mesh.connected()) this.#pingIfDue(other);
     this.#compare(now);
   }
 
-  /** An eighth less than the interval, as ticks are never quite on time. */
-  #isDue(other: PeerId, now: number): boolean {
-    return Math.abs(now - (this.#pinged.get(other) ?? 0)) > 0.875 * this.#intervalMs;
+  #pingIfDue(other: PeerId): void {
+    if (!this.#core.isWatched(other)) return;
+    const accused = this.#core.accusation(other) !== undefined;
+    if (this.#pings.take(other, this.#deps.now(), accused)) this.#track(this.#ping(other));
   }
 
-  /** Unless one was sent a moment ago. */
   async #ping(other: PeerId): Promise<void> {
-    const now = this.#deps.now();
-    if (!this.#isDue(other, now)) return;
-    this.#pinged.set(other, now);
     try {
       // Longer than the interval: an answer that comes late is a sign of life, too.
       const options = { deadlineMs: 2.5 * this.#intervalMs, signal: this.#stopped.signal };

@@ -2,6 +2,7 @@ import type { PeerId } from "../../../src/ids/ids.ts";
 import type { Overlay } from "../../../src/mesh/overlay/overlay.ts";
 import { routesTo } from "../../../src/mesh/overlay/routes.ts";
 import type { LocalHealth } from "../../../src/mesh/presence/local-health.ts";
+import { PingSchedule } from "../../../src/mesh/presence/ping-schedule.ts";
 import {
   type PresenceChange,
   PresenceCore,
@@ -55,7 +56,7 @@ export class PresenceDriver {
   readonly core: PresenceCore;
   readonly #deps: PresenceDriverDeps;
   readonly #changes: PresenceChanges;
-  readonly #pinged = new Map<PeerId, number>();
+  readonly #pings = new PingSchedule(intervalMs);
   #overlay: Overlay | undefined;
   #comparedAt = 0;
 
@@ -84,10 +85,12 @@ export class PresenceDriver {
   }
 
   connection(peer: PeerId, up: boolean): void {
+    this.#pings.disturbed(peer);
     if (up && this.core.isWatched(peer)) this.#ping(peer);
   }
 
   heard(peer: PeerId): void {
+    this.#pings.pulse(peer, this.#deps.now());
     this.#tell(this.core.heard(peer, this.#deps.now()));
   }
 
@@ -109,11 +112,9 @@ export class PresenceDriver {
 
   #ping(peer: PeerId): void {
     const { now, send, self } = this.#deps;
-    const at = now();
-    if (Math.abs(at - (this.#pinged.get(peer) ?? 0)) <= 0.875 * intervalMs) return;
-    this.#pinged.set(peer, at);
     const { incarnation } = this.core;
     const accused = this.core.accusation(peer);
+    if (!this.#pings.take(peer, now(), accused !== undefined)) return;
     send([peer], bytes.ping, (there) => {
       there.#seen(self, incarnation, accused);
       const pong = { incarnation: there.core.incarnation, accused: there.core.accusation(self) };
