@@ -7,11 +7,12 @@ const fixedSeeds = Array.from({ length: 20 }, (_, index) => index + 1);
 const randomSeeds = Array.from({ length: 10 }, () => Math.floor(Math.random() * 2 ** 31));
 const seeds = replay === undefined ? [...fixedSeeds, ...randomSeeds] : [replay];
 
-function expectSound({ truth }: SimWorld, seed: number): void {
+function expectSound({ truth, history }: SimWorld, seed: number): void {
   expect(
     truth.violations.map(({ text }) => text),
     `replay with SIM_SEED=${seed}`,
   ).toEqual([]);
+  expect(history.unexplained(), `not linearizable, SIM_SEED=${seed}`).toBeNull();
   // Once all is well again, decisions go on.
   const done = [...truth.entries.values()].filter((entry) => entry.state === "done");
   expect(done.length, `little came of SIM_SEED=${seed}`).toBeGreaterThan(10);
@@ -35,6 +36,14 @@ describe("the journal under crashes, pauses, cuts, lost and late messages", () =
       expectSound(world, seed);
     },
   );
+});
+
+test("the history alone shows a deposed holder's record, when any lease will do for writing", async () => {
+  for (const seed of fixedSeeds) {
+    const world = await story(seed, { ...allGuards, exactLease: false }, restlessLease);
+    if (world.history.unexplained() !== null) return;
+  }
+  expect.unreachable("every history was linearizable");
 });
 
 describe("an upgrade from the release before, one node after the other", () => {

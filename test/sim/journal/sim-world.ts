@@ -12,6 +12,7 @@ import { checkOrder, type GivenOrder } from "../../../src/state/journal/order-ch
 import type { Entry } from "../../../src/state/journal/types.ts";
 import { LeaseKeeper } from "../../../src/state/lease/lease-keeper.ts";
 import { leaseKey } from "../../../src/state/lease/lease-value.ts";
+import { JournalHistory } from "../../support/journal-history.ts";
 import { MemoryCopy } from "../../support/memory-copy.ts";
 import { SimulatedEtcd } from "../../support/simulated-etcd.ts";
 import { Random, VirtualProcess, VirtualTime } from "../../support/virtual-time.ts";
@@ -71,6 +72,7 @@ export class SimWorld {
   readonly random: Random;
   readonly etcd: SimulatedEtcd;
   readonly truth = new Truth(() => this.time.now());
+  readonly history = new JournalHistory();
   readonly nodes: SimNode[] = [];
   readonly #guards: Guards;
   readonly #cut = new Set<SimNode>();
@@ -128,7 +130,7 @@ export class SimWorld {
   #start(node: Omit<SimNode, "running">): Running {
     const { process } = node;
     const { random, time } = this;
-    const etcd = this.#weakened(this.etcd.client(node.name, process));
+    const etcd = this.history.recording(this.#weakened(this.etcd.client(node.name, process)));
     const sleep = (ms: number, signal?: AbortSignal): Promise<void> => time.sleep(ms, process, signal);
     const now = (): number => time.now();
     const copy = new MemoryCopy();
