@@ -108,7 +108,7 @@ kept() { [ "$(on rados -p data get object -)" = kept ]; }
 # One service for each of Ceph's daemons, each with a control group of its own.
 services() {
   active=$(on systemctl list-units --plain --no-legend --state=active 'microceph-*@*.service')
-  for unit in mon@ mgr@ osd@0.service osd@1.service osd@2.service; do
+  for unit in mon@ mgr@ osd@1.service osd@2.service osd@3.service; do
     case "$active" in *"microceph-$unit"*) ;; *) echo "no microceph-$unit among: $active"; return 1 ;; esac
   done
   on grep -l 'microceph.slice/microceph-osd@1.service' "/proc/$(on pgrep -f 'ceph-osd -f -i 1 ')/cgroup" || return 1

@@ -297,10 +297,10 @@ labSuite("what is refused or interrupted", () => {
     await lab.kill("n1", "daemon");
     await lab.start("n1");
     expect(await ends(adding)).toMatchObject({ state: "success", error: null });
-    expect(await cluster.cephJson<unknown[]>("n1", "osd", "ls")).toEqual([0, 1]);
+    expect(await cluster.cephJson<unknown[]>("n1", "osd", "ls")).toEqual([1, 2]);
     expect([...cluster.daemons("n1").keys()].filter((name) => name.startsWith("osd.")).sort()).toEqual([
-      "osd.0",
       "osd.1",
+      "osd.2",
     ]);
   });
 

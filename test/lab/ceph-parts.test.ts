@@ -196,7 +196,7 @@ describe.skipIf(reason !== undefined)(`the parts of Ceph${reason ? ` (skipped: $
     const rule = await ceph.createReplicatedRule("microceph_auto_osd", "osd");
     await ceph.configSet("global", "osd_pool_default_crush_rule", String(rule));
     await plan(first);
-    expect(await make(first)).toBe(0);
+    expect(await make(first)).toBe(1);
     await ceph.createPool("test", { pgNum: 8, rule: "microceph_auto_osd" });
     await ceph.enableApplication("test", "rados");
     await waitUntil(
@@ -233,8 +233,8 @@ describe.skipIf(reason !== undefined)(`the parts of Ceph${reason ? ` (skipped: $
       mgr: { available: true },
     });
     expect(await ceph.mgrStat()).toMatchObject({ available: true, activeName: "n1" });
-    expect((await ceph.osdTree()).osds).toMatchObject([{ id: 0, host: "n1", up: true, rack: null }]);
-    expect((await ceph.osdDump()).osds).toMatchObject([{ id: 0, uuid: first, up: true, in: true }]);
+    expect((await ceph.osdTree()).osds).toMatchObject([{ id: 1, host: "n1", up: true, rack: null }]);
+    expect((await ceph.osdDump()).osds).toMatchObject([{ id: 1, uuid: first, up: true, in: true }]);
     // The manager tells sizes once the OSD has reported to it; until then they are 0.
     const size = await waitUntil(
       "the OSD's size to be reported",
@@ -283,16 +283,16 @@ describe.skipIf(reason !== undefined)(`the parts of Ceph${reason ? ` (skipped: $
     await startMon(node.deps, node);
     await prepareMgr(node.deps, { handle: node.handle, key: keys.mgr });
     await startMgr(node.deps, node.handle);
-    expect(await make(first)).toBe(0);
+    expect(await make(first)).toBe(1);
     expect(await node.runner.list()).toEqual(before);
     expect(await listOsdPlans(node.deps)).toEqual([]);
     expect(await listLocalOsds(node.deps)).toMatchObject([
       {
-        osd: 0,
+        osd: 1,
         uuid: first,
         kind: "loop",
         bytes: gib,
-        path: `${node.paths.dataDir("osd", 0)}/osd-backing.img`,
+        path: `${node.paths.dataDir("osd", 1)}/osd-backing.img`,
       },
     ]);
   });
@@ -305,19 +305,19 @@ describe.skipIf(reason !== undefined)(`the parts of Ceph${reason ? ` (skipped: $
   });
 
   it("come back when one is killed, the others untouched", async () => {
-    const [osd, mon, mgr] = [await pidOf("osd.0"), await pidOf(`mon.n1`), await pidOf("mgr.n1")];
+    const [osd, mon, mgr] = [await pidOf("osd.1"), await pidOf(`mon.n1`), await pidOf("mgr.n1")];
     process.kill(osd, "SIGKILL");
     await waitUntil(
       "another ceph-osd",
       async () => {
-        const status = await node.runner.status("osd.0");
+        const status = await node.runner.status("osd.1");
         return status?.state === "running" && status.pid !== null && status.pid !== osd ? true : undefined;
       },
       { deadlineMs: 20_000 },
     );
-    await waitOsdUp(node.deps, osdId(0), { deadlineMs: 30_000 });
+    await waitOsdUp(node.deps, osdId(1), { deadlineMs: 30_000 });
     expect(rados("get", "thing", "-")).toBe("what was written");
-    expect(await node.runner.status("osd.0")).toMatchObject({ restarts: 1, lastExit: 137 });
+    expect(await node.runner.status("osd.1")).toMatchObject({ restarts: 1, lastExit: 137 });
     expect([await pidOf("mon.n1"), await pidOf("mgr.n1")]).toEqual([mon, mgr]);
   });
 

@@ -150,7 +150,7 @@ labSuite("three fresh hosts, no command", () => {
         minutes(1),
       );
       // It was hastened while it started, and has its usual timers from here on.
-      const changed = await cluster.overrides("n1", "osd.0");
+      const changed = await cluster.overrides("n1", "osd.1");
       expect(changed.filter((name) => /^(bdev_aio|ms_|mgr_connect)/.test(name))).toEqual([]);
       expect(reader.events.some((event) => event.type === "job.changed")).toBe(true);
       const seen = reader.events.map((event) => event.seq);

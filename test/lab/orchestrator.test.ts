@@ -131,7 +131,7 @@ labSuite("Ceph's orchestrator", () => {
     await lab.waitFor("its end", async () => (await status()) === "", minutes(1));
     expect(await refused("apply", "nfs", "share")).toContain("microceph enable nfs");
     expect(await refused("restart", "osd")).toContain("microceph cluster upgrade run --all");
-    expect(await refused("osd", "rm", "0", "--replace")).toContain("microceph disk replace");
+    expect(await refused("osd", "rm", "1", "--replace")).toContain("microceph disk replace");
     expect(await refused("host", "add", "n9")).toContain("NOT_FOUND");
   });
 

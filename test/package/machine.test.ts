@@ -126,7 +126,7 @@ vmSuite("the Debian package in a machine with systemd", () => {
     expect(names).toEqual(
       expect.arrayContaining([
         "microceph-mon@v1.service",
-        ...[0, 1, 2].map((osd) => `microceph-osd@${osd}.service`),
+        ...[1, 2, 3].map((osd) => `microceph-osd@${osd}.service`),
       ]),
     );
     expect(await ok("cat /proc/$(pgrep -f 'ceph-osd -f -i [1] ')/cgroup")).toContain(
@@ -136,7 +136,7 @@ vmSuite("the Debian package in a machine with systemd", () => {
 
   it("takes a whole disk, encrypted, and writes a backup", async () => {
     await ok("microceph disk add --encrypt /dev/vdb");
-    expect(await services()).toContain("microceph-osd@3.service");
+    expect(await services()).toContain("microceph-osd@4.service");
     await ok("MICROCEPH_PASSPHRASE='a long passphrase' microceph cluster backup /root/all.backup");
     expect(Number(await ok("stat -c %s /root/all.backup"))).toBeGreaterThan(1000);
   });
@@ -187,7 +187,7 @@ vmSuite("the Debian package in a machine with systemd", () => {
     await healthy();
     expect(await kept()).toBe("kept\n");
     // Each was told to end, and had the time.
-    for (const osd of [0, 1, 2, 3]) {
+    for (const osd of [1, 2, 3, 4]) {
       expect(
         await ok(`grep -c 'received *signal: Terminated' /var/lib/microceph/logs/ceph-osd.${osd}.log`),
       ).toMatch(/^[1-9]/);

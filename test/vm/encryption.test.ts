@@ -59,7 +59,7 @@ vmSuite("encrypted OSDs in a virtual machine", () => {
   const rados = (args: string): Promise<string> =>
     vm.ok(`timeout 240 rados -c /var/lib/microceph/conf/ceph.conf -p vault ${args}`);
   const key = async (): Promise<string> => {
-    const uuid = (await vm.ok("cat /var/lib/microceph/data/osd/ceph-0/fsid")).trim();
+    const uuid = (await vm.ok("cat /var/lib/microceph/data/osd/ceph-1/fsid")).trim();
     return (await ceph(`config-key get dm-crypt/osd/${uuid}/luks`)).trim();
   };
   const opensWith = async (secret: string): Promise<boolean> =>
@@ -104,7 +104,7 @@ vmSuite("encrypted OSDs in a virtual machine", () => {
   it("are made, with the key in the monitors' store only", async () => {
     expect(await patiently("disk encryption-support")).toBe("supported\n");
     await microceph("disk add --encrypt /dev/disk/by-id/virtio-secret");
-    expect(await vm.ok("readlink /var/lib/microceph/data/osd/ceph-0/block")).toBe("/dev/mapper/luksosd-0\n");
+    expect(await vm.ok("readlink /var/lib/microceph/data/osd/ceph-1/block")).toBe("/dev/mapper/luksosd-1\n");
     await vm.ok("cryptsetup isLuks /dev/vdb");
     secret = await key();
     expect(secret).toHaveLength(128);
@@ -145,26 +145,26 @@ vmSuite("encrypted OSDs in a virtual machine", () => {
     await vm.ok(`${root}/bin/microceph waitready --timeout 240`);
     expect(await rados("get note -")).toBe(marker);
     // By it the disk is known when it is to be erased.
-    const parts = await vm.ok("cat /var/lib/microceph/data/osd/ceph-0/parts.json");
+    const parts = await vm.ok("cat /var/lib/microceph/data/osd/ceph-1/parts.json");
     expect(JSON.parse(parts)).toMatchObject({ luks: { osd: chance } });
   });
 
   it("get another key while they run, and the old one opens nothing", async () => {
     const before = secret;
-    await microceph("disk rotate-key osd.0");
+    await microceph("disk rotate-key osd.1");
     secret = await key();
     expect(secret).not.toBe(before);
     expect(await opensWith(secret)).toBe(true);
     expect(await opensWith(before)).toBe(false);
-    await vm.ok("cryptsetup status luksosd-0 | grep -q 'is active'");
+    await vm.ok("cryptsetup status luksosd-1 | grep -q 'is active'");
     expect(await rados("get note -")).toBe(marker);
   });
 
   it("leave nothing that a key would open when they are removed", async () => {
-    expect(await microceph("disk remove osd.0 --bypass-safety-checks")).toContain("Removed osd.0\n");
+    expect(await microceph("disk remove osd.1 --bypass-safety-checks")).toContain("Removed osd.1\n");
     expect(await opensWith(secret)).toBe(false);
     expect((await vm.run("cryptsetup isLuks /dev/vdb")).code).not.toBe(0);
-    expect((await vm.run("test -e /dev/mapper/luksosd-0")).code).not.toBe(0);
+    expect((await vm.run("test -e /dev/mapper/luksosd-1")).code).not.toBe(0);
     expect((await diskLists()).ConfiguredDisks).toEqual([]);
     const named = expect.objectContaining({ Path: "/dev/disk/by-id/virtio-secret" });
     // udev names it anew after its content has changed.

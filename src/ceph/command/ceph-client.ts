@@ -28,6 +28,7 @@ import type {
   Pool,
   QuorumStatus,
 } from "./commands.ts";
+import { OsdIds } from "./osd-ids.ts";
 import {
   crushRulesSchema,
   crushVersionSchema,
@@ -62,6 +63,7 @@ export class CephClient implements CephCommands {
   readonly #paths: CephPaths;
   readonly #runProgram: typeof runProgram;
   readonly #ceph: CephRunner;
+  readonly #osdIds = new OsdIds();
 
   constructor(options: CephClientOptions, deps: CephClientDeps) {
     this.#paths = options.paths;
@@ -123,8 +125,11 @@ export class CephClient implements CephCommands {
   }
 
   async osdNew(uuid: string, options: CallOptions & { readonly id?: OsdId } = {}): Promise<NewOsd> {
-    const words = ["osd", "new", uuid, ...(isOsdId(options.id) ? [String(options.id)] : [])];
-    const osd = parseAnswer("osd new", osdNewSchema, await this.run(words, options));
+    const create = async (id: OsdId): Promise<OsdId> =>
+      parseAnswer("osd new", osdNewSchema, await this.run(["osd", "new", uuid, String(id)], options));
+    const osd = isOsdId(options.id)
+      ? await create(options.id)
+      : await this.#osdIds.register(uuid, { create, list: async () => (await this.osdDump(options)).osds });
     return { osd, key: await this.authGetOrCreate(`osd.${osd}`, osdCapabilities, options) };
   }
 
