@@ -17,6 +17,7 @@ import type { EventStreams } from "./event-stream.ts";
 import type { ForwardRequest, RequestContext, Served } from "./handlers.ts";
 import { bodyLimitBytes, type ConnectionLimits, connectionLimits } from "./limits.ts";
 import { ownFields } from "./microceph-fields.ts";
+import { outcomeReply } from "./microceph-replies.ts";
 import { addMicrocluster } from "./microcluster.ts";
 import { describeRoutes } from "./openapi.ts";
 import { callerOf, lookSeconds, outcome, ownOutcome, wantsOutcome } from "./outcome.ts";
@@ -93,6 +94,10 @@ function addRoute(
     const deadlineMs = (options.deadlineMs ?? defaultDeadlineMs) + waitingMs(route, timeout);
     return withDeadline(deadlineMs, callerOf(answer), (signal) => work({ signal, deadlineMs }));
   };
+  const sendOutcome = (answer: FastifyReply, ended: object): FastifyReply => {
+    const { status, body } = outcomeReply(name, answer.request, ended);
+    return sendRaw(answer, status, body as unknown as Json);
+  };
   for (const [index, path] of [route.path, ...(route.aliases ?? [])].entries()) {
     app.route({
       method: route.method,
@@ -111,9 +116,7 @@ function addRoute(
         }
         const { metadata: started } = forwarded.body as unknown as { readonly metadata: Job };
         const context = waiting(answer);
-        return answer.send(
-          syncReply(await outcome(started, (id) => waitThere(forward, target, id, context))),
-        );
+        return sendOutcome(answer, await outcome(started, (id) => waitThere(forward, target, id, context)));
       },
       handler: async (request, answer) => {
         const { target: _, ...query } = request.query as Record<string, unknown>;
@@ -123,7 +126,7 @@ function addRoute(
         );
         if (endpoint.reply) return syncReply(result);
         if (wantsOutcome(request, forwardedHeader)) {
-          return syncReply(await ownOutcome(result as Job, handlers, waiting(answer)));
+          return sendOutcome(answer, await ownOutcome(result as Job, handlers, waiting(answer)));
         }
         const accepted = asyncReply(result as { id: string });
         return answer.code(202).header("location", accepted.operation).send(accepted);
@@ -190,7 +193,7 @@ function parseEveryBodyAsJson(app: FastifyInstance): void {
   });
   app.addHook("preValidation", async (request) => {
     if (request.method !== "GET" && (request.body === undefined || request.body === null)) request.body = {};
-    request.body = ownFields(request.routeOptions.url ?? "", request.body);
+    request.body = ownFields(request.method, request.routeOptions.url ?? "", request.body);
   });
 }
 

@@ -13,16 +13,34 @@ const gatewayFields: Readonly<Record<string, string>> = {
   SSLPrivateKey: "ssl_private_key",
 };
 
+/** Our name for a field of MicroCeph's; null for one that says nothing here, or what the path says already. */
+type FieldNames = Readonly<Record<string, string | null>>;
+const fieldsByCall = new Map<string, FieldNames>([
+  // Every gateway takes another certificate over at once.
+  ["PUT /1.0/certificates/rgw", { restart: null }],
+  [
+    "DELETE /1.0/disks/:osdid",
+    {
+      osdid: null,
+      timeout: null,
+      bypass_safety: "bypass_safety_checks",
+      confirm_downgrade: "confirm_crush_downgrade",
+    },
+  ],
+  ["DELETE /1.0/configs", { value: null }],
+  ["PUT /1.0/client/configs/:key", { key: null }],
+  ["DELETE /1.0/client/configs/:key", { key: null, value: null, wait: null }],
+]);
+
 /**
  * A request's body with our fields where MicroCeph's client library sent its own; any other stays as it is. Go sends
- * what nobody set as 0 or "". Throws USAGE.
+ * what nobody set as 0, "" or null. Throws USAGE.
  */
-export function ownFields(path: string, body: unknown): unknown {
-  if (path === "/1.0/certificates/rgw") {
-    // Every gateway takes another certificate over at once.
-    const { restart: _, ...certificate } = settings.safeParse(body).data ?? {};
-    return certificate;
-  }
+export function ownFields(method: string, path: string, body: unknown): unknown {
+  const names = fieldsByCall.get(`${method} ${path}`);
+  if (names !== undefined) return renamed(body, names);
+  if (path === "/1.0/disks" && settings.safeParse(body).data?.path === null)
+    return renamed(body, { path: null });
   if (!path.startsWith("/1.0/services/")) return body;
   const asked = enabling.safeParse(body).data;
   if (asked === undefined) return body;
@@ -30,6 +48,17 @@ export function ownFields(path: string, body: unknown): unknown {
     Object.entries(read(asked.payload))
       .filter(([key, value]) => value !== "" && (value !== 0 || key === "v4_min_version"))
       .map(([key, value]) => [gatewayFields[key] ?? key, value]),
+  );
+}
+
+function renamed(body: unknown, names: FieldNames): unknown {
+  const fields = settings.safeParse(body).data;
+  if (fields === undefined) return body;
+  return Object.fromEntries(
+    Object.entries(fields).flatMap(([key, value]) => {
+      const own = Object.hasOwn(names, key) ? names[key] : key;
+      return own === null ? [] : [[own, value]];
+    }),
   );
 }
 

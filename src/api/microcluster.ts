@@ -47,10 +47,7 @@ export function addMicrocluster(app: FastifyInstance, handlers: Handlers): void 
   const ended = (job: Job, context: RequestContext): Promise<object> => ownOutcome(job, handlers, context);
 
   route("GET", "/core/1.0", async (_request, context) => {
-    const [server, ready] = await Promise.all([
-      handlers.server({}, context),
-      handlers.ready({ timeout: 0, storage: false }, context),
-    ]);
+    const server = await handlers.server({}, context);
     const members: readonly ClusterMember[] =
       server.state === "member" ? await handlers.members({}, context) : [];
     return {
@@ -58,12 +55,15 @@ export function addMicrocluster(app: FastifyInstance, handlers: Handlers): void 
       // MicroCloud reads the first three numbers, and wants at least 19.2 of Ceph's.
       version: `ceph-version: ${server.cephVersion ?? "none"}; microceph-mesh: ${server.version}`,
       address: members.find(({ name }) => name === server.name)?.address ?? "",
-      ready: ready.ready,
+      // MicroCloud reads this as "has a cluster", and founds one where it is false.
+      ready: server.state === "member",
       extensions: server.api_extensions,
     };
   });
 
   route("GET", "/core/1.0/ready", async (_request, context) => {
+    // MicroCloud waits for this before it founds or joins a cluster.
+    if ((await handlers.server({}, context)).state !== "member") return {};
     const { ready, waitingFor } = await handlers.ready({ timeout: 0, storage: false }, context);
     if (!ready) throw new MicrocephError("NOT_READY", `Daemon is not ready yet: ${waitingFor ?? "starting"}`);
     return {};

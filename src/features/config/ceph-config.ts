@@ -45,10 +45,12 @@ type Reset = Shape<typeof configReset>;
 /** MicroCeph has it among the options; here it stands in every ceph.conf, and is decided with the public network. */
 const clusterNetworkKey = "cluster_network";
 
-/** As it is set, beside Ceph's own options. */
+/** As they are set, beside Ceph's own options. */
 function networkRows(cluster: MemberContext): ConfigRow[] {
-  const { clusterNetwork: value } = showNetworks(cluster);
-  return value === null ? [] : [{ key: clusterNetworkKey, value, section: "global" }];
+  const { publicNetwork, clusterNetwork } = showNetworks(cluster);
+  return Object.entries({ public_network: publicNetwork, [clusterNetworkKey]: clusterNetwork }).flatMap(
+    ([key, value]) => (value === null ? [] : [{ key, value, section: "global" }]),
+  );
 }
 
 /** What is set in the monitors' database, for whom. */

@@ -12,7 +12,7 @@ export const memberRoutes: Routes<
   tokens: { method: "GET", path: "/1.0/tokens", aliases: ["/core/control/tokens"] },
   revokeToken: { method: "DELETE", path: "/1.0/tokens/{name}", aliases: ["/core/1.0/tokens/{name}"] },
   joinByToken: { method: "POST", path: "/1.0/cluster/join" },
-  members: { method: "GET", path: "/1.0/cluster/members", aliases: ["/core/1.0/cluster"] },
+  members: { method: "GET", path: "/1.0/cluster/members", aliases: ["/core/1.0/cluster", "/1.0/cluster"] },
   planRemoval: { method: "POST", path: "/1.0/cluster/members/remove/plan" },
   removeMember: { method: "POST", path: "/1.0/cluster/members/remove" },
   cancelRemoval: { method: "POST", path: "/1.0/cluster/members/remove/cancel", deadline: "ceph" },

@@ -76,6 +76,10 @@ export const placedReport = z.object({
 });
 export type PlacedReport = Shape<typeof placedReport>;
 
+const countedReport = placedReport.extend({
+  addresses: z.array(z.string()).optional().describe("of monitors: their IP addresses in the monitor map"),
+});
+
 export const serviceEndpoints = {
   gateways: {
     summary: "Configured S3 gateways, and where they run",
@@ -122,7 +126,7 @@ export const serviceEndpoints = {
     summary:
       "Monitors, managers or metadata servers: where they run, and on which members they are enabled by name",
     params: countedParams,
-    reply: placedReport,
+    reply: countedReport,
   },
   enableCounted: {
     summary:

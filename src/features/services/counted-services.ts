@@ -209,6 +209,13 @@ export function countedReport(cluster: MemberContext, type: NamedDaemon): Placed
   return { wanted, nodes, waits_for: null };
 }
 
+/** From the monitor map: a monitor may listen at another address than its host's first. */
+export function monitorIps(cluster: MemberContext): string[] {
+  return (cluster.deps.cephNode.access?.monitors ?? []).flatMap(
+    ({ addresses: [first] }) => first?.address.replace(/^\[|\]?:\d+$/g, "") ?? [],
+  );
+}
+
 /** Waits until it is so on members that are there. Throws DEADLINE_EXCEEDED. */
 export async function followCounted(
   { service, peers, isWanted }: FollowedCounted,

@@ -1,6 +1,6 @@
 import type { Feature } from "../../node/feature.ts";
 import { serviceEndpoints } from "./contract.ts";
-import { countedReport, unwantCounted, wantCounted } from "./counted-services.ts";
+import { countedReport, monitorIps, unwantCounted, wantCounted } from "./counted-services.ts";
 import { placedReport } from "./placed-report.ts";
 import { setCertificate, unwant, wantGateways, wantIngress, wantMirrors } from "./placed-services.ts";
 import { serviceJob } from "./service-job.ts";
@@ -40,7 +40,10 @@ export const services: Feature<typeof serviceEndpoints> = {
     },
     disableFileMirror: (request, { daemon, start }) =>
       start(serviceJob, unwant(daemon, "cephfs-mirror", request)),
-    counted: ({ daemon: type }, { cluster }) => countedReport(cluster, type),
+    counted: ({ daemon: type }, { cluster }) => ({
+      ...countedReport(cluster, type),
+      ...(type === "mon" ? { addresses: monitorIps(cluster) } : {}),
+    }),
     enableCounted: ({ daemon: type, ...request }, { daemon, start }) =>
       start(serviceJob, wantCounted(daemon, type, request)),
     disableCounted: ({ daemon: type, ...request }, { daemon, start }) =>
