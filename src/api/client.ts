@@ -261,6 +261,11 @@ function connectionError(error: unknown, socketPath: string): MicrocephError {
   if (isMicrocephError(error)) return error;
   const code = (error as NodeJS.ErrnoException).code;
   const data = { socketPath };
+  if (code === "ENOENT" && socketPath.startsWith("/var/snap/")) {
+    // By Go's words the charm knows that the snap is still starting.
+    const text = `no daemon answers: dial unix ${socketPath}: connect: no such file or directory`;
+    return new MicrocephError("DAEMON_NOT_RUNNING", text, { data });
+  }
   switch (code) {
     case "ENOENT":
     case "ECONNREFUSED":

@@ -104,7 +104,12 @@ async function helpOf(
     return helpSchema.parse(await commandsOf(cluster).run(["config", "help", key], call));
   } catch (error) {
     if (!isRefusal(error, "ENOENT")) throw error;
-    throw new MicrocephError("NOT_FOUND", `Ceph has no option ${key}`, { data: { key } });
+    // The charm matches what `ceph config set` would say.
+    throw new MicrocephError(
+      "NOT_FOUND",
+      `Ceph has no option ${key} (Error EINVAL: unrecognized config option)`,
+      { data: { key } },
+    );
   }
 }
 

@@ -66,9 +66,10 @@ export async function planSpare(
   );
   const copies = Math.max(1, ...users.map(({ size }) => size));
   if (left.length < copies) {
+    // The charm matches "need at least 3 OSDs".
     throw new MicrocephError(
       "OSD_NEEDED",
-      `${name} is needed: pools keep ${copies} copies and ${left.length} other OSDs would be left (${how})`,
+      `${name} is needed: pools keep ${copies} copies and need at least ${copies} OSDs; ${left.length} other OSDs would be left (${how})`,
       { data: { osds: [...osds], copies, left: left.length } },
     );
   }

@@ -2,7 +2,7 @@ import { z } from "zod";
 import type { Shape } from "../../api/contract/shape.ts";
 import { isUnanswered } from "../../ceph/command/words.ts";
 import { quorumSize } from "../../ceph/plan/quorum.ts";
-import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import { shellWord } from "../../ids/shell-word.ts";
 import { DecisionWait } from "../../node/decision-wait.ts";
@@ -92,7 +92,8 @@ function outline(
   if (staying.length === 0) {
     throw new MicrocephError(
       "LAST_MEMBER",
-      `${name} is the last member: there is no other to move anything to`,
+      // The charm matches MicroCeph's words.
+      `Cannot leave a cluster with 1 members: ${name} is the last member, and there is no other to move anything to`,
     );
   }
   const state = presenceOf(cluster, id);
@@ -258,7 +259,13 @@ function memberNamed(
   text: string,
   spokenOf: "alive" | "dead" = "alive",
 ): NamedMember {
-  return resolveNode(text, namedMembers(cluster), spokenOf);
+  try {
+    return resolveNode(text, namedMembers(cluster), spokenOf);
+  } catch (error) {
+    if (!isMicrocephError(error, "NOT_FOUND")) throw error;
+    // By these words the charm knows that a unit is gone already.
+    throw new MicrocephError("NOT_FOUND", `cluster member not found: ${error.message}`, { data: error.data });
+  }
 }
 
 /** How far it is, from the journal's copy and the members' own words. */
