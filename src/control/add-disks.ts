@@ -29,6 +29,7 @@ export interface AddDisksTools {
 
 export interface AddDisksResult {
   readonly report: DiskResult[];
+  readonly warnings?: string[];
   /** Only of a dry run: what would be made. */
   readonly dryRun?: { readonly devices: readonly ChosenDisk[]; readonly plan: readonly PlannedOsd[] };
 }
@@ -85,8 +86,12 @@ export async function addDisks(
     .then(async ({ chosen, works }) => {
       // Only when all have ended: a stopping daemon must not leave one behind that still writes.
       const results = await Promise.allSettled(works.map(({ done }) => done));
-      return { report: [...chosen.refused, ...results.map(resultOf)] };
+      return { report: [...chosen.refused, ...results.map(resultOf)], ...warned(chosen.warnings) };
     });
+}
+
+function warned(warnings: string[] = []): Pick<AddDisksResult, "warnings"> {
+  return warnings.length === 0 ? {} : { warnings };
 }
 
 function resultOf<T>(result: PromiseSettledResult<T>): T {
@@ -98,8 +103,8 @@ function resultOf<T>(result: PromiseSettledResult<T>): T {
 async function remembered(tools: AddDisksTools, choose: () => Promise<WantedDisks>): Promise<WantedDisks> {
   const before = wantedDisks.safeParse(tools.memory);
   if (before.success) return before.data;
-  const { wanted, refused, carriers } = await choose();
-  const memory: WantedDisks = { wanted, refused, carriers };
+  const { wanted, refused, carriers, warnings } = await choose();
+  const memory: WantedDisks = { wanted, refused, carriers, ...warned(warnings) };
   tools.remember(memory as unknown as Json);
   return memory;
 }
@@ -260,7 +265,12 @@ async function isFinished(uuid: string, deps: AddDisksDeps): Promise<boolean> {
   return (await listLocalOsds(deps.daemons)).some((osd) => osd.uuid === uuid);
 }
 
-function dryRun({ wanted, carriers, devices }: Awaited<ReturnType<typeof chooseDisks>>): AddDisksResult {
+function dryRun({
+  wanted,
+  carriers,
+  devices,
+  warnings,
+}: Awaited<ReturnType<typeof chooseDisks>>): AddDisksResult {
   const planned = (kind: "wal" | "db", osd: WantedOsd): PlannedPartition | null => {
     const aux = osd[kind];
     if (aux?.kind !== "partition") return null;
@@ -272,5 +282,5 @@ function dryRun({ wanted, carriers, devices }: Awaited<ReturnType<typeof chooseD
     wal: planned("wal", osd),
     db: planned("db", osd),
   }));
-  return { report: [], dryRun: { devices, plan } };
+  return { report: [], dryRun: { devices, plan }, ...warned(warnings) };
 }

@@ -125,7 +125,11 @@ async function chooseMatching(request: AddRequest, osdMatch: string, deps: Choos
     const { stablePath: path, model, vendor, type, bytes: sizeBytes } = disk.device;
     devices.push({ path, model, vendor, type, sizeBytes });
   }
-  return { wanted, refused: [], carriers: [...carriers.values()], devices };
+  const warnings = (["wal", "db"] as const)
+    .filter((kind) => osds.length > 0 && request[kind]?.from.kind === "match" && { wal, db }[kind] === null)
+    .map((kind) => kind.toUpperCase())
+    .map((kind) => `${kind} match expression resolved to no devices; proceeding without ${kind}`);
+  return { wanted, refused: [], carriers: [...carriers.values()], devices, warnings };
 }
 
 function matching(expression: string, disks: readonly SurveyedDisk[], deps: ChooseDeps): SurveyedDisk[] {
@@ -148,6 +152,8 @@ async function auxSource(
 ): Promise<AuxSource | null> {
   if (request?.from.kind !== "match") return null;
   const found = matching(request.from.expression, disks, deps);
+  // One expression serves hosts with and without fast disks. A disk that matches but is taken stays an error.
+  if (found.length === 0) return null;
   const both = found.find((disk) => osds.includes(disk));
   if (both !== undefined) {
     throw new MicrocephError(
@@ -163,10 +169,13 @@ async function auxSource(
     else carriers.push(carrier);
   }
   if (carriers.length === 0 && osds.length > 0) {
-    const text = why.length === 0 ? "no disk matches" : why.join("; ");
-    throw new MicrocephError("DISK_IN_USE", `--${kind}-match finds no disk for partitions: ${text}`, {
-      data: { kind, why },
-    });
+    throw new MicrocephError(
+      "DISK_IN_USE",
+      `--${kind}-match finds no disk for partitions: ${why.join("; ")}`,
+      {
+        data: { kind, why },
+      },
+    );
   }
   return { carriers, bytes: request.from.bytes };
 }

@@ -57,5 +57,7 @@ export const wantedDisks = z.object({
   wanted: z.array(wantedOsd).max(mostDisks),
   refused: z.array(refusedDisk).max(mostDisks),
   carriers: z.array(wantedCarrier).max(mostDisks).default([]),
+  /** What is made otherwise than it was asked for. */
+  warnings: z.array(z.string()).optional(),
 });
 export type WantedDisks = Readonly<z.infer<typeof wantedDisks>>;

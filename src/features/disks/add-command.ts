@@ -65,6 +65,9 @@ export function addDiskAddCommand(disk: Command, io: CliIo): void {
       const report =
         options.target === "all" ? await addOnAll(session, request) : await addOn(session, request);
       if (options.json) return session.printLine(dryRunData(report));
+      if (session.format !== "json" && session.format !== "yaml") {
+        for (const warning of report.warnings ?? []) session.tell(`Warning: ${warning}`, line);
+      }
       if (options.dryRun) return session.print(report, dryRunText, dryRunData);
       await session.print(report, diskReportTable);
       if (report.report.length === 0) session.tell("Nothing to do: no disk is left that fits.", line);
@@ -122,8 +125,10 @@ async function addOnAll(session: Session, request: DiskRequest): Promise<DiskRep
     }),
   );
   const dryRuns = reports.flatMap(({ dryRun }) => (dryRun ? [dryRun] : []));
+  const warnings = reports.flatMap((one) => one.warnings ?? []);
   return {
     report: reports.flatMap(({ report }) => report),
+    ...(warnings.length === 0 ? {} : { warnings }),
     ...(dryRuns.length === 0
       ? {}
       : {
@@ -135,10 +140,11 @@ async function addOnAll(session: Session, request: DiskRequest): Promise<DiskRep
   };
 }
 
-function prefixed(name: string, { report, dryRun }: DiskReport): DiskReport {
+function prefixed(name: string, { report, dryRun, warnings }: DiskReport): DiskReport {
   const on = <T extends { readonly path: string }>(one: T): T => ({ ...one, path: `${name}:${one.path}` });
   return {
     report: report.map(on),
+    ...(warnings ? { warnings: warnings.map((warning) => `${name}: ${warning}`) } : {}),
     ...(dryRun ? { dryRun: { devices: dryRun.devices.map(on), plan: dryRun.plan.map(on) } } : {}),
   };
 }
@@ -152,7 +158,8 @@ function reportOf(job: Job): DiskReport {
   const result = job.result as Partial<DiskReport> | null;
   if (!Array.isArray(result?.report))
     throw new MicrocephError("INTERNAL", "the daemon reports nothing of the disks");
-  return { report: result.report, ...(result.dryRun ? { dryRun: result.dryRun } : {}) };
+  const { report, dryRun, warnings } = result;
+  return { report, ...(dryRun ? { dryRun } : {}), ...(warnings ? { warnings } : {}) };
 }
 
 /** When all failed for one reason, its code and so its exit code and remedy: each error ends with its code. */

@@ -103,6 +103,7 @@ const plannedPartition = z.object({
 /** What became of each disk; `error` is empty on success. */
 const diskReport = z.object({
   report: z.array(z.object({ path: z.string(), report: z.enum(["Success", "Failure"]), error: text })),
+  warnings: z.array(text).optional().describe("what is made otherwise than it was asked for"),
   dryRun: z
     .object({
       devices: z.array(

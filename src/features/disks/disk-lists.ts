@@ -110,7 +110,7 @@ export function diskReportTable({ report }: DiskReport): Table {
 type PlannedPartition = NonNullable<NonNullable<DiskReport["dryRun"]>["plan"][number]["wal"]>;
 
 /** A dry run in MicroCeph's JSON: devices alone, or each OSD with its partitions. */
-export function dryRunData({ report, dryRun }: DiskReport): object {
+export function dryRunData({ report, dryRun, warnings }: DiskReport): object {
   const { devices, plan } = dryRun ?? { devices: [], plan: [] };
   const partition = (one: PlannedPartition | null): object | undefined =>
     one === null
@@ -126,6 +126,7 @@ export function dryRunData({ report, dryRun }: DiskReport): object {
   return {
     validation_error: "",
     report: [...report],
+    ...(warnings ? { warnings } : {}),
     ...(withPartitions
       ? {
           dry_run_plan: plan.map(({ path, wal, db }) => ({

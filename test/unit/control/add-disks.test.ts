@@ -7,6 +7,7 @@ import { makeCephKey } from "../../../src/ceph/config/keyring.ts";
 import { listLocalOsds } from "../../../src/ceph/daemons/osd.ts";
 import { listOsdPlans } from "../../../src/ceph/daemons/osd-make.ts";
 import { osdParts } from "../../../src/ceph/daemons/osd-parts.ts";
+import type { SurveyedDisk } from "../../../src/ceph/disks/disks.ts";
 import { Exclusive } from "../../../src/ceph/disks/exclusive.ts";
 import { systemRoots } from "../../../src/ceph/disks/inventory.ts";
 import { type AddDisksDeps, type AddDisksTools, addDisks } from "../../../src/control/add-disks.ts";
@@ -357,5 +358,35 @@ describe("adding disks after a crash", () => {
     await begun;
     setImmediate(open);
     expect(await added).toBe(0);
+  });
+});
+
+describe("an expression for write-ahead logs", () => {
+  const disk = (name: string, type: string, reasons: string[] = []) =>
+    ({
+      device: { name, type, stablePath: `/stable/${name}`, bytes: gib, backingFile: null },
+      reasons,
+    }) as unknown as SurveyedDisk;
+  const from = { kind: "match", expression: "eq(@type,'nvme')", bytes: gib } as const;
+  const request = {
+    specs: [],
+    wipe: false,
+    osdMatch: "eq(@type,'sata')",
+    wal: { from, wipe: false, encrypt: false },
+  };
+
+  it("that finds nothing is a warning, also of the run after a crash, and the OSD is made", async () => {
+    const made = {
+      report: [{ path: "/stable/sda", report: "Success", error: "" }],
+      warnings: ["WAL match expression resolved to no devices; proceeding without WAL"],
+    };
+    expect(await ask(request, { survey: async () => [disk("sda", "sata")] })).toEqual(made);
+    expect(await ask(request)).toEqual(made);
+  });
+
+  it("that finds only disks with content is refused", async () => {
+    const survey = async () => [disk("sda", "sata"), disk("nvme0n1", "nvme", ["holds data"])];
+    await expect(ask(request, { survey })).rejects.toMatchObject({ code: "DISK_IN_USE" });
+    expect(registered).toEqual([]);
   });
 });
