@@ -278,7 +278,8 @@ export async function checkReplicas(
   if (added > bytes.available) {
     throw new MicrocephError("OSD_NEEDED", `${added} bytes would be written, ${bytes.available} are free`);
   }
-  const single = plan.pools.find(({ to, from }) => to === 1 && from > 1);
+  // Scripts ask this of a new cluster, whose only pool holds the managers' device metrics.
+  const single = plan.pools.find(({ pool, to, from }) => to === 1 && from > 1 && pool !== ".mgr");
   if (single !== undefined && !asked.confirmed) throw singleCopy(`${single.pool} would have`);
 }
 
