@@ -15,12 +15,17 @@ const where = {
   count: z.int().min(0).max(1000),
   zone: labelValue.optional(),
 };
+const nfsCluster = nfsSettings.omit({ bind: true });
+/** What the gateways of one NFS cluster id have in common. */
+export type NfsCluster = z.output<typeof nfsCluster>;
 const specs = {
   rgw: z.object({ ...where, port: port.nullable(), tls: gatewayTls.optional() }),
   nfs: nfsSettings.extend({
     ...where,
     /** Where the gateways of these members listen instead. */
     binds: z.record(z.string(), ipAddress).optional(),
+    /** Members whose gateways belong to another NFS cluster. */
+    others: z.record(z.string(), nfsCluster).optional(),
   }),
   "rbd-mirror": z.object(where),
   "cephfs-mirror": z.object(where),
@@ -38,11 +43,16 @@ const specs = {
 } as const;
 export type Spec<Service extends PlacedService> = z.output<(typeof specs)[Service]>;
 
-/** What the daemon of one member is told: an NFS gateway may have an address of its own. */
+/** What the daemon of one member is told: an NFS gateway may have an address and a cluster of its own. */
 export function specOn(spec: Spec<PlacedService>, peer: PeerId): Spec<PlacedService> {
   if (!("cluster" in spec)) return spec;
-  const { binds, ...told } = spec;
-  return { ...told, bind: binds?.[peer] ?? told.bind };
+  const { binds, others: _, ...told } = spec;
+  return { ...told, ...nfsClusterOn(spec, peer), bind: binds?.[peer] ?? told.bind };
+}
+
+export function nfsClusterOn(spec: Spec<"nfs">, peer: string): NfsCluster {
+  const { cluster, port, minVersion } = spec.others?.[peer] ?? spec;
+  return { cluster, port, minVersion };
 }
 
 /** Whether NFS gateways have a common address, so that they see the ingress where their clients are. */

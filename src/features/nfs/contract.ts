@@ -5,7 +5,7 @@ import { nfsClient, nfsClusterId, nfsPath, nfsSquash, typedNfsClient, typedNfsPa
 import { disableServiceRequest, enableGatewayRequest, placedReport } from "../services/contract.ts";
 
 export const enableNfsRequest = enableGatewayRequest.pick({ targets: true, count: true, zone: true }).extend({
-  cluster_id: nfsClusterId.describe("name of the service; there is one of them"),
+  cluster_id: nfsClusterId.describe("name of the service; a host has the gateway of one"),
   bind_address: z
     .union([z.ipv4(), z.ipv6()])
     .optional()

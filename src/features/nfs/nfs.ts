@@ -13,6 +13,7 @@ import {
 } from "../../control/nfs-exports.ts";
 import { ingressPorts, isNfsFronted } from "../../control/placed-spec.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
@@ -21,11 +22,12 @@ import { resolveNode } from "../../node/resolve-node.ts";
 import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
 import type { FileSystemRow } from "../file-systems/contract.ts";
 import { listFileSystems } from "../file-systems/file-systems.ts";
-import { type FollowedService, specOf } from "../services/placed-report.ts";
+import { type FollowedService, namesOf, specOf } from "../services/placed-report.ts";
 import { putSpec, refusePort, targetsOf, unwant, zoneOf } from "../services/placed-services.ts";
 import type { Condition } from "../status/contract.ts";
 import type { disableNfsRequest, enableNfsRequest, NfsExportRow, nfsExportRequest } from "./contract.ts";
 import { nfsBinds } from "./nfs-binds.ts";
+import { clustersById, clustersOf, withCluster } from "./nfs-clusters.ts";
 
 const defaultPort = 2049;
 const defaultMinVersion = 1;
@@ -34,13 +36,21 @@ const defaultMinVersion = 1;
 export function wantNfs(daemon: NodeContext, asked: Shape<typeof enableNfsRequest>): FollowedService {
   const cluster = runtimeOf(daemon);
   const before = specOf(cluster, "nfs");
-  checkName(before?.cluster, asked.cluster_id);
+  const { cluster_id: id } = asked;
+  const present = clustersById(before);
+  const ids = [...present.keys()];
+  // Both move gateways and clients between hosts, which would mix the clusters.
+  if (asked.count !== undefined || (before?.count ?? 0) > 0)
+    refuseOthers(ids, id, " where --count places gateways");
+  if (isNfsFronted(cluster.document.view().services)) refuseOthers(ids, id, " behind the common address");
+  const hosts = hostsMeant(cluster, asked.targets);
+  refuseTakenHosts(cluster, hosts, id);
   const targets = targetsOf(cluster, asked, before ?? { targets: [], count: 0 });
   const count = asked.count ?? before?.count ?? 0;
   const members = namedMembers(cluster);
   const binds = nfsBinds(
     asked.bind_address,
-    asked.targets.map((node) => resolveNode(node, members).id),
+    asked.targets.length === 0 && ids.every((one) => one === id) ? [] : hosts,
     before,
     {
       members: members.map(({ id, name }) => ({ id, name, addresses: cluster.addressesOf(id) })),
@@ -48,13 +58,12 @@ export function wantNfs(daemon: NodeContext, asked: Shape<typeof enableNfsReques
       only: targets.length === 1 && count <= 1 ? targets[0] : undefined,
     },
   );
-  const port = asked.bind_port ?? before?.port ?? defaultPort;
+  const port = asked.bind_port ?? present.get(id)?.port ?? defaultPort;
   refusePort(port, ingressPorts(specOf(cluster, "ingress")));
+  const minVersion = asked.v4_min_version ?? present.get(id)?.minVersion ?? defaultMinVersion;
   return putSpec(cluster, "nfs", {
-    cluster: asked.cluster_id,
-    port,
+    ...withCluster(before, { cluster: id, port, minVersion }, targets),
     ...binds,
-    minVersion: asked.v4_min_version ?? before?.minVersion ?? defaultMinVersion,
     targets,
     count,
     ...zoneOf(asked.zone, before?.zone),
@@ -63,17 +72,49 @@ export function wantNfs(daemon: NodeContext, asked: Shape<typeof enableNfsReques
 
 /** Throws NOT_FOUND, NAME_TAKEN. @returns what the job waits for */
 export function unwantNfs(daemon: NodeContext, asked: Shape<typeof disableNfsRequest>): FollowedService {
-  if (asked.cluster_id !== undefined) {
-    checkName(specOf(runtimeOf(daemon), "nfs")?.cluster, asked.cluster_id);
+  const cluster = runtimeOf(daemon);
+  const before = specOf(cluster, "nfs");
+  const { cluster_id: id } = asked;
+  if (id === undefined) return unwant(daemon, "nfs", asked);
+  const ids = [...clustersById(before).keys()];
+  if (ids.length <= 1) {
+    refuseOthers(ids, id, "");
+    return unwant(daemon, "nfs", asked);
   }
+  const own = [...clustersOf(before)].flatMap(([peer, one]) => (one.cluster === id ? [peer] : []));
+  if (own.length === 0) {
+    throw new MicrocephError("NOT_FOUND", `there is no NFS cluster ${id}, but ${ids.join(" and ")}`);
+  }
+  if (asked.all) return unwant(daemon, "nfs", { all: false, targets: own });
+  refuseTakenHosts(cluster, hostsMeant(cluster, asked.targets), id);
   return unwant(daemon, "nfs", asked);
 }
 
-/** All gateways show the same exports: one that another name is asked of would surprise somebody. */
-function checkName(present: string | undefined, asked: string): void {
-  if (present === undefined || present === asked) return;
-  throw new MicrocephError("NAME_TAKEN", `the NFS service is ${present}, and there is one only`, {
-    data: { cluster: present },
+/** Those that are named; without a name, this node. */
+function hostsMeant(cluster: MemberContext, named: readonly string[]): PeerId[] {
+  return named.length === 0
+    ? [cluster.self]
+    : named.map((node) => resolveNode(node, namedMembers(cluster)).id);
+}
+
+/** As in MicroCeph, a host has the gateway of one NFS cluster. Throws NAME_TAKEN. */
+function refuseTakenHosts(cluster: MemberContext, hosts: readonly PeerId[], id: string): void {
+  for (const [peer, one] of clustersOf(specOf(cluster, "nfs"))) {
+    if (hosts.includes(peer)) {
+      refuseOthers(
+        [one.cluster],
+        id,
+        ` on ${namesOf(cluster, [peer]).join()}: name another host by --target`,
+      );
+    }
+  }
+}
+
+function refuseOthers(present: readonly string[], asked: string, where: string): void {
+  const other = present.find((id) => id !== asked);
+  if (other === undefined) return;
+  throw new MicrocephError("NAME_TAKEN", `the NFS service is ${other}, and there is one only${where}`, {
+    data: { cluster: other },
   });
 }
 

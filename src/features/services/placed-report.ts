@@ -2,7 +2,14 @@ import { z } from "zod";
 import type { Shape } from "../../api/contract/shape.ts";
 import { daemonBody, kinds } from "../../control/decisions.ts";
 import { type PlacedDaemon, placedDaemons, settingsOf } from "../../control/placed-daemons.ts";
-import { defaultTlsPort, type PlacedService, type Spec, specFor } from "../../control/placed-spec.ts";
+import {
+  defaultTlsPort,
+  nfsClusterOn,
+  type PlacedService,
+  type Spec,
+  specFor,
+  specOn,
+} from "../../control/placed-spec.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { hostPort } from "../../ids/host-port.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
@@ -58,7 +65,7 @@ export function placedReport(cluster: MemberContext, service: PlacedService): Pl
       address === null || service === "rbd-mirror" || service === "cephfs-mirror"
         ? null
         : spec !== null && "cluster" in spec
-          ? `nfs://${hostPort(one?.bind ?? address, one?.port ?? spec.port)}`
+          ? `nfs://${hostPort(one?.bind ?? address, one?.port ?? nfsClusterOn(spec, id).port)}`
           : isForNfs
             ? `nfs://${hostPort(address, vip?.nfsPort ?? defaultNfsPort)}`
             : urlAt(cluster, address, one ?? null, vip);
@@ -122,9 +129,9 @@ function isSettled(cluster: MemberContext, service: PlacedService): boolean {
   if (spec === null) return placed.length === 0;
   const isTarget = ({ id }: NamedMember): boolean => spec.targets.includes(id);
   const zones = cluster.document.view().labels;
-  const serves = (one: PlacedDaemon | undefined): boolean =>
-    one !== undefined && !one.open && one.settings === settingsOf(spec);
-  if (hosts.some(([member, one]) => isTarget(member) && member.alive && !serves(one))) return false;
+  const serves = ({ id }: NamedMember, one: PlacedDaemon | undefined): boolean =>
+    one !== undefined && !one.open && one.settings === settingsOf(specOn(spec, id));
+  if (hosts.some(([member, one]) => isTarget(member) && member.alive && !serves(member, one))) return false;
   const able = hosts.filter(
     ([member]) =>
       member.alive &&
@@ -134,7 +141,7 @@ function isSettled(cluster: MemberContext, service: PlacedService): boolean {
   const targets = hosts.filter(([member]) => isTarget(member)).length;
   const wanted = Math.max(spec.count, targets);
   const others = placed.filter(([member]) => !isTarget(member)).length;
-  const serving = hosts.filter(([, one]) => serves(one)).length;
+  const serving = hosts.filter(([member, one]) => serves(member, one)).length;
   return serving >= Math.min(wanted, able.length) && others <= Math.max(0, wanted - targets);
 }
 

@@ -16,6 +16,7 @@ import type { NodeContext } from "../../node/node-context.ts";
 import { checkGatewayRoom } from "../../node/pool-places.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
+import { clustersById } from "../nfs/nfs-clusters.ts";
 import { assertNobodyAnswers } from "./address-use.ts";
 import { commonAddress } from "./common-address.ts";
 import type {
@@ -137,7 +138,14 @@ export async function wantIngress(
   const { fronts, nfsPort } = frontsOf(asked, before);
   refuseOwnPorts(daemon, port, tlsPort, nfsPort);
   if (nfsPort !== undefined) refuseHiddenClients(exportsOf(cluster.document.view().services));
-  refusePort(specOf(cluster, "nfs")?.port, ingressPorts({ port, tlsPort, nfsPort }));
+  const nfs = clustersById(specOf(cluster, "nfs"));
+  if (nfsPort !== undefined && nfs.size > 1) {
+    throw new MicrocephError(
+      "USAGE",
+      `the common address serves one NFS cluster, not ${[...nfs.keys()].join(" and ")}: microceph disable nfs --all --cluster-id ID`,
+    );
+  }
+  for (const one of nfs.values()) refusePort(one.port, ingressPorts({ port, tlsPort, nfsPort }));
   if (nfsPort === port || nfsPort === tlsPort) {
     throw new MicrocephError("USAGE", `port ${nfsPort} cannot be for S3 and for NFS`);
   }

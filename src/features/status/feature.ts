@@ -1,3 +1,4 @@
+import { nfsClusterOn } from "../../control/placed-spec.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Feature } from "../../node/feature.ts";
 import { configuredDisks } from "../../node/member/cluster-report.ts";
@@ -92,11 +93,11 @@ function readiness({ cluster, membership }: NodeContext): Readiness {
 
 function services(daemon: NodeContext, cluster: MemberContext | null): Service[] {
   // In MicroCeph gateways of NFS are a group with the service's name.
-  const nfs = cluster === null ? "" : (specOf(cluster, "nfs")?.cluster ?? "");
+  const nfs = cluster === null ? null : specOf(cluster, "nfs");
   return meshStatusOf(daemon).members.flatMap((member) =>
     member.services.map((service) => ({
       ...{ service, location: member.name, info: "" },
-      group_id: service === "nfs" ? nfs : "",
+      group_id: service === "nfs" && nfs !== null ? nfsClusterOn(nfs, member.id).cluster : "",
     })),
   );
 }

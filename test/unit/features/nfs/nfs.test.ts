@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { exportKey, shownExports } from "../../../../src/control/nfs-exports.ts";
+import { type Spec, specFor, specOn } from "../../../../src/control/placed-spec.ts";
 import {
   createExport,
   exportConditions,
@@ -164,5 +165,58 @@ describe("NFS gateways", () => {
     unwantNfs(daemon, { ...all, cluster_id: "share" });
     expect(services.nfs).toBeUndefined();
     expect(() => unwantNfs(daemon, all)).toThrow("no nfs is configured");
+  });
+});
+
+describe("two NFS clusters", () => {
+  const second = "12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA";
+  /** What each named host's gateway is told. */
+  const told = (): string[] => {
+    const spec = specFor("nfs", services) as Spec<"nfs">;
+    return spec.targets
+      .map((peer) => specOn(spec, peer) as Spec<"nfs">)
+      .map(({ cluster: id, port }) => `${id} ${port}`)
+      .sort();
+  };
+
+  beforeEach(() => {
+    const members = new Map([
+      [self, { handle: "n1" }],
+      [second, { handle: "n2", name: "n2" }],
+    ]);
+    Object.assign(cluster.journal, { members: () => members });
+    Object.assign(cluster, { presence: { stateOf: () => undefined } });
+    wantNfs(daemon, { cluster_id: "one", targets: ["n1"], bind_port: 2050 });
+    wantNfs(daemon, { cluster_id: "two", targets: ["n2"] });
+  });
+
+  it("have settings of their own", () => {
+    expect(told()).toEqual(["one 2050", "two 2049"]);
+    wantNfs(daemon, { cluster_id: "two", targets: ["n2"], bind_port: 2051 });
+    expect(told()).toEqual(["one 2050", "two 2051"]);
+  });
+
+  it("take no host from each other", () => {
+    expect(() => wantNfs(daemon, { cluster_id: "one", targets: ["n2"] })).toThrow("one only on n2");
+    expect(() => wantNfs(daemon, { cluster_id: "one", targets: [], count: 1 })).toThrow("--count");
+    expect(() => unwantNfs(daemon, { cluster_id: "one", targets: ["n2"], all: false })).toThrow("is two");
+    expect(() => unwantNfs(daemon, { cluster_id: "six", targets: [], all: true })).toThrow(
+      "no NFS cluster six",
+    );
+    expect(told()).toEqual(["one 2050", "two 2049"]);
+  });
+
+  it("end one by one; the last is stored as a single one is", () => {
+    unwantNfs(daemon, { cluster_id: "one", targets: [], all: true });
+    expect(told()).toEqual(["two 2049"]);
+    wantNfs(daemon, { cluster_id: "two", targets: [], count: 2 });
+    expect(services.nfs).toEqual({
+      cluster: "two",
+      port: 2049,
+      bind: null,
+      minVersion: 1,
+      targets: [second],
+      count: 2,
+    });
   });
 });
