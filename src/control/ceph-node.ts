@@ -5,6 +5,7 @@ import type { CephCommands, MonMap } from "../ceph/command/commands.ts";
 import { isUnanswered } from "../ceph/command/words.ts";
 import { renderCephConf } from "../ceph/config/ceph-conf.ts";
 import { addressVector, speakV2Only } from "../ceph/config/monitor-address.ts";
+import { removeRemoteConfs } from "../ceph/config/remote-conf.ts";
 import { removeAdminKeyring, writeAdminKeyring, writeCephConf } from "../ceph/config/write-conf.ts";
 import { ensureCephFolders, unitName } from "../ceph/daemons/deps.ts";
 import { keyedDaemons } from "../ceph/daemons/keyed-daemon.ts";
@@ -358,6 +359,7 @@ export class CephNode {
     await removeAsideMons(deps, handle);
     await rm(deps.paths.rebuild, { recursive: true, force: true });
     await removeAdminKeyring(deps.paths);
+    await removeRemoteConfs(deps.paths);
     const placed = [this.gateway, this.ingress, this.nfs, this.mgr, this.mds, this.mirror, this.fileMirror];
     for (const one of placed) one.forget();
     for (const key of [accessKey, monAddressKey, monDecisionKey, boundKey, clientKey, formerKey, networksKey])

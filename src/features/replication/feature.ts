@@ -18,6 +18,7 @@ import {
   replicationOf,
   resyncReplication,
 } from "./replication.ts";
+import { followRemotes } from "./upkeep.ts";
 
 const endpoints = { ...replicationEndpoints, ...fileReplicationEndpoints };
 
@@ -25,6 +26,7 @@ const endpoints = { ...replicationEndpoints, ...fileReplicationEndpoints };
 export const replication: Feature<typeof endpoints> = {
   endpoints,
   jobs: [promoteSiteJob, demoteSiteJob],
+  upkeep: followRemotes,
   handlers: {
     exportCluster: (request, { cluster, signal }) => exportCluster(cluster, request, signal),
     remotes: (_, { cluster, signal }) => listRemotes(cluster, signal),

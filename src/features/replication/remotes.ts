@@ -1,13 +1,23 @@
+import { randomUUID } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import type { Shape } from "../../api/contract/shape.ts";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { CephProgram, type ForeignAccess } from "../../ceph/command/rbd.ts";
 import { isCephKey } from "../../ceph/config/keyring.ts";
 import { addressVector } from "../../ceph/config/monitor-address.ts";
+import { removeRemoteConfs, writeRemoteConf } from "../../ceph/config/remote-conf.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import type { Json } from "../../ids/json.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
-import type { ExportReply, exportRequest, importRequest, RemoteRow } from "./contract.ts";
+import {
+  type ExportReply,
+  type exportRequest,
+  type importRequest,
+  type RemoteRow,
+  siteName,
+} from "./contract.ts";
 
 const callMs = 30_000;
 
@@ -23,6 +33,8 @@ const peerCapabilities = {
 const secretPrefix = "microceph/remote/";
 /** The manager that mirrors files takes a name without another dot. */
 const entityPrefix = "client.remote-";
+/** In the document: a value that changes with each import, so that members write their files again. */
+const importPrefix = "remote.";
 
 /** How a site is reached. A token is this in JSON, in base64. */
 const access = z.object({
@@ -33,6 +45,8 @@ const access = z.object({
   key: z.string().refine(isCephKey),
   /** What the site that imports it is called there. */
   importer: z.string().regex(/^[a-z0-9]{1,63}$/),
+  /** Of `client.IMPORTER`, as MicroCeph calls the site's user; absent where another client has that name. */
+  importerKey: z.string().refine(isCephKey).optional(),
 });
 type Remote = z.infer<typeof access>;
 
@@ -56,9 +70,14 @@ export async function exportCluster(
   { remote }: Shape<typeof exportRequest>,
   signal: AbortSignal,
 ): Promise<ExportReply> {
-  const given = await accessFor(cluster, remote, { deadlineMs: callMs, signal });
+  const ceph = commandsOf(cluster);
+  const call = { deadlineMs: callMs, signal };
+  const given = await accessFor(cluster, remote, call);
+  const importerKey = (await isOtherClient(ceph, remote, call))
+    ? undefined
+    : await ceph.authGetOrCreate(`client.${remote}`, peerCapabilities, call);
   const { fsid } = cluster.deps.cephNode.access ?? {};
-  return { remote, token: encoded({ fsid, ...given, importer: remote }) };
+  return { remote, token: encoded({ fsid, ...given, importer: remote, importerKey }) };
 }
 
 /** Throws USAGE for what is none. */
@@ -103,8 +122,40 @@ export async function importRemote(
   if (said.trim() !== remote.fsid)
     throw new MicrocephError("USAGE", "another cluster answers at these addresses");
   await ceph.setSecret(`${secretPrefix}${name}`, encoded(remote), call);
+  cluster.document.setService(`${importPrefix}${name}`, randomUUID());
+  await writeRemoteFiles(cluster, name, signal);
   const exported = await exportedTo(ceph, call);
   return { name, local_name, imported: true, exported: exported.includes(name) };
+}
+
+/** The last import of each site, by its name. */
+export function importsOf({ document }: MemberContext): Record<string, Json> {
+  return Object.fromEntries(
+    Object.entries(document.view().services).flatMap(([key, value]) => {
+      const name = key.slice(importPrefix.length);
+      return key.startsWith(importPrefix) && siteName.safeParse(name).success ? [[name, value]] : [];
+    }),
+  );
+}
+
+/** Let Ceph's tools on this host reach an imported site. Idempotent. */
+export async function writeRemoteFiles(
+  cluster: MemberContext,
+  name: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const remote = await readRemote(commandsOf(cluster), name, { deadlineMs: callMs, signal });
+  if (remote === null) return;
+  const { client, key, importer, importerKey } = remote;
+  const keys = [
+    { entity: `client.${client}`, key },
+    ...(importerKey === undefined ? [] : [{ entity: `client.${importer}`, key: importerKey }]),
+  ];
+  if (await writeRemoteConf(cluster.deps.cephNode.deps.paths, name, { ...remote, keys })) return;
+  cluster.deps.log.warn(
+    { site: name },
+    "files of this site's name are in conf/ already, and stay as they are",
+  );
 }
 
 async function readRemote(ceph: CephCommands, name: string, call: CallOptions): Promise<Remote | null> {
@@ -124,9 +175,20 @@ export async function remoteOf(ceph: CephCommands, name: string, call: CallOptio
   return remote;
 }
 
+const authList = z.object({
+  auth_dump: z.array(z.object({ entity: z.string(), caps: z.unknown().optional() })),
+});
+
+/** Whether `client.NAME` exists for something else than a site: its key is neither given out nor removed. */
+async function isOtherClient(ceph: CephCommands, name: string, call: CallOptions): Promise<boolean> {
+  const { auth_dump } = authList.parse(await ceph.run(["auth", "ls"], call));
+  return auth_dump.some(
+    ({ entity, caps }) => entity === `client.${name}` && !isDeepStrictEqual(caps, peerCapabilities),
+  );
+}
+
 async function exportedTo(ceph: CephCommands, call: CallOptions): Promise<string[]> {
-  const answer = await ceph.run(["auth", "ls"], call);
-  const { auth_dump } = z.object({ auth_dump: z.array(z.object({ entity: z.string() })) }).parse(answer);
+  const { auth_dump } = authList.parse(await ceph.run(["auth", "ls"], call));
   return auth_dump.flatMap(({ entity }) =>
     entity.startsWith(entityPrefix) ? [entity.slice(entityPrefix.length)] : [],
   );
@@ -152,7 +214,12 @@ export async function listRemotes(cluster: MemberContext, signal: AbortSignal): 
 }
 
 /** Neither side reaches the other any more. Nothing may be mirrored with it: that is for the caller to see. Idempotent. */
-export async function forgetRemote(ceph: CephCommands, name: string, call: CallOptions): Promise<void> {
+export async function forgetRemote(cluster: MemberContext, name: string, call: CallOptions): Promise<void> {
+  const ceph = commandsOf(cluster);
+  // What lists the site goes last, so that a removal that was cut short can be asked for again.
+  cluster.document.setService(`${importPrefix}${name}`, null);
+  await removeRemoteConfs(cluster.deps.cephNode.deps.paths, Object.keys(importsOf(cluster)));
+  if (!(await isOtherClient(ceph, name, call))) await ceph.authRemove(`client.${name}`, call);
   await ceph.removeSecret(`${secretPrefix}${name}`, call);
   await ceph.authRemove(`${entityPrefix}${name}`, call);
 }

@@ -3,7 +3,6 @@ import type { Draft, Shape } from "../../api/contract/shape.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { type CephWork, defineJob, type JobKind } from "../../node/define-job.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
-import { commandsOf } from "../../node/runtime-of.ts";
 import { type RemoteRow, type ReplicatedPool, type SiteReply, siteRequest } from "./contract.ts";
 import { listFileReplication } from "./file-replication.ts";
 import { forgetRemote, listRemotes } from "./remotes.ts";
@@ -94,6 +93,6 @@ export async function removeRemote(
       },
     );
   }
-  await forgetRemote(commandsOf(cluster), name, { deadlineMs: callMs, signal });
+  await forgetRemote(cluster, name, { deadlineMs: callMs, signal });
   return { ...row, imported: false, exported: false };
 }

@@ -1,0 +1,51 @@
+import { readdir, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { readFileIfPresent } from "../../files/atomic-file.ts";
+import { exists } from "../../files/exists.ts";
+import type { CephPaths } from "./ceph-paths.ts";
+import { configText } from "./config-text.ts";
+import { type KeyringEntry, renderKeyring } from "./keyring.ts";
+import { writeIfChanged } from "./write-conf.ts";
+
+type Paths = Pick<CephPaths, "conf">;
+
+/** By this line we know our own files from an administrator's. */
+const head = "# Written by microcephd for an imported site; changes here are overwritten.";
+
+/** Names of the sites whose files we wrote. */
+async function remoteConfs({ conf }: Paths): Promise<string[]> {
+  const names: string[] = [];
+  for (const file of await readdir(conf).catch(() => [])) {
+    const name = /^([a-z0-9]+)\.conf$/.exec(file)?.[1];
+    if (name !== undefined && (await readFileIfPresent(join(conf, file)))?.startsWith(head)) names.push(name);
+  }
+  return names;
+}
+
+/** Write what `ceph --cluster NAME` reads. @returns false where somebody else's files have these names: they stay */
+export async function writeRemoteConf(
+  paths: Paths,
+  name: string,
+  site: { readonly fsid: string; readonly monHost: string; readonly keys: readonly KeyringEntry[] },
+): Promise<boolean> {
+  const [conf, keyring] = [join(paths.conf, `${name}.conf`), join(paths.conf, `${name}.keyring`)];
+  const isOurs = (await remoteConfs(paths)).includes(name);
+  if (!isOurs && ((await exists(conf)) || (await exists(keyring)))) return false;
+  const options = [
+    `fsid = ${site.fsid}`,
+    `mon host = ${site.monHost}`,
+    `keyring = ${keyring},/etc/ceph/${name}.keyring`,
+  ];
+  // Written first and removed last: it marks the keyring as ours.
+  await writeIfChanged(conf, configText([head, "[global]", ...options]), 0o644);
+  await writeIfChanged(keyring, renderKeyring(site.keys), 0o600);
+  return true;
+}
+
+/** Remove our files of all sites but these. Idempotent. */
+export async function removeRemoteConfs(paths: Paths, kept: readonly string[] = []): Promise<void> {
+  for (const name of await remoteConfs(paths)) {
+    if (kept.includes(name)) continue;
+    for (const kind of ["keyring", "conf"]) await rm(join(paths.conf, `${name}.${kind}`), { force: true });
+  }
+}
