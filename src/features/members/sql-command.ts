@@ -1,29 +1,68 @@
 import type { Command } from "commander";
-import { MicrocephError } from "../../errors/microceph-error.ts";
+import type { ApiClient } from "../../api/client.ts";
+import type { CliIo } from "../../cli/io.ts";
+import { Session } from "../../cli/session.ts";
+import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import { type SqlValue, sqlTables } from "./sql-tables.ts";
 
-/** Tables of MicroCeph's database, and the commands that tell the same. */
-const tables: readonly (readonly [RegExp, string])[] = [
-  [/\bcore_cluster_members\b/i, "microceph cluster list"],
-  [/\bcore_token_records\b/i, "microceph cluster token list"],
-  [/\bdisks\b/i, "microceph disk list"],
-  [/\bclient_config\b/i, "microceph client config list"],
-  [/\bconfig\b/i, "microceph cluster config list"],
-  [/\bremote\b/i, "microceph remote list"],
-  [/\bhost_tags\b/i, "microceph cluster zone list"],
-  [/\b(?:grouped_)?services?(?:_groups)?\b/i, "microceph status"],
-];
+interface SqlAnswer {
+  readonly columns: readonly string[];
+  readonly rows: readonly (readonly SqlValue[])[];
+}
 
 /** `microceph cluster sql`: scripts for MicroCeph have it. */
-export function addSqlCommand(cluster: Command): void {
+export function addSqlCommand(cluster: Command, io: CliIo): void {
   cluster
     .command("sql")
-    .description("Names the command that answers what MicroCeph's database is asked for")
-    .argument("<query>")
-    .action((query: string) => {
-      const command = tables.find(([table]) => table.test(query))?.[1] ?? "microceph status";
-      throw new MicrocephError(
-        "NOT_FOUND",
-        `there is no SQL database here; instead: ${command} --format json`,
-      );
+    .description("Answer a SELECT on MicroCeph's tables, which are filled from the cluster's state")
+    .argument("<query>", "a SELECT, or .schema")
+    .action(async (query: string, _options: object, command: Command) => {
+      const session = new Session(io, command, { lists: true });
+      const select = query === ".schema" ? "SELECT sql FROM sqlite_master" : query;
+      await session.print(await answer(select, session.client), ({ columns, rows }) => ({
+        header: columns,
+        rows: rows.map((row) => row.map((value) => String(value ?? ""))),
+      }));
     });
+}
+
+/** Runs in this process, on a copy in memory. Throws NOT_FOUND for what is no question, USAGE. */
+async function answer(query: string, client: ApiClient): Promise<SqlAnswer> {
+  const named = (query.toLowerCase().match(/\w+/g) ?? []).filter((word) => Object.hasOwn(sqlTables, word));
+  // SQLite would pass over a second statement without a word.
+  if (!/^\s*(?:select|with)\b[^;]*[;\s]*$/i.test(query.replace(/'[^']*'/g, ""))) {
+    const instead = sqlTables[named[0] ?? ""]?.changedBy ?? "microceph cluster sql .schema";
+    throw new MicrocephError(
+      "NOT_FOUND",
+      `there is no database to change, and one SELECT is all that is answered; instead: ${instead}`,
+    );
+  }
+  const names = (await client.members()).map(({ name }) => name).sort();
+  const idOf = (name: string): number | null => (names.includes(name) ? names.indexOf(name) + 1 : null);
+  // Loaded here: other commands start without it.
+  const { DatabaseSync } = process.getBuiltinModule("node:sqlite");
+  const database = new DatabaseSync(":memory:", { enableDoubleQuotedStringLiterals: true });
+  for (const [name, { columns, rows }] of Object.entries(sqlTables)) {
+    const typed = columns.map((column) => `${column} ${column.endsWith("id") ? "INTEGER" : "TEXT"}`);
+    database.exec(`CREATE TABLE ${name} (${typed.join(", ")})`);
+    // Only what is asked for: some tables need Ceph's monitors.
+    if (!named.includes(name)) continue;
+    const insert = database.prepare(`INSERT INTO ${name} VALUES (${columns.map(() => "?").join()})`);
+    for (const row of await rows(client, idOf)) insert.run(...row);
+  }
+  try {
+    database.exec("PRAGMA query_only = ON");
+    const statement = database.prepare(query);
+    statement.setReturnArrays(true);
+    return {
+      columns: statement.columns().map(({ name }) => name),
+      rows: statement.all() as unknown as SqlValue[][],
+    };
+  } catch (cause) {
+    throw new MicrocephError("USAGE", `${messageOf(cause)}: microceph cluster sql .schema shows the tables`, {
+      cause,
+    });
+  } finally {
+    database.close();
+  }
 }

@@ -105,7 +105,7 @@ const lines: Readonly<Record<string, string | { readonly line: string; readonly 
   "cluster list": "",
   "cluster rename": "n2 attic",
   "cluster migrate": "n1 n2",
-  "cluster sql": "services",
+  "cluster sql": "SELECT*FROM(disks)",
   "cluster config list": "",
   "cluster config get": "osd_max_backfills",
   "cluster config set": "osd_max_backfills 5 --wait",
