@@ -3,6 +3,8 @@ import { parseDuration } from "../../cli/duration.ts";
 import type { CliIo } from "../../cli/io.ts";
 import type { Table } from "../../cli/render/table.ts";
 import { Session } from "../../cli/session.ts";
+import { isMicrocephError } from "../../errors/microceph-error.ts";
+import { freshSelf } from "../recovery/fresh-self.ts";
 import type { ShownTokenReply } from "./token-contract.ts";
 
 interface JoinOptions {
@@ -42,7 +44,14 @@ export function addTokenCommands(cluster: Command, io: CliIo): void {
         ...(microcephIp === undefined ? {} : { microcephIp }),
         ...(availabilityZone === undefined ? {} : { availabilityZone }),
       };
-      const { result } = await session.finish(await session.client.joinByToken(request));
+      const { client } = session;
+      const job = await client.joinByToken(request).catch(async (error: unknown) => {
+        if (!isMicrocephError(error, "ALREADY_INITIALIZED") || error.data.state !== "removed") throw error;
+        // Its key is barred for good. The reset is refused while the node has an OSD.
+        await freshSelf(session, (await client.reset({ keep_disks: false })).id);
+        return client.joinByToken(request);
+      });
+      const { result } = await session.finish(job);
       await session.print(result, () => "");
     });
 

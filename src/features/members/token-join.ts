@@ -30,6 +30,10 @@ export function checkTokenJoin(daemon: NodeContext, { token, microcephIp }: Toke
   }
   const { state } = daemon.membership.lifecycle;
   if (state === "fresh" || state === "claimed" || state === "founding") return;
+  if (state === "removed") {
+    const text = "this node was removed from its cluster: first microceph cluster reset";
+    throw new MicrocephError("ALREADY_INITIALIZED", text, { data: { state } });
+  }
   if (daemon.cluster !== null && isMemberBy(content, daemon.cluster)) return;
   throw new MicrocephError("ALREADY_INITIALIZED", "Unable to initialize cluster: Database is online");
 }

@@ -4,13 +4,9 @@ import { collect } from "../../cli/option-values.ts";
 import { borderedTable } from "../../cli/render/table.ts";
 import { Session } from "../../cli/session.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { SelfStatus } from "../mesh/contract.ts";
 import type { RecoveryPlan, RecoveryReply } from "./contract.ts";
+import { freshSelf } from "./fresh-self.ts";
 import type { RebuildPlan, RebuildReply } from "./monitor-contract.ts";
-
-/** Milliseconds until the daemon must have started anew, and between two looks. */
-const restartMs = 60_000;
-const lookMs = 200;
 
 interface RecoverOptions {
   readonly lost: readonly string[];
@@ -101,23 +97,6 @@ function rebuiltText({ monitor, hosts, file_systems: fileSystems }: RebuildReply
   ]);
   const known = fileSystems.length === 0 ? [] : [`File systems known again: ${fileSystems.join(", ")}.`];
   return `${[`The monitor ${monitor} was made anew.`, ...lines, ...known].join("\n")}\n`;
-}
-
-/** The node once its daemon has started anew. Throws NOT_READY when that does not come. */
-async function freshSelf(session: Session, former: string): Promise<SelfStatus> {
-  const { client, io } = session;
-  const startedAt = io.now();
-  for (;;) {
-    const self = await client.mesh().then(
-      (status) => status.self,
-      () => null,
-    );
-    if (self !== null && self.id !== former) return self;
-    if (io.signal.aborted) throw new MicrocephError("CANCELLED", "no longer waiting; the reset goes on");
-    if (io.now() - startedAt > restartMs)
-      throw new MicrocephError("NOT_READY", "the daemon has not started anew");
-    await io.pause(lookMs);
-  }
 }
 
 function planText({ survivor, refused, members, steps }: RecoveryPlan): string {
