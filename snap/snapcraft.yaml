@@ -30,7 +30,7 @@ environment:
   PYTHONDONTWRITEBYTECODE: "1"
   MICROCEPH_PROGRAMS: inherit
   MICROCEPH_STATE_DIR: "$SNAP_COMMON/state"
-  CEPH_CONF: "$SNAP_COMMON/state/conf/ceph.conf"
+  # No CEPH_CONF: with it `ceph --cluster siteb` would reach this cluster. Tools find /etc/ceph by the layout.
 
 layout:
   /etc/ceph:
@@ -94,6 +94,10 @@ apps:
       - system-observe
     slots:
       - microceph
+  nfs:
+    command: bin/nfs-service
+    daemon: oneshot
+    install-mode: disable
   microceph:
     command: usr/lib/microceph-mesh/bin/microceph
     plugs: [block-devices, dm-crypt, home, mount-observe, network]

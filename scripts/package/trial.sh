@@ -195,6 +195,7 @@ for release in ${*:-bookworm trixie forky}; do
   check "$release: has everything back after a reboot" rebooted
   check "$release: stops all it runs when it is removed" stopped
   check "$release: leaves no link behind" absent "$tree/etc/ceph/ceph.conf"
+  check "$release: leaves no link to the key behind" absent "$tree/etc/ceph/ceph.client.admin.keyring"
   check "$release: leaves no program behind" absent "$tree/usr/lib/microceph-mesh"
   check "$release: keeps its state when it is removed" test -s "$state/state.db"
   check "$release: is purged" on apt-get purge -y microceph-mesh

@@ -33,7 +33,8 @@ it("nothing goes without the decision", async () => {
 it("a reset takes identity, keys and state, and sets OSDs aside with what they hold; run again it is done", async () => {
   await markReset(dir, { now: 0, shut: false });
   expect(await finishReset(dir)).toBe(true);
-  expect((await readdir(dir)).sort()).toEqual(["daemon.log", "kept"]);
+  expect((await readdir(dir)).sort()).toEqual(["conf", "daemon.log", "kept"]);
+  expect(await readdir(join(dir, "conf"))).toEqual([]);
   const kept = join(dir, "kept", "1970-01-01T000000.000Z", "osd", "ceph-3", "osd-backing.img");
   expect(await readFile(kept, "utf8")).toContain("osd-backing");
   expect(await finishReset(dir)).toBe(false);
