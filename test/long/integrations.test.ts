@@ -1,0 +1,289 @@
+// The calls of the seven programs that use MicroCeph, in their order and with what they read of each answer. Sources:
+// canonical/microcloud (service/microceph.go), charm-microceph (src/), microk8s-core-addons (addons/rook-ceph),
+// microceph-action (microceph.sh), and the set-up script of LXD's tests. Sunbeam calls through the charm.
+// n1 to n3 are one cluster; n4 is the single host of a pipeline, and the second site.
+import { afterAll, beforeAll, expect, it } from "vitest";
+import type { DiskList } from "../../src/features/disks/disk-lists.ts";
+import type { Service } from "../../src/features/status/contract.ts";
+import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
+import { SnapHosts, snapCommon, snapConf } from "../lab/support/snap-layout.ts";
+
+const trio = ["n1", "n2", "n3"];
+const python = "python-requests/2.32.3";
+
+labSuite("programs that were written for MicroCeph", () => {
+  let lab: Lab;
+  let cluster: LabCluster;
+  let hosts: SnapHosts;
+  const ip: Record<string, string> = {};
+  let subnet: string;
+
+  const client =
+    (agent: string) =>
+    async <T>(node: string, call: string, body?: object): Promise<T> => {
+      const { status, error, metadata } = await hosts.send<T>(agent, node, call, body);
+      expect([call, status, error]).toEqual([call, 200, ""]);
+      return metadata;
+    };
+  const [cloud, charm] = [client("Go-http-client/1.1"), client(python)];
+  const type = (node: string, lines: string): Promise<string> => hosts.type(node, lines);
+  const refused = async (node: string, line: string, words: string): Promise<void> => {
+    const { exitCode, stderr } = await hosts.attempt(node, line);
+    expect.soft([line, exitCode === 0, stderr]).toEqual([line, false, expect.stringContaining(words)]);
+  };
+  const soon = <T>(look: () => Promise<T>) => expect.poll(look, { timeout: 60_000, interval: 500 });
+  const placed = async (kind: string): Promise<string[]> =>
+    (await charm<Service[]>("n1", "GET /1.0/services"))
+      .flatMap(({ service, location, group_id }) =>
+        service === kind ? `${location} ${group_id}`.trim() : [],
+      )
+      .sort();
+  const osds = async (node: string, option = ""): Promise<number[]> =>
+    (
+      JSON.parse(await type(node, `microceph disk list --json ${option} 2>&1`)) as DiskList
+    ).ConfiguredDisks.map(({ osd }) => osd).sort();
+
+  beforeAll(async () => {
+    lab = await Lab.up("integrations", { nodes: 4, expect: 9, admission: "approve" });
+    cluster = new LabCluster(lab);
+    hosts = new SnapHosts(lab);
+    for (const node of [...trio, "n4"]) {
+      await hosts.layOut(node);
+      ip[node] = (await lab.node(node)).ip;
+    }
+    subnet = `${ip.n1}`.replace(/\d+$/, "0/24");
+  });
+  afterAll(() => lab?.down());
+
+  it("MicroCloud founds a cluster, joins a host, and gives both a disk", async () => {
+    await cloud("n1", "GET /core/1.0/ready");
+    expect(await cloud("n1", "GET /core/1.0")).toMatchObject({
+      ready: false,
+      version: expect.stringMatching(/^\D+20\.\d+\.\d+/),
+    });
+    const own = (name: string) => ({ name, address: `${ip[name]}:7443` });
+    const config = { PublicNet: subnet, ClusterNet: subnet };
+    await cloud("n1", "POST /core/control", { ...own("n1"), bootstrap: true, join_token: "", config });
+    await soon(() => cloud("n1", "GET /core/1.0/cluster")).toMatchObject([own("n1")]);
+    const join_token = await cloud("n1", "POST /core/control/tokens", { name: "n2", expire_after: 3.6e12 });
+    await cloud("n2", "POST /core/control", { ...own("n2"), bootstrap: false, join_token, config: null });
+    const unset = {
+      encrypt: false,
+      waldev: null,
+      walwipe: false,
+      walencrypt: false,
+      dbdev: null,
+      dbwipe: false,
+      dbencrypt: false,
+    };
+    const add = (node: string, path: string[]) =>
+      cloud("n2", `POST /1.0/disks?target=${node}`, { ...unset, path, wipe: true });
+    for (const node of ["n2", "n1"]) {
+      expect(await add(node, await lab.disk(node, "2G"))).toMatchObject({ report: [{ report: "Success" }] });
+    }
+    expect(await add("n1", ["/dev/nosuch"])).toMatchObject({ report: [{ report: "Failure" }] });
+    await soon(() => cloud("n1", "GET /1.0/disks")).toHaveLength(2);
+    await cloud("n1", "GET /1.0/pools?target=n1");
+    await cloud("n1", "PUT /1.0/pools-op?target=n1", { pools: [""], size: 2 });
+    const configs = await cloud("n2", "GET /1.0/configs", {
+      key: "",
+      value: "",
+      wait: false,
+      skip_restart: false,
+    });
+    for (const key of ["public_network", "cluster_network"]) {
+      expect(configs).toContainEqual(expect.objectContaining({ key, value: subnet }));
+    }
+    expect(await cloud("n2", "GET /core/1.0")).toMatchObject({ ...own("n2"), ready: true });
+  });
+
+  it("the charm adds a unit with its storage", async () => {
+    await refused("n3", "microceph status", "Daemon not yet initialized");
+    await refused(
+      "n1",
+      `microceph cluster bootstrap --public-network ${subnet} --cluster-network ${subnet} --microceph-ip ${ip.n1}`,
+      "Unable to initialize cluster: Database is online",
+    );
+    const token = await type("n1", "microceph cluster add n3");
+    expect(await type("n1", "microceph cluster add n3")).toBe(token);
+    await type(
+      "n3",
+      `microceph cluster join ${token} --microceph-ip ${ip.n3}; microceph waitready --timeout 90`,
+    );
+    expect(await type("n3", "microceph status")).toContain("- n3 (");
+    await lab.disk("n3", "2G");
+    const matching = `--osd-match "eq(@size,2GiB)" --wal-match "eq(@type,'nvme')" --wal-size 1GiB`;
+    expect(await type("n3", `microceph disk add ${matching} 2>&1`)).toContain("proceeding without WAL");
+    expect([await osds("n3"), await osds("n3", "--host-only")]).toEqual([[1, 2, 3], [3]]);
+    await cluster.seated("n1", 3);
+    await type(
+      "n1",
+      `microceph pool set-rf --size 3 ""; microceph.ceph config set global mon_max_pg_per_osd 400`,
+    );
+    expect(await charm("n3", "GET /1.0/cluster")).toHaveLength(3);
+    await soon(async () =>
+      (await charm<{ addresses: string[] }>("n3", "GET /1.0/services/mon")).addresses.sort(),
+    ).toEqual(trio.map((node) => ip[node]));
+  });
+
+  it("the charm makes keys with the monitor's own, and finds MicroCeph's files", async () => {
+    const auth = `microceph.ceph --name mon. --keyring ${snapCommon}/data/mon/ceph-$(hostname)/keyring auth`;
+    for (const node of ["n1", "n3"]) {
+      expect(
+        await type(node, `${auth} get-or-create client.glance mon 'allow r'; ${auth} del client.glance`),
+      ).toContain("key = ");
+    }
+    await type(
+      "n1",
+      `microceph client config set rbd_cache true; test -s ${snapCommon}/logs/ceph-mon.n1.log; test -f ${snapCommon}/data/osd/ceph-2/ready`,
+    );
+    await soon(() => type("n2", `cat ${snapConf}/ceph.conf`)).toMatch(
+      /^fsid = .*^public_network = .*^rbd_cache = true/ms,
+    );
+    expect(await type("n1", `cat ${snapConf}/metadata.yaml`)).toContain("ceph-version: 20.");
+    const query = "select d.id, name from disks d join core_cluster_members m on m.id = member_id order by 1";
+    expect(await type("n1", `microceph cluster sql "${query}" --format csv 2>&1`)).toBe("1,n2\n2,n1\n3,n3");
+  });
+
+  it("LXD and Incus make volumes with nothing but the folder conf", async () => {
+    const admin = "--id admin --cluster ceph";
+    const lines = `mount -t tmpfs tmpfs /var/lib/microceph; mount -t tmpfs tmpfs /var/snap
+      ceph ${admin} osd pool create lxd 8
+      rbd ${admin} --pool lxd pool init
+      rbd ${admin} --pool lxd --image-feature layering --size 16M create container_c1
+      rbd ${admin} --pool lxd ls; cat /etc/ceph/ceph.client.admin.keyring`;
+    expect(await type("n2", `unshare --mount sh -ec '${lines}'`)).toMatch(
+      /^container_c1\n\[client\.admin\]\s+key = /,
+    );
+  });
+
+  it("MicroK8s connects by librados", async () => {
+    const script = `
+import json, rados, rbd
+ceph = rados.Rados(conffile="${snapConf}/ceph.conf", conf={"keyring": "${snapConf}/ceph.keyring"})
+ceph.connect()
+ceph.create_pool("microk8s-rbd0")
+rbd.RBD().pool_init(ceph.open_ioctx("microk8s-rbd0"), True)
+def ask(prefix, **more):
+    return json.loads(ceph.mon_command(json.dumps(dict(prefix=prefix, format="json", **more)), b"")[1])
+for prefix in ("status", "fs ls", "mgr services", "osd dump", "auth ls"): ask(prefix)
+user = ask("auth get-or-create", entity="client.csi-rbd-node", caps=["mon", "profile rbd", "osd", "profile rbd"])
+print(len(ask("quorum_status")["quorum_names"]), user[0]["entity"])`;
+    expect(await type("n3", `/usr/bin/python3 -c '${script}'`)).toBe("3 client.csi-rbd-node");
+  });
+
+  it("the charm hears each step of maintenance, and a refusal as one", async () => {
+    await cluster.healthy("n1", minutes(2));
+    const flags = { dry_run: false, check_only: false, ignore_check: false };
+    const enter = { ...flags, status: "maintenance", force: false, set_noout: true, stop_osds: false };
+    const step = { name: expect.any(String), action: expect.stringContaining("noout"), error: "" };
+    expect(await charm("n3", "PUT /1.0/ops/maintenance/n3", enter)).toContainEqual(step);
+    expect
+      .soft(await hosts.send(python, "n3", "PUT /1.0/ops/maintenance/n2", enter))
+      .toMatchObject({ status: 400, error: expect.stringContaining("maintenance operations failed") });
+    expect(
+      await charm("n3", "PUT /1.0/ops/maintenance/n3", { ...flags, status: "non-maintenance" }),
+    ).toContainEqual(step);
+  });
+
+  it("Sunbeam has a gateway that asks Keystone", async () => {
+    await type("n1", "microceph enable rgw");
+    await soon(() => placed("rgw")).toEqual(["n1"]);
+    const settings = [
+      { key: "rgw_keystone_accepted_roles", value: "Member,member", skip_restart: true },
+      { key: "rgw_keystone_url", value: "http://127.0.0.1:5000/", skip_restart: true },
+      { key: "rgw_swift_account_in_url", value: "true", skip_restart: false },
+    ];
+    for (const one of settings) await charm("n1", "PUT /1.0/configs", { ...one, wait: true });
+    const configs = await charm("n1", "GET /1.0/configs", { key: null });
+    const unknown = await hosts.send(python, "n1", "PUT /1.0/configs", { key: "rgw_nosuch", value: "1" });
+    expect(unknown.error).toContain("Error EINVAL: unrecognized config option");
+    await type("n1", "microceph disable rgw");
+    for (const { key, value } of settings) {
+      expect(configs).toContainEqual(expect.objectContaining({ key, value }));
+      await charm("n1", "DELETE /1.0/configs", { key, wait: true });
+    }
+  });
+
+  it("the charm has an NFS cluster for each application", async () => {
+    const gateways = [
+      ["n1", "manila"],
+      ["n2", "manila"],
+      ["n3", "backup"],
+    ] as const;
+    for (const [node, id] of gateways) {
+      await type("n1", `microceph enable nfs --target ${node} --cluster-id ${id} --bind-address ${ip[node]}`);
+    }
+    await soon(() => placed("nfs")).toEqual(gateways.map((one) => one.join(" ")));
+    await type("n1", "microceph.ceph mgr module enable microceph; microceph.ceph orch set backend microceph");
+    for (const [node, id] of gateways) {
+      expect(await type(node, "ss -Hltn sport = 2049")).toContain(ip[node]);
+      expect(await type(node, `cat ${snapCommon}/data/nfs/*/keyring`)).toContain(`client.nfs.${id}.`);
+      await type("n1", `microceph disable nfs --target ${node} --cluster-id ${id}`);
+    }
+    await soon(() => placed("nfs")).toEqual([]);
+  });
+
+  it("the Action has S3 on a single host, and LXD's tests a file system", async () => {
+    await type(
+      "n4",
+      `microceph cluster bootstrap
+      microceph.ceph config set "mon.$(hostname)" mon_data_avail_warn 6
+      microceph disk add loop,1G,3`,
+    );
+    await soon(() => type("n4", "microceph.ceph status")).toContain("HEALTH_OK");
+    const s3 = "curl -fsS --noproxy '*' --aws-sigv4 aws:amz:us-east-1:s3 -u access:secret";
+    const listed = await type(
+      "n4",
+      `microceph pool set-rf --size 1 "*"
+      microceph enable rgw
+      microceph.radosgw-admin user create --uid=test --display-name=test
+      microceph.radosgw-admin key create --uid=test --key-type=s3 --access-key access --secret-key secret
+      ${s3} -X PUT http://localhost/testbucket; ${s3} http://localhost/
+      microceph.ceph osd crush rule rm replicated_rule
+      microceph.ceph osd crush rule create-replicated replicated default osd
+      for pool in meta data; do microceph.ceph osd pool create cephfs_$pool 8; done
+      microceph.ceph fs new cephfs cephfs_meta cephfs_data; microceph.ceph fs ls`,
+    );
+    expect(listed).toMatch(/<Name>testbucket<.*name: cephfs,/s);
+  });
+
+  it("the charm relates two sites, and every host reaches the other by its name", async () => {
+    const token = await type("n4", "microceph cluster export sitea");
+    await type("n1", `microceph remote import siteb ${token} --local-name sitea`);
+    const fsid = await type("n4", "microceph.ceph fsid");
+    await soon(() => type("n2", "microceph.ceph --cluster siteb --id sitea fsid")).toBe(fsid);
+    await type("n1", "microceph remote remove siteb");
+    await soon(() => type("n2", `ls ${snapConf}/`)).not.toContain("siteb");
+    // A site with a client's name neither gets that client's key nor takes it along.
+    const named = Buffer.from(await type("n4", "microceph cluster export admin"), "base64").toString();
+    expect(named).not.toContain(await type("n4", "microceph.ceph auth get-key client.admin"));
+    expect(
+      await type(
+        "n4",
+        "for site in admin sitea; do microceph remote remove $site >&2; done; microceph.ceph auth ls",
+      ),
+    ).not.toContain("sitea");
+    await refused("n4", "microceph cluster remove n4 --force", "Cannot leave a cluster with 1 members");
+    await lab.kill("n4", "all");
+  });
+
+  it("the charm removes a unit, which joins again, and MicroCloud removes it", async () => {
+    await refused("n3", "microceph disk remove 3 --confirm-failure-domain-downgrade", "need at least 3 OSDs");
+    await type(
+      "n3",
+      `microceph pool set-rf --size 2 "*"
+      microceph disk remove 3 --bypass-safety-checks --prohibit-crush-scaledown
+      microceph cluster remove n3 --force`,
+    );
+    await cluster.removed("n3");
+    await refused("n1", "microceph cluster remove n3 --force", "cluster member not found");
+    const token = await type("n1", "microceph cluster add n3");
+    await type("n3", `microceph cluster join ${token}; microceph waitready --timeout 90`);
+    expect(await type("n3", "microceph.rbd ls lxd")).toBe("container_c1");
+    await cloud("n1", "DELETE /core/1.0/cluster/n3?force=1");
+    expect(await cloud("n1", "GET /core/1.0/cluster")).toHaveLength(2);
+  });
+});
