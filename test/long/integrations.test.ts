@@ -2,6 +2,7 @@
 // canonical/microcloud (service/microceph.go), charm-microceph (src/), microk8s-core-addons (addons/rook-ceph),
 // microceph-action (microceph.sh), and the set-up script of LXD's tests. Sunbeam calls through the charm.
 // n1 to n3 are one cluster; n4 is the single host of a pipeline, and the second site.
+
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { DiskList } from "../../src/features/disks/disk-lists.ts";
 import type { Service } from "../../src/features/status/contract.ts";
@@ -9,6 +10,7 @@ import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 import { SnapHosts, snapCommon, snapConf } from "../lab/support/snap-layout.ts";
+import { microcephRows } from "../support/microceph-page.ts";
 
 const trio = ["n1", "n2", "n3"];
 const python = "python-requests/2.32.3";
@@ -255,6 +257,12 @@ print(len(ask("quorum_status")["quorum_names"]), user[0]["entity"])`;
     await type("n1", `microceph remote import siteb ${token} --local-name sitea`);
     const fsid = await type("n4", "microceph.ceph fsid");
     await soon(() => type("n2", "microceph.ceph --cluster siteb --id sitea fsid")).toBe(fsid);
+    for (const { names, absent } of microcephRows("Files")) {
+      for (const file of names) {
+        const { exitCode } = await hosts.attempt("n2", `test -e /var/snap/microceph/${file}`);
+        expect.soft(exitCode, file).toBe(absent ? 1 : 0);
+      }
+    }
     await type("n1", "microceph remote remove siteb");
     await soon(() => type("n2", `ls ${snapConf}/`)).not.toContain("siteb");
     // A site with a client's name neither gets that client's key nor takes it along.

@@ -1,0 +1,106 @@
+// Every command and call of docs/reference/microceph.md, through the real CLI and server.
+
+import { describe, expect, test } from "vitest";
+import { microcephRows } from "../../support/microceph-page.ts";
+import { microceph, TestIo } from "../cli/run-in-process.ts";
+import { type RawReply, type RunningServer, raw, runServer } from "./running-server.ts";
+import { freshStatus } from "./stub-operations.ts";
+
+function send(
+  api: RunningServer,
+  call: string,
+  body?: string,
+  agent = "Go-http-client/1.1",
+): Promise<RawReply> {
+  const [method = "", path = ""] = call.split(" ");
+  const headers = { "user-agent": agent, "content-length": String(Buffer.byteLength(body ?? "")) };
+  return raw(api.socketPath, method, path, body, headers);
+}
+
+test.for(microcephRows("Commands").flatMap(({ names }) => names))("%s", async (line) => {
+  await using api = await runServer();
+  if (line.endsWith("bootstrap")) api.operations.report = freshStatus();
+  const filled = line.replace("TOKEN", "t".repeat(20)).replace(/\.\/s3\.\w+/g, "Y2VydA==");
+  const words = [...filled.matchAll(/"([^"]*)"|\S+/g)].map(([word, quoted]) => quoted ?? word);
+  const io = new TestIo();
+  io.answers = ["", "", ""];
+  const { code, stderr } = await microceph(api.stateDir, words.slice(1), io);
+  expect(code, stderr).toBe(0);
+});
+
+test.for(microcephRows("API").flatMap((row) => row.names.map((call) => [call, row] as const)))(
+  "%s",
+  async ([call, { body, absent }]) => {
+    await using api = await runServer();
+    if (call === "POST /core/control") api.operations.report = freshStatus();
+    const reply = await send(api, call, body);
+    expect(reply.status, reply.body.error).toBe(absent ? 404 : 200);
+  },
+);
+
+test("MicroCloud finds a fresh node ready, and a member initialized also while Ceph is silent", async () => {
+  await using api = await runServer();
+  api.operations.report = { ...api.operations.report, health: null };
+  expect((await send(api, "GET /core/1.0")).body.metadata.ready).toBe(true);
+  api.operations.report = freshStatus();
+  expect((await send(api, "GET /core/1.0/ready")).status).toBe(200);
+  expect((await send(api, "GET /core/1.0")).body.metadata.ready).toBe(false);
+});
+
+test("a disk's removal keeps MicroCeph's two consents apart", async () => {
+  await using api = await runServer();
+  await send(api, "DELETE /1.0/disks/1", '{"osdid":1,"bypass_safety":false,"confirm_downgrade":true}');
+  expect(api.operations.inputOf("removeDisk")).toMatchObject({
+    osdid: 1,
+    bypass_safety_checks: false,
+    confirm_crush_downgrade: true,
+  });
+});
+
+test("refused maintenance is an error with its steps for the charm, and the job for others", async () => {
+  await using api = await runServer();
+  api.operations.maintenanceError = "not safe";
+  const enter = (agent: string) =>
+    send(api, "PUT /1.0/ops/maintenance/n2", '{"status":"maintenance"}', agent);
+  expect(await enter("python-requests/2.32.3")).toMatchObject({
+    status: 400,
+    body: {
+      error: "maintenance operations failed: [(not safe)]",
+      metadata: [{ action: expect.stringContaining("ok-to-stop"), error: "not safe" }],
+    },
+  });
+  expect((await enter("curl/8.5.0")).body.metadata).toMatchObject({
+    kind: "cluster.maintenance",
+    done: false,
+  });
+});
+
+describe("cluster sql", () => {
+  const ask = async (query: string) => {
+    await using api = await runServer();
+    return await microceph(api.stateDir, ["cluster", "sql", query, "--format", "csv"]);
+  };
+
+  test("joins tables by the members' ids", async () => {
+    const query =
+      "select name from disks join core_cluster_members m on m.id = member_id where name = 'n2' limit 1;";
+    expect(await ask(query)).toEqual({ code: 0, stdout: "n2\n", stderr: "" });
+  });
+
+  test.for(["core_token_records", "services", "config", "client_config", "remote", "host_tags"])(
+    "reads %s",
+    async (table) => {
+      expect((await ask(`SELECT count(*) FROM ${table}`)).stdout).toMatch(/^\d+\n$/);
+    },
+  );
+
+  test.for([
+    ["DELETE FROM core_token_records WHERE name = 'n4';", "microceph cluster token revoke"],
+    ["select 1; delete from disks", "microceph disk remove"],
+    ["with x as (select 1) delete from disks", "readonly"],
+    ["select * from nosuch", "no such table"],
+  ] as const)("refuses %s", async ([query, words]) => {
+    const { code, stderr } = await ask(query);
+    expect([code === 0, stderr]).toEqual([false, expect.stringContaining(words)]);
+  });
+});
