@@ -1,4 +1,4 @@
-import { existsSync, globSync, writeFileSync } from "node:fs";
+import { existsSync, globSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { LabError } from "./lab-error.ts";
 import type { NodeFiles } from "./layout.ts";
@@ -10,7 +10,10 @@ function offsetFile(files: NodeFiles): string {
 
 /** Set how many seconds the clock that the daemon and its children see is ahead of the machine's. */
 export function setClock(files: NodeFiles, seconds: number): void {
-  writeFileSync(offsetFile(files), `${seconds < 0 ? "" : "+"}${seconds}\n`);
+  // libfaketime ends or hangs a program that finds the file empty.
+  const next = `${offsetFile(files)}.next`;
+  writeFileSync(next, `${seconds < 0 ? "" : "+"}${seconds}\n`);
+  renameSync(next, offsetFile(files));
 }
 
 /**
