@@ -4,7 +4,7 @@ import { z } from "zod";
 const asPath = (text: z.ZodString): z.ZodString =>
   text
     .max(255, "it takes at most 255 characters")
-    .regex(/^\//, "it takes a path from the root: /home")
+    .regex(/^\//, { error: "it takes a path from the root: /home", abort: true })
     .regex(/^[^"\\\p{Cc}\p{Cs}\p{Zl}\p{Zp}]*$/u, "it takes no quotation marks, backslashes and line ends")
     .refine(
       (path) =>
@@ -47,7 +47,12 @@ function clientOf(typed: string): string {
 
 export const nfsSquash = z.enum(["none", "root", "all"]);
 /** Name of the service to its clients, as in MicroCeph. */
-export const nfsClusterId = z.string().regex(/^\w[\w.-]{1,61}\w$/);
+export const nfsClusterId = z
+  .string()
+  .regex(
+    /^\w[\w.-]{1,61}\w$/,
+    "it takes 3 to 63 letters (a to z), digits and '_', and between them '.' and '-'",
+  );
 /**
  * Which of a service's gateways one is to its clients. It moves to another host with all that they hold; never do two
  * have one at a time.

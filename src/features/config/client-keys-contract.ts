@@ -1,12 +1,10 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
 import type { Shape } from "../../api/contract/shape.ts";
+import { plainName } from "../../ids/label.ts";
 
 const clientKeyParams = z.strictObject({
-  client: z
-    .string()
-    .regex(/^[A-Za-z0-9._-]{1,100}$/)
-    .describe("with or without `client.`"),
+  client: plainName(100).describe("with or without `client.`"),
 });
 export const clientKeyRequest = z.strictObject({
   older: z

@@ -71,7 +71,7 @@ export const clientConfigRequest = z.strictObject({
   value: z
     .string()
     .max(32)
-    .regex(/^[A-Za-z0-9]+$/),
+    .regex(/^[A-Za-z0-9]+$/, "it takes letters and digits: true, 67108864"),
   host: z.string().min(1).max(253).default("*"),
   wait: z.boolean().default(true).describe("for MicroCeph's clients"),
 });
@@ -81,7 +81,7 @@ export const logLevel = z.object({ level: z.int().min(0).max(6) });
 export type LogLevel = Shape<typeof logLevel>;
 const logLevelRequest = z.strictObject({
   level: z
-    .union([z.string().max(16), z.int()])
+    .union([z.string().max(16), z.int()], "it takes 0 to 6, or the name of a level: debug")
     .describe("0 to 6, or panic, fatal, error, warning, info, debug, trace"),
 });
 

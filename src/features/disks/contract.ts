@@ -65,7 +65,7 @@ const device = z.string().max(1024).nullable();
 const addDisksRequest = z
   .strictObject({
     path: z
-      .union([z.string(), z.array(z.string().min(1)).max(1000)])
+      .union([z.string(), z.array(z.string().min(1)).max(1000)], "it takes a path, or a list of up to 1000")
       .default([])
       .describe("block devices, or one loop,SIZE,COUNT"),
     all_available: z.boolean().default(false).describe("every disk that is available"),

@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
 import { name, nodeReference, type Shape, text } from "../../api/contract/shape.ts";
+import { label } from "../../ids/label.ts";
 
 const level = z.enum(["osd", "host", "rack"]);
 const bytes = z.int().nonnegative();
@@ -44,10 +45,7 @@ export type Zone = Shape<typeof zone>;
 
 export const zoneRequest = z.strictObject({
   node: nodeReference,
-  zone: z
-    .string()
-    .regex(/^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/)
-    .nullable(),
+  zone: label.nullable(),
   consent: z.boolean().default(false).describe("let move what the plan says"),
 });
 /** Result of the job that sets a zone. */

@@ -2,6 +2,7 @@ import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
 import { name, type Shape, time } from "../../api/contract/shape.ts";
 import { ipAddress } from "../../ids/address.ts";
+import { plainName } from "../../ids/label.ts";
 import { presence } from "../mesh/contract.ts";
 
 const networks = z
@@ -17,10 +18,7 @@ export const bootstrapRequest = z.strictObject({
   monIp: ipAddress.optional(),
   publicNetwork: networks.optional(),
   clusterNetwork: networks.optional(),
-  availabilityZone: z
-    .string()
-    .regex(/^[a-zA-Z0-9_.-]{1,63}$/)
-    .optional(),
+  availabilityZone: plainName(63).optional(),
   v2Only: z.boolean().optional().describe("daemons speak the second messenger protocol alone"),
 });
 

@@ -2,15 +2,13 @@ import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
 import { name, type Shape, time } from "../../api/contract/shape.ts";
 import { ipAddress } from "../../ids/address.ts";
+import { label, plainName } from "../../ids/label.ts";
 
 /** Three hours, as in MicroCeph. */
 export const defaultTokenSeconds = 10_800;
 
 export const tokenRequest = z.strictObject({
-  name: z
-    .string()
-    .regex(/^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/)
-    .describe("name that the node gets"),
+  name: label.describe("name that the node gets"),
   expire_after: z
     .int()
     .min(10)
@@ -33,10 +31,7 @@ const tokenParams = z.strictObject({ name: z.string().min(1).max(63) });
 export const tokenJoinRequest = z.strictObject({
   token: z.string().min(16).max(2048),
   microcephIp: ipAddress.optional().describe("an address of this node, which must have it"),
-  availabilityZone: z
-    .string()
-    .regex(/^[a-zA-Z0-9_.-]{1,63}$/)
-    .optional(),
+  availabilityZone: plainName(63).optional(),
 });
 
 export const tokenEndpoints = {

@@ -1,13 +1,13 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
 import type { Shape } from "../../api/contract/shape.ts";
+import { ipAddress } from "../../ids/address.ts";
 import { nfsClient, nfsClusterId, nfsPath, nfsSquash, typedNfsClient, typedNfsPath } from "../../ids/nfs.ts";
 import { disableServiceRequest, enableGatewayRequest, placedReport } from "../services/contract.ts";
 
 export const enableNfsRequest = enableGatewayRequest.pick({ targets: true, count: true, zone: true }).extend({
   cluster_id: nfsClusterId.describe("name of the service; a host has the gateway of one"),
-  bind_address: z
-    .union([z.ipv4(), z.ipv6()])
+  bind_address: ipAddress
     .optional()
     .describe(
       "of the one target, or of this node; as before when it is left out, at first all of a host's; 0.0.0.0: all",

@@ -32,7 +32,7 @@ export const poolRequest = z.strictObject({
     .describe("default: Ceph chooses, and changes it with what it holds"),
   application: z
     .string()
-    .regex(/^[a-z][a-z0-9_-]{0,63}$/)
+    .regex(/^[a-z][a-z0-9_-]{0,63}$/, "it takes small letters, digits, '_' and '-', a letter first: rbd")
     .default("rbd")
     .describe("what it is for: rbd, cephfs, rgw or another word"),
   confirmed: z.boolean().default(false).describe("a single copy is meant"),

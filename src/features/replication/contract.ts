@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
 import { type Shape, text } from "../../api/contract/shape.ts";
+import { plainName } from "../../ids/label.ts";
 
 /** Names of sites, as MicroCeph has them. */
 export const siteName = z
@@ -30,8 +31,13 @@ const remoteRow = z.object({
 });
 export type RemoteRow = Shape<typeof remoteRow>;
 
-const poolName = z.string().regex(/^[A-Za-z0-9_.-]{1,128}$/);
-const imageName = z.string().regex(/^[A-Za-z0-9_.][A-Za-z0-9_.:+-]{0,127}$/);
+const poolName = plainName(128);
+const imageName = z
+  .string()
+  .regex(
+    /^[A-Za-z0-9_.][A-Za-z0-9_.:+-]{0,127}$/,
+    "it takes up to 128 letters (a to z), digits, '.' and '_'; after the first also ':', '+' and '-'",
+  );
 const resource = {
   pool: poolName,
   image: imageName.optional().describe("one image; left out: the whole pool"),

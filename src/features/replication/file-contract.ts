@@ -1,16 +1,17 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
 import { type Shape, text } from "../../api/contract/shape.ts";
+import { plainName } from "../../ids/label.ts";
 import { siteName } from "./contract.ts";
 
-const volume = z.string().regex(/^[A-Za-z0-9_.-]{1,128}$/);
+const volume = plainName(128);
 /** Of a file system: from its root, no part of it `.` or `..`. */
 const directory = z
   .string()
   .max(4096)
-  .regex(/^\/[^\0\n]*$/)
+  .regex(/^\/[^\0\n]*$/, "it takes a path from the root, in one line: /home")
   .refine((path) => !path.split("/").some((part) => part === "." || part === ".."), "a path from the root");
-const part = z.string().regex(/^[A-Za-z0-9_.-]{1,128}$/);
+const part = plainName(128);
 const what = {
   dir_path: directory.optional().describe("a folder"),
   subvolume: part.optional().describe("or a subvolume"),

@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
 import { name, nodeReference, type Shape, text } from "../../api/contract/shape.ts";
+import { labelWords } from "../../ids/label.ts";
 
 const port = z.int().min(1).max(65_535);
 /** PEM, or, as in MicroCeph, base64 of it. */
@@ -8,7 +9,7 @@ const pem = z.string().min(1).max(131_072);
 
 const zone = z
   .string()
-  .regex(/^(?:\*|[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?)$/)
+  .regex(/^(?:\*|[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?)$/, `${labelWords}; or * for any zone`)
   .describe('only there are those that nobody names; "*": anywhere; as before when it is left out');
 
 export const enableGatewayRequest = z.strictObject({

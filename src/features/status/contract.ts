@@ -84,7 +84,9 @@ export type Settings = Shape<typeof settings>;
 export const setting = z.object({ key: z.string(), value: z.string() });
 export type Setting = Shape<typeof setting>;
 const settingParams = z.strictObject({
-  key: z.string().regex(/^[a-z][a-z0-9_.-]{0,127}$/),
+  key: z
+    .string()
+    .regex(/^[a-z][a-z0-9_.-]{0,127}$/, "it takes small letters, digits, '.', '_' and '-': grace.service"),
 });
 const settingRequest = z.strictObject({ value: z.string().max(4096) });
 

@@ -2,6 +2,7 @@ import { z } from "zod";
 import { ipAddress } from "../../ids/address.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
+import { label } from "../../ids/label.ts";
 import type { AdmissionRequest } from "./admission-policy.ts";
 import type { Approval } from "./approval-policy.ts";
 import type { JoinToken, NodeFacts, OsdRemoval } from "./cluster-document.ts";
@@ -11,10 +12,12 @@ export const maxEntryLength = 64 * 1024;
 /** Entries of a kind that are looked at. */
 export const maxEntries = 2048;
 
-export const settingName = z.string().regex(/^[a-z][a-z0-9._-]{0,95}$/);
+export const settingName = z
+  .string()
+  .regex(/^[a-z][a-z0-9._-]{0,95}$/, "it takes up to 96 small letters, digits, '.', '_' and '-'");
 export const settingValue = z.string().max(4096);
 export const serviceName = z.string().regex(/^[a-z][a-z0-9._-]{0,95}$/);
-export const labelValue = z.string().regex(/^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/);
+export const labelValue = label;
 
 const time = z.iso.datetime({ offset: true });
 const peer = z.custom<PeerId>(isPeerId, "not a PeerId");
