@@ -81,7 +81,7 @@ labSuite("what is refused or interrupted", () => {
       [["waitready", "--timeout", "soon"]],
       [["disk", "add"]],
       [["disk", "add", "sdb"]],
-      [["disk", "add", "loop,1G"]],
+      [["disk", "add", "loop,1G,"]],
       [["disk", "add", "loop,1G,0"]],
       [["disk", "add", "loop,1G,101"]],
       [["disk", "add", "loop,1X,1"]],

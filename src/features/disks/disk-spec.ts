@@ -26,7 +26,7 @@ export function parseDiskSpec(spec: string): DiskSpec {
     }
     return { kind: "device", path: spec };
   }
-  const [, size = "", number = ""] = /^loop *,([^,]*), *([0-9]+) *$/.exec(spec) ?? [];
+  const [, size = "", number = "1"] = /^loop *,([^,]*)(?:, *([0-9]+) *)?$/.exec(spec) ?? [];
   const bytes = byteSize(size, "m");
   if (bytes === undefined)
     refuse(`"${spec.slice(0, 80)}" is not loop,SIZE,COUNT with SIZE like 4G and COUNT like 3`);

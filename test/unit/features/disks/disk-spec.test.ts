@@ -12,6 +12,7 @@ describe("what disk add takes", () => {
     ["loop,4GiB,1", { kind: "loop", sizeBytes: 4_294_967_296, count: 1 }],
     ["loop,4g,1", { kind: "loop", sizeBytes: 4_294_967_296, count: 1 }],
     ["loop,1.5G,1", { kind: "loop", sizeBytes: 1_610_612_736, count: 1 }],
+    ["loop,4GB", { kind: "loop", sizeBytes: 4_294_967_296, count: 1 }],
     // Whole MiB.
     ["loop,1.1G,1", { kind: "loop", sizeBytes: 1_180_696_576, count: 1 }],
     ["loop, 4 G, 1", { kind: "loop", sizeBytes: 4_294_967_296, count: 1 }],
@@ -22,7 +23,8 @@ describe("what disk add takes", () => {
 describe("what it refuses, with USAGE and the reason", () => {
   test.each([
     ["loop", "loop,SIZE,COUNT"],
-    ["loop,4G", "loop,SIZE,COUNT"],
+    ["loop,4G,", "loop,SIZE,COUNT"],
+    ["loop,3", "3M is no size"],
     ["loop,4G,3,", "loop,SIZE,COUNT"],
     ["loop,-4G,3", "loop,SIZE,COUNT"],
     ["loop,4X,3", "loop,SIZE,COUNT"],
