@@ -25,12 +25,18 @@ export function commonAddress(
     if (before !== null && canonicalAddress(before.vip) === vip) return { vip, prefix: before.prefix };
     const near = networks.flatMap((list) => list.split(",")).find((one) => addressIn([vip], one) !== null);
     const prefix = near === undefined ? undefined : subnetOf(near.trim())?.prefix;
-    if (prefix !== undefined) return { vip, prefix };
+    if (prefix !== undefined) return hostAddress(vip, String(prefix));
     throw new MicrocephError(
       "USAGE",
       `this node has no address beside ${vip}: give the bits of its network, too, as in ${vip}/${isIPv6(vip) ? 64 : 24}`,
     );
   }
+  return hostAddress(vip, bits);
+}
+
+/** Throws USAGE for an address that no host may have in its network. */
+function hostAddress(vip: string, bits: string): CommonAddress {
+  const text = `${vip}/${bits}`;
   const subnet = subnetOf(text);
   // Networks of one or two addresses have none for themselves (RFC 3021).
   const spare = subnet === undefined ? 0 : subnet.bytes.length * 8 - subnet.prefix;
@@ -40,6 +46,16 @@ export function commonAddress(
     (subnet.text === `${vip}/${subnet.prefix}` && spare > 1)
   ) {
     throw new MicrocephError("USAGE", `${text} is a network: choose an address in it that nobody uses`);
+  }
+  if (
+    !isIPv6(vip) &&
+    spare > 1 &&
+    (Buffer.from(vip.split(".").map(Number)).readUInt32BE() + 1) % 2 ** spare === 0
+  ) {
+    throw new MicrocephError(
+      "USAGE",
+      `${vip} is the broadcast address of ${subnet.text}: choose another that nobody uses`,
+    );
   }
   return { vip, prefix: subnet.prefix };
 }

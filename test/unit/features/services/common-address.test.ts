@@ -11,6 +11,8 @@ describe("the common address", () => {
     ["of IPv6", "fd00::10", 48],
     ["in Ceph's networks", "198.51.100.7", 25],
     ["of two", "192.0.2.10/31", 31],
+    ["the last of two", "192.0.2.11/31", 31],
+    ["in the middle of a wide one", "10.0.0.255", 16],
     ["of one", "192.0.2.10/32", 32],
   ])("has the bits of its network: %s", (_what, text, prefix) => {
     const before = { vip: "192.0.2.10", prefix: 24 };
@@ -28,6 +30,9 @@ describe("the common address", () => {
     ["198.51.101.7", "give the bits of its network, too, as in 198.51.101.7/24"],
     ["fd01::7", "as in fd01::7/64"],
     ["192.0.2.0/24", "is a network: choose an address in it"],
+    ["192.0.2.0", "is a network"],
+    ["192.0.2.63", "is the broadcast address of 192.0.2.0/26"],
+    ["192.0.2.255/24", "is the broadcast address"],
     ["192.0.2.10/0", "is a network"],
   ])("is not %s", (text, says) => {
     expect(() => commonAddress(text, null, networks)).toThrow(says);
