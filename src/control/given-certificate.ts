@@ -26,7 +26,11 @@ export function parseCertificate(
   if (leaf === undefined) throw usage("the private key is not that of the certificate");
   if (Date.parse(leaf.validTo) <= now) throw usage(`the certificate has run out on ${leaf.validTo}`);
   const chain = chainOf(leaf, certificates);
-  for (const one of chain) assertUsable(one);
+  for (const one of chain) {
+    assertUsable(one);
+    assertStrongHash(one);
+  }
+  assertKindOfKey(leaf);
   const pair = { certificate: chain.map(String).join(""), key: key.text };
   if (pair.certificate.length > longest) throw usage("the chain of the certificate is longer than 64 KiB");
   assertUsable(leaf, pair);
@@ -63,6 +67,26 @@ function assertUsable(certificate: X509Certificate, pair?: CertificatePair): voi
       : messageOf(error);
     throw usage(`gateways cannot use the certificate of ${nameOf(certificate)}: ${cause}`, error);
   }
+}
+
+/** Debian's OpenSSL 3.0 refuses these ("ca md too weak"), and so do clients. Nobody checks a root's own signature. */
+function assertStrongHash(certificate: X509Certificate): void {
+  const hash = /md5|sha1/i.exec(certificate.signatureAlgorithm ?? "")?.[0];
+  if (hash === undefined || certificate.subject === certificate.issuer) return;
+  throw usage(
+    `the certificate of ${nameOf(certificate)} is signed with ${hash.toUpperCase()}, which is too weak: have it signed with SHA-256, or leave it out of the chain`,
+  );
+}
+
+/** A gateway starts with DSA or another curve, and then fails every handshake (RFC 8446, section 4.2.3; RFC 8734). */
+function assertKindOfKey({ publicKey }: X509Certificate): void {
+  const curve = publicKey.asymmetricKeyDetails?.namedCurve;
+  const isKnown =
+    curve === undefined || /^(?:prime256v1|secp(?:384|521)r1|brainpoolP(?:256|384|512)r1)$/.test(curve);
+  if (isKnown && publicKey.asymmetricKeyType !== "dsa") return;
+  throw usage(
+    `TLS clients do not accept a ${curve ?? "DSA"} key: have a certificate made for an RSA or P-256 key`,
+  );
 }
 
 function certificatesIn(given: string): X509Certificate[] {

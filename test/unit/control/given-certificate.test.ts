@@ -62,6 +62,21 @@ describe("a certificate that people hand over", () => {
     expect(parseCertificate(given, now)).toEqual(pair);
   });
 
+  it("is refused where no client could connect, but not for how a root signed itself", () => {
+    made("koblitz", "middle", ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:secp256k1"]);
+    made("dated", "middle", [...curve, "-sha1"]);
+    made("ancient", null, [...curve, "-sha1"]);
+    made("heir", "ancient");
+    const parse = (name: string) => () =>
+      parseCertificate(
+        { certificate: text(`${name}.crt`) + text("ancient.crt"), key: text(`${name}.key`) },
+        now,
+      );
+    expect(parse("koblitz")).toThrow("do not accept a secp256k1 key");
+    expect(parse("dated")).toThrow("is signed with SHA1");
+    expect(parse("heir")).not.toThrow();
+  });
+
   it("is read from DER", () => {
     openssl("x509", "-in", "leaf.crt", "-outform", "der", "-out", "leaf.der");
     openssl("pkey", "-in", "leaf.key", "-outform", "der", "-out", "leaf.key.der");
