@@ -65,7 +65,10 @@ export async function wipeDisk(device: WritableDevice, deps: DiskDeps = systemDe
   // The label at the start goes last: a run that was interrupted is known by it, and is done again.
   await writeZeros(device, [endOfDevice(device.bytes), ...labelCopies]);
   for (const each of [...partitions, device]) {
-    await deps.run("wipefs", ["--all", "--force", "--quiet", each.path], { deadlineMs: programDeadlineMs });
+    const spared = each === device ? ["--types", "noceph_bluestore"] : [];
+    await deps.run("wipefs", ["--all", "--force", "--quiet", ...spared, each.path], {
+      deadlineMs: programDeadlineMs,
+    });
   }
   await writeZeros(device, [startOfDevice]);
 }

@@ -79,6 +79,19 @@ describe.skipIf(!hasLoopDevices)("before a device is written to", () => {
     });
   });
 
+  it("a disk is still known as the removed OSD's when its wipe ends after wipefs", async () => {
+    const disk = devices.add("sda");
+    devices.write(disk, bluestoreLabel(uuid, "main"));
+    const run: typeof runProgram = async (...call) => {
+      await runProgram(...call);
+      throw new Error("killed");
+    };
+    await expect(wipeDisk(await guard.toWipe(disk), { roots: devices.roots, run })).rejects.toThrow("killed");
+    expect(await guard.toErase(disk, { uuid, luks: [] })).not.toBeNull();
+    await wipe(disk);
+    expect(readFileSync(disk).every((byte) => byte === 0)).toBe(true);
+  });
+
   it("a whole disk that is an OSD keeps its partitions and volumes on it", async () => {
     const disk = devices.add("sda");
     const partition = devices.add("sda1", { on: ["sda"] });
