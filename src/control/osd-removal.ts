@@ -1,6 +1,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { CallOptions, CephCommands, OsdDump } from "../ceph/command/commands.ts";
 import { wholeWithout } from "../ceph/command/served-without.ts";
+import { rotationKeyPaths } from "../ceph/daemons/osd-encryption.ts";
 import { planRemoval, type RemovalMode, type RemovalStep } from "../ceph/plan/osd-removal.ts";
 import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
 import { osdId, type PeerId } from "../ids/ids.ts";
@@ -218,8 +219,10 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
   const purge: Executor = async (entry, signal) => {
     const { osd, uuid, keepId = false } = osdPurgeBody.parse(entry.body);
     const call = callOf(signal);
-    const gone = (): Outcome =>
-      done(keepId ? `osd.${osd} is ready to be replaced` : `osd.${osd} is out of Ceph`);
+    const gone = async (): Promise<Outcome> => {
+      for (const path of rotationKeyPaths(uuid)) await ceph().removeSecret(path, call);
+      return done(keepId ? `osd.${osd} is ready to be replaced` : `osd.${osd} is out of Ceph`);
+    };
     const there = inMap(await ceph().osdDump(call), osd, uuid);
     if (there === undefined) return gone();
     const unfit = await whyNot(there, keepId, call);

@@ -316,6 +316,7 @@ export class SimulatedCeph {
         write(`config rm ${who} ${key}`, () => void this.config.delete(`${who} ${key}`)),
       authGetOrCreate: keyFor,
       authRemove: (entity) => write(`auth rm ${entity}`, () => void this.keys.delete(entity)),
+      removeSecret: (key) => write(`config-key rm ${key}`, () => undefined),
     };
     return new Proxy(known, {
       get: (target, name) =>

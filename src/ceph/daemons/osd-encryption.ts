@@ -40,8 +40,8 @@ export interface EncryptedOsd {
 }
 
 /**
- * Where the monitors keep the key of an OSD. Ceph's own place: `osd purge` and `osd destroy` remove everything
- * below `dm-crypt/osd/UUID/` (ConfigKeyService::do_osd_destroy), and with the last copy of the key the data.
+ * Where the monitors keep the key of an OSD. Ceph's own place: `osd purge` and `osd destroy` remove the first
+ * key below `dm-crypt/osd/UUID/` (KVMonitor::do_osd_destroy), and with the last copy of the key the data.
  */
 export function keyPath(uuid: string): string {
   return `dm-crypt/osd/${uuid}/luks`;
@@ -55,6 +55,11 @@ function nextKeyPath(uuid: string): string {
 /** A key that was replaced and may still open devices. */
 function previousKeyPath(uuid: string): string {
   return `dm-crypt/osd/${uuid}/luks.previous`;
+}
+
+/** What an interrupted rotation leaves: these open the disk, too, and Ceph does not remove them with the OSD. */
+export function rotationKeyPaths(uuid: string): string[] {
+  return [nextKeyPath(uuid), previousKeyPath(uuid)];
 }
 
 /** The key of an OSD, made and stored before anything is encrypted with it: no data without a key in the store. */

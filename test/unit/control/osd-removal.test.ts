@@ -23,6 +23,7 @@ let answers: Record<string, boolean | null>;
 let placementGroups: string[];
 let states: Record<string, number>;
 let commands: string[];
+let removedKeys: string[];
 let given: number;
 /** The host does not answer. */
 let isAway: boolean;
@@ -39,6 +40,7 @@ const ceph = {
   status: async () => ({ pgs: { states, unfound: 0 } }),
   safeToDestroy: async () => answer("safe-to-destroy"),
   okToStop: async () => answer("ok-to-stop"),
+  removeSecret: async (path: string) => void removedKeys.push(path),
   run: async (words: readonly string[]) => {
     const said = words.join(" ");
     const question = words[1] ?? "";
@@ -98,6 +100,7 @@ beforeEach(() => {
   placementGroups = ["active+clean", "active+clean+scrubbing"];
   states = { "active+clean": 8 };
   commands = [];
+  removedKeys = [];
   given = 0;
   isAway = false;
   specs = {};
@@ -197,6 +200,15 @@ describe("decisions about OSDs that go", () => {
     weight = 2;
     expect(await carryOut(kinds.osdRefill, { weight: 0.5 })).toMatchObject({ state: "done" });
     expect(commands).toEqual([]);
+  });
+
+  it("remove the keys of an interrupted rotation with the OSD, and not before", async () => {
+    spec("drain");
+    await carryOut(kinds.osdPurge);
+    expect(removedKeys).toEqual([]);
+    answers = { "safe-to-destroy": true };
+    await carryOut(kinds.osdPurge);
+    expect(removedKeys).toEqual([`dm-crypt/osd/${uuid}/luks.next`, `dm-crypt/osd/${uuid}/luks.previous`]);
   });
 
   it("stop and purge what nothing depends on", async () => {
