@@ -17,6 +17,7 @@ import type { ClusterDocument } from "../../state/document/cluster-document.ts";
 import { removeKind } from "../../state/journal/members.ts";
 import { fsidOf } from "./cluster-facts.ts";
 import { osdHosts } from "./cluster-report.ts";
+import { withdrawInvitations } from "./invitations.ts";
 import type { MemberContext } from "./member-context.ts";
 import { callOffRemoval, returnedMembers } from "./returned-members.ts";
 
@@ -58,6 +59,7 @@ export class Departures {
     for (const peer of journal.tombstones().keys()) {
       if (isSpokenOf(view, peer) && !journal.members().has(peer)) document.forget(peer);
     }
+    withdrawInvitations(this.#runtime, (author) => journal.tombstones().has(author));
     if (!this.#deps.members().some(({ leaving }) => leaving !== null)) return [];
     // Seen from here only while decisions are made: whoever declared it dead may not look any more.
     for (const peer of returnedMembers(this.#runtime)) callOffRemoval(this.#runtime, peer);

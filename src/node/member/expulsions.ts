@@ -7,6 +7,7 @@ import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { Draft, Entry } from "../../state/journal/types.ts";
 import { askHolder } from "./ask-holder.ts";
+import { withdrawInvitations } from "./invitations.ts";
 import type { MemberContext } from "./member-context.ts";
 import { methods } from "./member-rpc.ts";
 
@@ -65,6 +66,8 @@ export async function takeJudgement(runtime: MemberContext, from: PeerId, body: 
     reason:
       leaving === null ? `${member.handle} stays: ${by} asks` : `${member.handle} must leave: ${by} asks`,
   };
+  // Those of all members: it could ask any of them for a token.
+  if (before === null) withdrawInvitations(runtime, () => true);
   await runtime.voter.decide(draft);
 }
 

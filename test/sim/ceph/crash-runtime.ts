@@ -17,7 +17,7 @@ export class SharedSpecs {
   readonly nodes: Record<PeerId, { osds: { uuid: string }[]; addresses: string[] }> = {};
 
   view() {
-    return { ...this, approvals: {}, services: {} };
+    return { ...this, approvals: {}, tokens: {}, services: {} };
   }
 
   setRemoval(uuid: string, spec: Pick<OsdRemoval, "osd" | "mode"> | null): void {

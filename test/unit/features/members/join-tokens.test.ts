@@ -11,6 +11,8 @@ import type { PeerId } from "../../../../src/ids/ids.ts";
 import { generateIdentity, type NodeIdentity } from "../../../../src/mesh/identity/node-identity.ts";
 import { hashOfToken, proveToken, tokenIdOf } from "../../../../src/mesh/identity/token-proof.ts";
 import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
+import { type DepartureDeps, Departures } from "../../../../src/node/member/departures.ts";
+import { takeJudgement } from "../../../../src/node/member/expulsions.ts";
 import { honourToken, tokenVerdicts } from "../../../../src/node/member/token-use.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
 import { cluster, facts, merge, peer, type TestNode, TestNodes } from "../../state/document/fixture.ts";
@@ -22,6 +24,7 @@ let one: TestNode;
 let two: TestNode;
 let entries: Entry[];
 let presence: string;
+let tombstones: Map<PeerId, object>;
 const identities = new Map<PeerId, NodeIdentity>();
 
 /** Of a member what its tokens need. */
@@ -32,7 +35,8 @@ function runtime({ self, document }: TestNode): ClusterRuntime {
   ]);
   return {
     ...{ self, document, options: { cluster: { id: cluster }, identity: identities.get(self) } },
-    journal: { members: () => members, entries: () => entries },
+    journal: { members: () => members, entries: () => entries, tombstones: () => tombstones },
+    voter: { decide: async () => undefined },
     presence: { stateOf: () => presence },
     publicNetwork: () => "10.0.0.0/24",
     wake: () => undefined,
@@ -43,6 +47,7 @@ beforeEach(async () => {
   now = start;
   presence = "alive";
   entries = [];
+  tombstones = new Map();
   nodes = new TestNodes();
   one = nodes.add({ now: () => now });
   two = nodes.add({ now: () => now });
@@ -240,5 +245,33 @@ describe("join tokens", () => {
     const token = writeToken({ v: 1, cluster, name: "a", at: ["10.0.0.1:1"], secret: "s".repeat(32) });
     expect(readToken(token).name).toBe("a");
     expect(() => readToken(token.slice(0, -6))).toThrow(/only a part/);
+  });
+});
+
+describe("what would let a removed member in again", () => {
+  let its: string;
+  let others: string;
+  const judged = (): string[] => Object.keys(two.document.view().approvals);
+
+  beforeEach(() => {
+    its = secretOf(make().token);
+    one.document.approve(peer(5));
+    one.document.deny(peer(6));
+    merge(one, two);
+    others = secretOf(issueToken(runtime(two), { name: "n4", seconds: 600, now }).token);
+  });
+
+  it("goes with it: its tokens and approvals, not its denials or the tokens of others", async () => {
+    tombstones.set(one.self, {});
+    const departures = new Departures(runtime(two), { members: () => [] } as unknown as DepartureDeps);
+    await departures.planner(new AbortController().signal, 1);
+    expect([honour(two, peer(7), its), honour(two, peer(8), others)]).toEqual([false, true]);
+    expect(judged()).toEqual([peer(6)]);
+  });
+
+  it("goes at once with --revoke, whoever made it", async () => {
+    await takeJudgement(runtime(two), two.self, { peer: one.self, leaving: "dead" });
+    expect([honour(two, peer(7), its), honour(two, peer(8), others)]).toEqual([false, false]);
+    expect(judged()).toEqual([peer(6)]);
   });
 });

@@ -18,7 +18,7 @@ function world(adopter: { readonly leaving: "moving" | null }) {
   const runtime = {
     self: third,
     document: {
-      view: () => ({ nodes, labels: {}, approvals: {}, removals: {} }),
+      view: () => ({ nodes, labels: {}, approvals: {}, tokens: {}, removals: {} }),
       setRemoval: (uuid: string, spec: unknown) => going.push([uuid, spec]),
     },
     presence: { stateOf: (peer: PeerId) => (peer === former ? "failed" : "alive") },

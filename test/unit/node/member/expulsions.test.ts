@@ -50,7 +50,7 @@ beforeEach(() => {
       entries: () => entries,
       members: () => new Map([n1, n2, n3].map((peer, n) => [peer, { handle: `n${n + 1}` }])),
     },
-    document: { view: () => ({ labels, settings: {} }) },
+    document: { view: () => ({ labels, settings: {}, tokens: {}, approvals: {} }) },
     presence: { stateOf: () => "alive" },
     quorum: { report: () => ({ holder }) },
     voter: { decide: async (draft: Draft) => decided(draft, "open") },
