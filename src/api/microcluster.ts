@@ -64,8 +64,9 @@ export function addMicrocluster(app: FastifyInstance, handlers: Handlers): void 
   route("GET", "/core/1.0/ready", async (_request, context) => {
     // MicroCloud waits for this before it founds or joins a cluster.
     if ((await handlers.server({}, context)).state !== "member") return {};
-    const { ready, waitingFor } = await handlers.ready({ timeout: 0, storage: false }, context);
-    if (!ready) throw new MicrocephError("NOT_READY", `Daemon is not ready yet: ${waitingFor ?? "starting"}`);
+    const { ready, deferred, waitingFor } = await handlers.ready({ timeout: 0, storage: false }, context);
+    if (!ready && !deferred)
+      throw new MicrocephError("NOT_READY", `Daemon is not ready yet: ${waitingFor ?? "starting"}`);
     return {};
   });
 
@@ -124,7 +125,7 @@ function read<Schema extends z.ZodType>(schema: Schema, body: unknown): z.output
 /** MicroCeph's words for how a cluster is made, as ours; an empty one is none. */
 function bootstrapOf({ address, config }: z.output<typeof control>): Shape<typeof bootstrapRequest> {
   const given = (key: string): string | undefined => config?.[key] || undefined;
-  const unknown = ["AdoptFSID", "DeferCeph"].find((key) => ![undefined, "false"].includes(given(key)));
+  const unknown = ["AdoptFSID"].find((key) => ![undefined, "false"].includes(given(key)));
   if (unknown !== undefined) throw new MicrocephError("USAGE", `${unknown} is not supported here`);
   const host = /^\[(.+)\]:\d+$|^([^:]+):\d+$/.exec(address);
   return {
@@ -134,6 +135,7 @@ function bootstrapOf({ address, config }: z.output<typeof control>): Shape<typeo
     clusterNetwork: given("ClusterNet"),
     availabilityZone: given("AvailabilityZone"),
     v2Only: given("V2Only") === "true",
+    ...(given("DeferCeph") === "true" ? { deferCeph: true } : {}),
   };
 }
 

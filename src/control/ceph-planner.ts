@@ -20,6 +20,7 @@ import { crushPlanner } from "./crush-planner.ts";
 import { bootstrapBody, kinds, lanes, laneWithout, monitorOutBody, renumberBody } from "./decisions.ts";
 import { failedHostsPlanner } from "./failed-hosts.ts";
 import { servicePlanner } from "./gateway-planner.ts";
+import { isDeferred } from "./origin.ts";
 import { placedDaemons } from "./placed-daemons.ts";
 import type { PlannedMember, PlannerDeps, PlannerOptions } from "./planner-deps.ts";
 import { wholeMaps } from "./renumber.ts";
@@ -91,7 +92,8 @@ export function cephPlanners(options: PlannerOptions, deps: PlannerDeps): Record
     const { self } = deps;
     const desired = desiredFor(members, voters);
     // Voters do not wait for Ceph, and Ceph is not asked while there is nothing to ask it about.
-    let plan = planQuorum({ self, members: desired.members, voters, ...noMonitors });
+    const votesOnly = isDeferred(deps.entries());
+    let plan = planQuorum({ self, members: desired.members, voters, votesOnly, ...noMonitors });
     let monmap: MonMap | null = null;
     const ceph = deps.ceph();
     const isAtRest = !moved && isSettled(deps, desired.members, voters, plan.target);

@@ -379,6 +379,12 @@ export const errorCodes = {
     meaning: "A recovery gives up what only the lost voters knew, so each of them must be named.",
     remedy: "Make sure that they are off and stay off, then name each with --lost.",
   },
+  PLACEMENT_REFUSED: {
+    http: 400,
+    exit: 4,
+    meaning: "A placement policy cannot be followed, or forbids this.",
+    remedy: "`GET /1.0/placement` shows the policy. Send another with PUT, or drop it with DELETE.",
+  },
   BACKUP_REFUSED: {
     http: 409,
     exit: 4,

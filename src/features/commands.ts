@@ -19,6 +19,7 @@ import { addMeshCommands } from "./mesh/commands.ts";
 import { addNetworkCommands } from "./networks/commands.ts";
 import { addNfsCommands } from "./nfs/commands.ts";
 import { disablePanels, enablePanels } from "./panels/commands.ts";
+import { addBootstrapCephCommand } from "./placement/commands.ts";
 import { addPoolCommands } from "./pools/commands.ts";
 import { addRecoveryCommands } from "./recovery/commands.ts";
 import { addExportCommand, addReplicationCommands } from "./replication/commands.ts";
@@ -51,6 +52,7 @@ export const commands: readonly Commands[] = [
   { below: "cluster", add: addExportCommand },
   { below: "cluster", add: addRemovalCommands },
   { below: "cluster", add: addFailureDomainCommands },
+  { below: "cluster", add: addBootstrapCephCommand },
   { below: "cluster", add: addSqlCommand },
   { words: ["disk"], add: addDiskCommands },
   { words: ["mesh"], add: addMeshCommands },

@@ -12,6 +12,7 @@ import { mesh } from "./mesh/feature.ts";
 import { networks } from "./networks/feature.ts";
 import { nfs } from "./nfs/feature.ts";
 import { panels } from "./panels/feature.ts";
+import { placement } from "./placement/feature.ts";
 import { pools } from "./pools/feature.ts";
 import { recovery } from "./recovery/feature.ts";
 import { replication } from "./replication/feature.ts";
@@ -29,6 +30,7 @@ const all = [
   why,
   doctor,
   members,
+  placement,
   maintenance,
   recovery,
   backup,

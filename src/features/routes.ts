@@ -12,6 +12,7 @@ import { meshRoutes } from "./mesh/routes.ts";
 import { networkRoutes } from "./networks/routes.ts";
 import { nfsRoutes } from "./nfs/routes.ts";
 import { panelRoutes } from "./panels/routes.ts";
+import { placementRoutes } from "./placement/routes.ts";
 import { poolRoutes } from "./pools/routes.ts";
 import { recoveryRoutes } from "./recovery/routes.ts";
 import { replicationRoutes } from "./replication/routes.ts";
@@ -31,6 +32,7 @@ export const routes = {
   ...whyRoutes,
   ...doctorRoutes,
   ...memberRoutes,
+  ...placementRoutes,
   ...maintenanceRoutes,
   ...recoveryRoutes,
   ...backupRoutes,

@@ -1,8 +1,8 @@
-import type { Endpoint } from "../api/contract/endpoint.ts";
+import type { Endpoint, InputOf } from "../api/contract/endpoint.ts";
 import type { MeshStatus } from "../features/mesh/contract.ts";
 import type { Endpoints } from "../features/routes.ts";
 import type { Condition } from "../features/status/contract.ts";
-import type { HandlersOf } from "./call.ts";
+import type { Call, HandlersOf } from "./call.ts";
 import type { JobKind } from "./define-job.ts";
 import type { Upkeep } from "./member/upkeep-task.ts";
 import type { NodeContext } from "./node-context.ts";
@@ -17,6 +17,7 @@ export interface AnyFeature {
   /** What its routes take and answer. */
   readonly endpoints: Readonly<Record<string, Endpoint>>;
   readonly handlers: object;
+  readonly guards?: Guards;
   /** Jobs that it begins, and takes up again after a crash. */
   readonly jobs?: readonly JobKind<never>[];
   /** What it sees to on a member. */
@@ -24,6 +25,11 @@ export interface AnyFeature {
   /** What a person should know of, each with a stable code. */
   readonly conditions?: (node: NodeContext, mesh: MeshStatus) => readonly Condition[];
 }
+
+/** What a feature checks before the routes of others are answered. Each throws a coded refusal, or changes nothing. */
+export type Guards = {
+  readonly [Name in keyof Endpoints]?: (input: InputOf<Endpoints[Name]>, call: Call) => void | Promise<void>;
+};
 
 export function endpointsOf(features: readonly AnyFeature[]): Endpoints {
   return Object.assign({}, ...features.map(({ endpoints }) => endpoints)) as Endpoints;

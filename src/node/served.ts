@@ -13,10 +13,17 @@ type AnyHandler = (input: unknown, call: Call) => unknown;
 /** What the daemon answers on its socket; nothing of it waits for another node but what says so in the table of routes. */
 export function served(daemon: NodeContext, features: readonly AnyFeature[], metrics: () => string): Served {
   const bound = features.flatMap(({ handlers }) =>
-    Object.entries(handlers as Record<string, AnyHandler>).map(([name, handler]) => [
-      name,
-      async (input: unknown, context: RequestContext) => handler(input, new Call(daemon, context)),
-    ]),
+    Object.entries(handlers as Record<string, AnyHandler>).map(([name, handler]) => {
+      const checks = features.flatMap(
+        ({ guards = {} }) => (guards as Record<string, AnyHandler>)[name] ?? [],
+      );
+      const answer = async (input: unknown, context: RequestContext): Promise<unknown> => {
+        const call = new Call(daemon, context);
+        for (const check of checks) await check(input, call);
+        return handler(input, call);
+      };
+      return [name, answer];
+    }),
   );
   return {
     endpoints: endpointsOf(features),

@@ -16,6 +16,7 @@ import { replaceKeyKind } from "../../src/state/journal/seals.ts";
 it("jobs keep their kinds: one that was begun is taken up by them, and scripts read them", () => {
   expect(features.flatMap(({ jobs = [] }) => jobs.map(({ kind }) => kind)).sort()).toEqual([
     "cluster.bootstrap",
+    "cluster.bootstrap-ceph",
     "cluster.join",
     "cluster.maintenance",
     "cluster.migrate",
@@ -37,6 +38,7 @@ it("jobs keep their kinds: one that was begun is taken up by them, and scripts r
     "failure-domain.set",
     "fs.remove",
     "monitors.rebuild",
+    "placement.follow",
     "pool.remove",
     "pool.replicas",
     "replication.demote",

@@ -30,6 +30,8 @@ export interface QuorumFacts {
   readonly voters: readonly PeerId[];
   /** Monitors in Ceph's monmap; null while Ceph is not there or does not answer. */
   readonly monitors: readonly Handle[] | null;
+  /** No monitor goes with a vote, so votes do not wait for Ceph. */
+  readonly votesOnly?: boolean;
   /** Monitors in quorum. */
   readonly monitorsInQuorum: readonly Handle[];
   /** Monitors that have been out of quorum for longer than the grace time. */
@@ -135,21 +137,23 @@ export function planQuorum(facts: QuorumFacts): QuorumPlan {
     const step = takeVoteFromLost(facts, seated, free, reasons);
     if (step) return planned(step);
   }
-  if (facts.monitors === null) {
+  if (facts.monitors === null && !facts.votesOnly) {
     reasons.push(monitorsSilent);
     return planned(null);
   }
   const monitors =
-    growMonitors(facts, entitled, staying.length, facts.monitors, target, reasons) ??
-    takeLostMonitor(facts, entitled, facts.monitors, target, reasons) ??
-    shrinkMonitors(facts, facts.monitors, target, reasons);
+    facts.monitors &&
+    (growMonitors(facts, entitled, staying.length, facts.monitors, target, reasons) ??
+      takeLostMonitor(facts, entitled, facts.monitors, target, reasons) ??
+      shrinkMonitors(facts, facts.monitors, target, reasons));
   if (monitors) return planned(monitors);
-  const voter = voterTooMany(facts, facts.monitors, target, reasons);
+  const voter = voterTooMany(facts, facts.monitors ?? [], target, reasons);
   if (voter?.peer === facts.self) {
     reasons.push("the holder of the lease loses its vote once another holds the lease");
     return { ...planned(null), handOver: true };
   }
-  if (!voter && reasons.length === 0) reasons.push(`${target} voters and monitors are seated`);
+  if (!voter && facts.monitors && reasons.length === 0)
+    reasons.push(`${target} voters and monitors are seated`);
   return planned(voter);
 }
 

@@ -1,6 +1,7 @@
 import type { Shape } from "../../api/contract/shape.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { canonicalAddress } from "../../ids/address.ts";
+import type { Json } from "../../ids/json.ts";
 import { checkNetworks, networkAlone, ownNetworks } from "../../mesh/membership/public-network.ts";
 import { untilFirstMonitor } from "../../node/ceph-wait.ts";
 import { defineJob, type NodeWork } from "../../node/define-job.ts";
@@ -26,6 +27,22 @@ export function checkBootstrap(
     const text = state === "claimed" || state === "founding" ? "is claimed already" : "Database is online";
     throw new MicrocephError("ALREADY_INITIALIZED", `Unable to initialize cluster: ${text}`);
   }
+  const { deferCeph, monIp, publicNetwork, clusterNetwork, v2Only } = request;
+  if (deferCeph && (monIp ?? publicNetwork ?? clusterNetwork ?? v2Only)) {
+    throw new MicrocephError(
+      "USAGE",
+      "with --defer-ceph, give Ceph's network options to `microceph cluster bootstrap-ceph`",
+    );
+  }
+  checkHost(daemon, request, isThere);
+}
+
+/** Throws where this host lacks the programs, addresses or networks for a first monitor. */
+export function checkHost(
+  daemon: NodeContext,
+  request: BootstrapRequest,
+  isThere: (program: Program) => boolean = isInstalled,
+): void {
   const missing = (["ceph-mon", "etcd"] as const).filter((program) => !isThere(program));
   if (missing.length > 0) {
     const are = missing.length === 1 ? "is" : "are";
@@ -48,7 +65,7 @@ export function checkBootstrap(
 }
 
 /** The own subnet that an address lies in. */
-function networkOf(daemon: NodeContext, address: string | undefined): string | undefined {
+export function networkOf(daemon: NodeContext, address: string | undefined): string | undefined {
   if (address === undefined) return undefined;
   const networks = ownNetworks(interfaceFacts(daemon.settings.interfaces));
   return networks.find((network) => addressIn([address], network) !== null);
@@ -63,24 +80,41 @@ export const bootstrapJob = defineJob({
 });
 
 async function bootstrapAlone(request: BootstrapRequest, tools: NodeWork): Promise<object> {
-  const { daemon } = tools;
-  if (daemon.cluster === null) {
-    await assertPortFree(daemon.settings.meshPort);
-    tools.report(5, "founding a cluster of this node alone");
-    found(daemon, request);
-    await daemon.settled();
-  }
-  const cluster = daemon.cluster as MemberContext | null;
-  if (cluster === null) throw new MicrocephError("INTERNAL", "the cluster did not start");
-  const fsid = await untilFirstMonitor(cluster, tools);
+  const { deferCeph } = request;
+  const cluster = await foundAlone(request, deferCeph ? { origin: { deferCeph } } : {}, tools);
+  if (deferCeph) await untilMember(tools);
+  const fsid = deferCeph ? null : await untilFirstMonitor(cluster, tools);
   if (request.availabilityZone !== undefined) {
-    cluster.document.setLabels(daemon.identity.peerId, { zone: request.availabilityZone });
+    cluster.document.setLabels(tools.daemon.identity.peerId, { zone: request.availabilityZone });
   }
   return { cluster: cluster.options.cluster.id, fsid };
 }
 
+/** Until the founder has admitted itself. */
+export async function untilMember({ daemon, signal }: NodeWork): Promise<void> {
+  while (daemon.membership.lifecycle.state !== "member") await daemon.events.next(signal, 200);
+}
+
+/** Found a cluster, unless this node has one. `ofCeph`: what the founder is told beyond networks. */
+export async function foundAlone(
+  request: BootstrapRequest,
+  ofCeph: Record<string, Json>,
+  tools: NodeWork,
+): Promise<MemberContext> {
+  const { daemon } = tools;
+  if (daemon.cluster === null) {
+    await assertPortFree(daemon.settings.meshPort);
+    tools.report(5, "founding a cluster of this node alone");
+    found(daemon, request, ofCeph);
+    await daemon.settled();
+  }
+  const cluster = daemon.cluster as MemberContext | null;
+  if (cluster === null) throw new MicrocephError("INTERNAL", "the cluster did not start");
+  return cluster;
+}
+
 /** Found it, or leave nothing of the request: another founding of this node must not take it for its own. */
-function found(daemon: NodeContext, request: BootstrapRequest): void {
+function found(daemon: NodeContext, request: BootstrapRequest, ofCeph: Record<string, Json>): void {
   const { store, membership } = daemon;
   // Another bootstrap, or a claim, came first: that one's request is not touched.
   if (membership.lifecycle.state !== "fresh") {
@@ -93,6 +127,7 @@ function found(daemon: NodeContext, request: BootstrapRequest): void {
     monIp: monIp === undefined ? null : canonicalAddress(monIp),
     clusterNetwork: request.clusterNetwork ?? null,
     v2Only: request.v2Only ?? false,
+    ...ofCeph,
   });
   try {
     membership.bootstrapAlone({

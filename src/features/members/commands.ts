@@ -5,7 +5,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import { clusterTable } from "./member-table.ts";
 import type { MigrationReply } from "./migration-contract.ts";
 
-interface BootstrapOptions {
+export interface BootstrapOptions {
   readonly name?: string;
   readonly microcephIp?: string;
   readonly monIp?: string;
@@ -13,6 +13,7 @@ interface BootstrapOptions {
   readonly clusterNetwork?: string;
   readonly availabilityZone?: string;
   readonly v2Only?: true;
+  readonly deferCeph?: true;
 }
 
 /** `microceph cluster …` */
@@ -34,10 +35,12 @@ export function addClusterCommands(program: Command, io: CliIo): void {
     .option("--cluster-network <cidr>", "network between the OSDs, a subnet of this node")
     .option("--availability-zone <zone>", "zone of this node: voters and monitors are spread over zones")
     .option("--v2-only", "daemons speak the second messenger protocol alone (port 3300)")
+    .option("--defer-ceph", "members only: Ceph waits for `microceph cluster bootstrap-ceph`")
     .action(async (options: BootstrapOptions, command: Command) => {
       const session = new Session(io, command);
       const { result } = await session.finish(await session.client.bootstrap(bootstrapFields(options)));
       await session.print(result, (done) => {
+        if (options.deferCeph) return "The cluster is founded. Next: microceph cluster bootstrap-ceph\n";
         const fsid =
           typeof done === "object" && done !== null && "fsid" in done ? ` (Ceph ${String(done.fsid)})` : "";
         return `The cluster is founded${fsid}. Next: microceph disk add …, microceph status\n`;
@@ -86,8 +89,18 @@ function bootstrapFields(options: BootstrapOptions): BootstrapOptions {
   for (const [field, value] of Object.entries(options)) {
     if (value === "") throw new MicrocephError("USAGE", `--${kebab(field)} was given without a value`);
   }
-  const { name, microcephIp, monIp, publicNetwork, clusterNetwork, availabilityZone, v2Only } = options;
-  const given = { name, microcephIp, monIp, publicNetwork, clusterNetwork, availabilityZone, v2Only };
+  const { name, microcephIp, monIp, publicNetwork, clusterNetwork, availabilityZone, v2Only, deferCeph } =
+    options;
+  const given = {
+    name,
+    microcephIp,
+    monIp,
+    publicNetwork,
+    clusterNetwork,
+    availabilityZone,
+    v2Only,
+    deferCeph,
+  };
   return Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
 }
 

@@ -20,6 +20,7 @@ export const bootstrapRequest = z.strictObject({
   clusterNetwork: networks.optional(),
   availabilityZone: plainName(63).optional(),
   v2Only: z.boolean().optional().describe("daemons speak the second messenger protocol alone"),
+  deferCeph: z.boolean().optional().describe("members only: Ceph waits for PUT /1.0/ceph/bootstrap"),
 });
 
 /** One row of `microceph cluster list`. */

@@ -37,6 +37,10 @@ export function addTokenCommands(cluster: Command, io: CliIo): void {
     .argument("<token>", "as `microceph cluster add` has printed it on a member")
     .option("--microceph-ip <address>", "an address of this node; Ceph uses the one in the cluster's network")
     .option("--availability-zone <zone>", "zone of this node: voters and monitors are spread over zones")
+    .option(
+      "--defer-ceph",
+      "has no effect: the cluster places daemons, by its placement policy if it has one",
+    )
     .action(async (token: string, { microcephIp, availabilityZone }: JoinOptions, command: Command) => {
       const session = new Session(io, command);
       const request = {

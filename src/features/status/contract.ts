@@ -18,6 +18,7 @@ export const readiness = z.object({
   ready: z.boolean(),
   /** As many OSDs are up as the largest pool (or the default size) has copies. */
   storage: z.boolean(),
+  deferred: z.boolean().optional().describe("it is a member of a cluster that waits for `bootstrap-ceph`"),
   waitingFor: text.nullable(),
 });
 export type Readiness = Shape<typeof readiness>;

@@ -1,3 +1,4 @@
+import { deferredText, isDeferred } from "../../control/origin.ts";
 import { nfsClusterOn } from "../../control/placed-spec.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Feature } from "../../node/feature.ts";
@@ -83,6 +84,9 @@ export const status: Feature<typeof endpoints> = {
 };
 
 function readiness({ cluster, membership }: NodeContext): Readiness {
+  if (isDeferred(cluster?.journal.entries() ?? [])) {
+    return { ready: false, storage: false, deferred: true, waitingFor: deferredText };
+  }
   const ready = cluster?.cephView.answers ?? false;
   return {
     ready,

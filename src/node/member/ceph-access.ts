@@ -33,9 +33,12 @@ export const fetchAccess: Upkeep = (member) => {
         if (cephNode.access !== null && !isSilent) return;
         const isFounded = entries.some(({ kind, state }) => kind === kinds.bootstrap && state === "done");
         const voter = member.voters().find((peer) => mesh.connected().includes(peer));
-        if (!isFounded || voter === undefined) return;
+        // An only voter has the secrets itself, also of a Ceph that it did not bootstrap.
+        if (!isFounded || (voter === undefined && (cephNode.access !== null || !member.voter.votes))) return;
         const said = cephAccess.parse(
-          await mesh.request(voter, methods.cephAccess, null, { deadlineMs: callMs, signal }),
+          voter === undefined
+            ? await member.cephAccess(signal)
+            : await mesh.request(voter, methods.cephAccess, null, { deadlineMs: callMs, signal }),
         );
         // Who was asked may not know of a change yet that is known here, and is followed once.
         const { publicNetwork, clusterNetwork } = networksOf(journal.entries()) ?? said;

@@ -2,6 +2,7 @@ import { z } from "zod";
 import type { QuorumMember } from "../../ceph/plan/quorum.ts";
 import { bootstrapBody, kinds, voterBody } from "../../control/decisions.ts";
 import { changedNetworks } from "../../control/networks.ts";
+import { bootstrapOf, foundKind, originOf } from "../../control/origin.ts";
 import { renumberingOf } from "../../control/renumber.ts";
 import { type EntryId, type Fsid, isPeerId, type PeerId } from "../../ids/ids.ts";
 import { type KeyStep, keyStepSchema, maxSuccession } from "../../mesh/identity/succession.ts";
@@ -10,8 +11,7 @@ import { replaceKeyKind } from "../../state/journal/seals.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import type { MemberContext } from "./member-context.ts";
 
-/** Kind of the first entry of every journal; its body names the founder and the public network. */
-export const foundKind = "cluster.found";
+export { foundKind };
 
 export interface FoundBody {
   readonly founder: PeerId;
@@ -89,7 +89,12 @@ export function everyVoter(entries: readonly Entry[]): ReadonlySet<PeerId> {
 export function networksOf(
   entries: readonly Entry[],
 ): { readonly publicNetwork: string; readonly clusterNetwork: string | null } | null {
-  return changedNetworks(entries) ?? renumberingOf(entries) ?? foundingOf(entries);
+  return changedNetworks(entries) ?? renumberingOf(entries) ?? lateBootstrap(entries) ?? foundingOf(entries);
+}
+
+/** A Ceph that is bootstrapped after the founding may have networks of its own. */
+function lateBootstrap(entries: readonly Entry[]): z.infer<typeof bootstrapBody> | undefined {
+  return originOf(entries).deferCeph ? bootstrapBody.safeParse(bootstrapOf(entries)?.body).data : undefined;
 }
 
 /** Kind of the first entry after a recovery. */

@@ -1,7 +1,9 @@
 import { randomUUID } from "node:crypto";
 import { z } from "zod";
 import type { Planner, Proposal } from "../../control/controller.ts";
-import { kinds, lanes } from "../../control/decisions.ts";
+import { bootstrapBody, kinds, lanes } from "../../control/decisions.ts";
+import { bootstrapOf, cephOrigin, originOf } from "../../control/origin.ts";
+import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { certificateMs, signCertificate } from "../../mesh/identity/certificate.ts";
 import type { ClusterKey } from "../../mesh/identity/cluster-key.ts";
@@ -21,7 +23,15 @@ const foundingRequest = z.object({
   monIp: z.string().nullable(),
   clusterNetwork: z.string().nullable(),
   v2Only: z.boolean().default(false),
+  origin: cephOrigin.optional(),
 });
+
+/** Where the document keeps which member is to bootstrap a deferred Ceph, and how. */
+export const firstMonitorService = "first-monitor";
+const firstMonitor = bootstrapBody
+  .pick({ address: true, publicNetwork: true, clusterNetwork: true })
+  .extend({ peer: z.custom<PeerId>(isPeerId), v2Only: z.boolean() });
+export type FirstMonitor = z.infer<typeof firstMonitor>;
 
 function specOf(runtime: MemberContext): z.infer<typeof foundingRequest> {
   const kept = foundingRequest.safeParse(runtime.deps.store.get(foundingRequestKey));
@@ -56,7 +66,7 @@ export function genesisPlanner(
       const reason = founded.acceptors.length === 0 ? "asked for by an operator" : "found by fresh nodes";
       const draft = {
         kind: foundKind,
-        body: { ...body, acceptors: [...body.acceptors] },
+        body: { ...body, acceptors: [...body.acceptors], ...specOf(runtime).origin } as Json,
         agent: null,
         reason,
       };
@@ -132,13 +142,13 @@ function welcome(runtime: MemberContext): void {
 }
 
 function bootstrapProposal(runtime: MemberContext): readonly Proposal[] {
-  const decided = runtime.journal
-    .entries()
-    .some(({ kind, state }) => kind === kinds.bootstrap && state !== "abandoned");
-  const founding = foundingOf(runtime.journal.entries());
+  const entries = runtime.journal.entries();
+  if (bootstrapOf(entries) !== undefined) return [];
+  if (originOf(entries).deferCeph) return deferredProposal(runtime);
+  const founding = foundingOf(entries);
   const desired = founding?.founder === runtime.self ? specOf(runtime).monIp : null;
   const address = desired ?? runtime.publicAddress(runtime.self);
-  if (decided || address === null) return [];
+  if (address === null) return [];
   const body = {
     fsid: randomUUID(),
     handle: runtime.handle,
@@ -149,6 +159,18 @@ function bootstrapProposal(runtime: MemberContext): readonly Proposal[] {
   };
   const reason = "a new cluster starts with one monitor";
   return [{ kind: kinds.bootstrap, body, agent: runtime.self, reason, lane: lanes.monitors }];
+}
+
+function deferredProposal(runtime: MemberContext): readonly Proposal[] {
+  const { document, journal } = runtime;
+  const asked = firstMonitor.safeParse(document.view().services[firstMonitorService]).data;
+  if (asked === undefined) return [];
+  const { peer, ...settings } = asked;
+  const handle = journal.members().get(peer)?.handle;
+  if (handle === undefined || runtime.isGone(peer)) return [];
+  const body = { fsid: randomUUID(), handle, ...settings };
+  const reason = `an operator asks for the first monitor on ${handle}`;
+  return [{ kind: kinds.bootstrap, body, agent: peer, reason, lane: lanes.monitors }];
 }
 
 function subjectOf(body: Json): Json {

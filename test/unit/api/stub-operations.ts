@@ -426,6 +426,22 @@ export class StubOperations implements Handlers {
     return this.#newJob("cluster.networks");
   }
 
+  async capabilities() {
+    return { supported: [] };
+  }
+  async bootstrapCeph(input: unknown) {
+    this.#note("bootstrapCeph", input);
+    return this.#newJob("cluster.bootstrap-ceph");
+  }
+  async placement() {
+    return { active: false, observed: [], bootstrap_state: "bootstrapped" as const };
+  }
+  async setPlacement() {
+    return this.#newJob("placement.follow");
+  }
+  clearPlacement() {
+    return this.placement();
+  }
   async migrate(input: unknown) {
     this.#note("migrate", input);
     this.jobResult = { source: "n1", destination: "n2", moved: ["voter", "mon"] };

@@ -105,6 +105,7 @@ const lines: Readonly<Record<string, string | { readonly line: string; readonly 
   "cluster list": "",
   "cluster rename": "n2 attic",
   "cluster migrate": "n1 n2",
+  "cluster bootstrap-ceph": "",
   "cluster sql": "SELECT*FROM(disks)",
   "cluster config list": "",
   "cluster config get": "osd_max_backfills",

@@ -1,0 +1,60 @@
+import { z } from "zod";
+import type { Endpoint } from "../../api/contract/endpoint.ts";
+import { name, nodeReference, type Shape } from "../../api/contract/shape.ts";
+import { bootstrapRequest } from "../members/contract.ts";
+
+const founding = bootstrapRequest.shape;
+
+export const cephBootstrapRequest = z.strictObject({
+  target: nodeReference.optional().describe("gets the first monitor; must be the member that answers"),
+  mon_ip: founding.monIp,
+  public_network: founding.publicNetwork,
+  cluster_network: founding.clusterNetwork,
+  availability_zone: founding.availabilityZone,
+  v2_only: founding.v2Only,
+  force: z.boolean().optional().describe("has no effect: an interrupted bootstrap goes on by itself"),
+});
+export type CephBootstrapRequest = Shape<typeof cephBootstrapRequest>;
+
+const nfsGateway = z.strictObject({ group_id: z.string().max(64), bind_address: z.string().max(64) });
+const roles = z.strictObject({
+  control: z.boolean().nullish().describe("monitor, manager and metadata server"),
+  rgw: z.boolean().nullish().describe("only stored, as in MicroCeph"),
+  nfs: z.array(nfsGateway).max(16).nullish().describe("only stored, as in MicroCeph"),
+  storage_eligible: z.boolean().nullish().describe("under a policy, only these members take new disks"),
+});
+
+export const placementPolicy = z.strictObject({
+  mode: z.literal("reconcile"),
+  members: z.record(nodeReference, roles).nullish(),
+});
+export type PlacementPolicy = Shape<typeof placementPolicy>;
+
+const placementStatus = z.object({
+  active: z.boolean(),
+  policy: placementPolicy.optional(),
+  observed: z.array(
+    z.object({ member: name, control: z.boolean(), rgw: z.boolean(), nfs: z.array(z.string()) }),
+  ),
+  bootstrap_state: z.enum(["not_bootstrapped", "in_progress", "bootstrapped"]),
+  bootstrap_target: z.string().optional(),
+  placement_refusal: z.string().optional().describe("where the monitors differ from the policy"),
+});
+export type PlacementStatus = Shape<typeof placementStatus>;
+
+export const placementEndpoints = {
+  capabilities: {
+    summary: "Which of MicroCeph's optional calls this daemon answers",
+    reply: z.object({ supported: z.array(z.string()) }),
+  },
+  bootstrapCeph: {
+    summary: "Bootstrap the Ceph of a cluster that was founded without; the job's result: {fsid}",
+    body: cephBootstrapRequest,
+  },
+  placement: { summary: "The placement policy, and what runs where", reply: placementStatus },
+  setPlacement: { summary: "Replace the placement policy, and follow it", body: placementPolicy },
+  clearPlacement: {
+    summary: "Drop the placement policy; daemons stay where they are",
+    reply: placementStatus,
+  },
+} as const satisfies Record<string, Endpoint>;

@@ -1,0 +1,38 @@
+import { deferredText, isDeferred } from "../../control/origin.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import type { Feature } from "../../node/feature.ts";
+import { bootstrapCephJob, checkCephBootstrap } from "./bootstrap-ceph.ts";
+import { placementEndpoints } from "./contract.ts";
+import { applyPolicy, placementJob, placementStatus, policyService, requireStorageRole } from "./policy.ts";
+
+/** For an orchestrator such as the Juju charm: members first, Ceph later, and each member's roles in one document. */
+export const placement: Feature<typeof placementEndpoints> = {
+  endpoints: placementEndpoints,
+  jobs: [bootstrapCephJob, placementJob],
+  conditions: ({ cluster }) =>
+    isDeferred(cluster?.journal.entries() ?? [])
+      ? [{ code: "CEPH_DEFERRED", severity: "warning", text: deferredText }]
+      : [],
+  guards: {
+    addDisks: (_, { cluster }) => {
+      if (isDeferred(cluster.journal.entries())) throw new MicrocephError("NOT_READY", deferredText);
+      requireStorageRole(cluster);
+    },
+  },
+  handlers: {
+    capabilities: () => ({
+      supported: ["deferred-ceph-bootstrap", "ceph-only-bootstrap", "declarative-placement"],
+    }),
+    bootstrapCeph: (request, { daemon, start }) => {
+      checkCephBootstrap(daemon, request);
+      return start(bootstrapCephJob, request);
+    },
+    placement: (_, { cluster }) => placementStatus(cluster),
+    setPlacement: (policy, { cluster, start }) =>
+      start(placementJob, { waits: applyPolicy(cluster, policy) }),
+    clearPlacement: (_, { cluster }) => {
+      cluster.document.setService(policyService, null);
+      return placementStatus(cluster);
+    },
+  },
+};
