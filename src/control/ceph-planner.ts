@@ -3,6 +3,7 @@ import type { MonMap } from "../ceph/command/commands.ts";
 import { isUnanswered } from "../ceph/command/words.ts";
 import { monitorAddresses, speakV2Only } from "../ceph/config/monitor-address.ts";
 import { movedMonitors, type PlacedMonitor, planRebuild, planRenumbering } from "../ceph/plan/moves.ts";
+import { planNamedMonitors } from "../ceph/plan/named-monitors.ts";
 import {
   monitorsSilent,
   planQuorum,
@@ -17,10 +18,18 @@ import type { Entry } from "../state/journal/types.ts";
 import type { Planner, Proposal } from "./controller.ts";
 import { countedSpec } from "./counted-spec.ts";
 import { crushPlanner } from "./crush-planner.ts";
-import { bootstrapBody, kinds, lanes, laneWithout, monitorOutBody, renumberBody } from "./decisions.ts";
+import {
+  bootstrapBody,
+  kinds,
+  lanes,
+  laneWithout,
+  monitorOutBody,
+  renumberBody,
+  takeOverBody,
+} from "./decisions.ts";
 import { failedHostsPlanner } from "./failed-hosts.ts";
 import { servicePlanner } from "./gateway-planner.ts";
-import { isDeferred } from "./origin.ts";
+import { isDeferred, isGuest, unlessGuest } from "./origin.ts";
 import { placedDaemons } from "./placed-daemons.ts";
 import type { PlannedMember, PlannerDeps, PlannerOptions } from "./planner-deps.ts";
 import { wholeMaps } from "./renumber.ts";
@@ -77,6 +86,7 @@ export function cephPlanners(options: PlannerOptions, deps: PlannerDeps): Record
 
   /** How many managers and metadata servers may run now: standby daemons wait while there is more to do. */
   function limitNow(members: readonly PlannedMember[], placed: readonly { readonly type: string }[]) {
+    if (isGuest(deps.entries())) return { mgr: 0, mds: 0 };
     if (isGrowing(members)) return firstDaemons;
     if (!hasNewcomer(members)) return { mgr: options.daemonLimit, mds: options.daemonLimit };
     const count = (type: string): number => placed.filter((one) => one.type === type).length;
@@ -92,10 +102,10 @@ export function cephPlanners(options: PlannerOptions, deps: PlannerDeps): Record
     const { self } = deps;
     const desired = desiredFor(members, voters);
     // Voters do not wait for Ceph, and Ceph is not asked while there is nothing to ask it about.
-    const votesOnly = isDeferred(deps.entries());
+    const votesOnly = isDeferred(deps.entries()) || isGuest(deps.entries());
     let plan = planQuorum({ self, members: desired.members, voters, votesOnly, ...noMonitors });
     let monmap: MonMap | null = null;
-    const ceph = deps.ceph();
+    const ceph = votesOnly ? null : deps.ceph();
     const isAtRest = !moved && isSettled(deps, desired.members, voters, plan.target);
     if (plan.next === null && ceph !== null && !isAtRest) {
       const quorum = await ceph
@@ -120,7 +130,6 @@ export function cephPlanners(options: PlannerOptions, deps: PlannerDeps): Record
     deps.explain("seats", [...desired.reasons, ...reasons, ...(next === null ? [] : [next.reason])]);
     if (plan.handOver) deps.handOver();
     if (next === null) return [];
-    if (next.kind === "monitor") return monmap === null ? [] : monitorProposals(next, monmap, members);
     const { peer, handle, reason } = next;
     if (next.kind === "voter") {
       return [{ kind: kinds.voter, body: { peer, handle }, agent: peer, reason, lane: lanes.votes }];
@@ -128,9 +137,7 @@ export function cephPlanners(options: PlannerOptions, deps: PlannerDeps): Record
     if (next.kind === "voter-out") {
       return [{ kind: kinds.voterOut, body: { peer, handle }, agent: null, reason, lane: lanes.votes }];
     }
-    if (monmap === null) return [];
-    const body = { peer, handle, monmapEpoch: monmap.epoch };
-    return [{ kind: kinds.monitorOut, body, agent: null, reason, lane: lanes.monitors }];
+    return monmap === null ? [] : monitorProposals(next, monmap, members);
   };
 
   /** Monitors, while votes are given. The planner `seats` does all the rest. */
@@ -161,6 +168,21 @@ export function cephPlanners(options: PlannerOptions, deps: PlannerDeps): Record
     return beside === null ? [] : monitorProposals(beside, monMap, members);
   };
 
+  /** Of an adopted Ceph, whose monitors do not go with the votes. */
+  const namedMonitors: Planner = async (signal) => {
+    const entries = deps.entries();
+    const ceph = isGuest(entries) ? deps.ceph() : null;
+    if (ceph === null) return [];
+    const members = deps.members();
+    const spec = countedSpec("mon", deps.services());
+    const ours = decidedMonitors(entries);
+    if (!members.some(({ peer, handle }) => (ours.has(handle) ? spec.off : spec.targets).includes(peer)))
+      return [];
+    const { quorum, monMap } = await ceph.quorumStatus({ deadlineMs: callMs, signal });
+    const step = planNamedMonitors({ members, spec, ours, quorum, monitors: monMap.monitors });
+    return step === null ? [] : monitorProposals(step, monMap, members);
+  };
+
   /** With what people have said of monitors by name. */
   function desiredFor(members: readonly PlannedMember[], voters: readonly PeerId[]) {
     const monitors = decidedMonitors(deps.entries());
@@ -169,6 +191,10 @@ export function cephPlanners(options: PlannerOptions, deps: PlannerDeps): Record
 
   function monitorProposals(step: QuorumStep, monmap: MonMap, members: readonly PlannedMember[]): Proposal[] {
     const { peer, handle, reason } = step;
+    if (step.kind === "monitor-out") {
+      const body = { peer, handle, monmapEpoch: monmap.epoch };
+      return [{ kind: kinds.monitorOut, body, agent: null, reason, lane: lanes.monitors }];
+    }
     const address = members.find((member) => member.peer === peer)?.address ?? null;
     if (address === null) {
       deps.explain("seats", [`${handle} has no address in the public network`]);
@@ -223,15 +249,16 @@ export function cephPlanners(options: PlannerOptions, deps: PlannerDeps): Record
 
   return {
     seats,
-    monitorsBeside,
+    monitorsBeside: unlessGuest(deps, monitorsBeside),
+    namedMonitors,
     daemons,
     gateways: servicePlanner("rgw", deps),
     ingress: servicePlanner("ingress", deps),
     nfs: servicePlanner("nfs", deps),
     mirrors: servicePlanner("rbd-mirror", deps),
     fileMirrors: servicePlanner("cephfs-mirror", deps),
-    crush: crushPlanner(options, deps),
-    failedHosts: failedHostsPlanner(deps),
+    crush: unlessGuest(deps, crushPlanner(options, deps)),
+    failedHosts: unlessGuest(deps, failedHostsPlanner(deps)),
   };
 }
 
@@ -328,6 +355,11 @@ export function placedMonitors(entries: readonly Entry[]): (PlacedMonitor & { re
     if (wholeMaps.includes(kind)) {
       monitors.clear();
       for (const { name, addresses } of renumberBody.parse(body).monitors) monitors.set(name, addresses);
+    } else if (kind === kinds.takeOver) {
+      const taken = takeOverBody.parse(body).monitors;
+      v2Only = speakV2Only(taken);
+      monitors.clear();
+      for (const { name, addresses } of taken) monitors.set(name, addresses);
     } else if (kind === kinds.bootstrap || kind === kinds.monitor) {
       const placed = placedBody.safeParse(body).data;
       if (placed === undefined) continue;

@@ -79,6 +79,10 @@ export const rebuildBody = renumberBody.extend({
   wish: z.string().max(64),
 });
 export type RebuildBody = z.infer<typeof rebuildBody>;
+/** An adopted Ceph is the cluster's own from now on, with these monitors. */
+export const takeOverBody = z.object({
+  monitors: z.array(renumberBody.shape.monitors.element.omit({ peer: true })).max(50),
+});
 /** The networks that Ceph's daemons are told from now on. */
 export const networksBody = renumberBody.pick({ publicNetwork: true, clusterNetwork: true }).extend({
   /** The request that it follows from. */
@@ -171,6 +175,7 @@ export const kinds = {
   voter: "quorum.voter",
   voterOut: "quorum.voter-out",
   bootstrap: "ceph.bootstrap",
+  takeOver: "ceph.take-over",
   monitor: "ceph.mon",
   monitorOut: "ceph.mon-out",
   renumber: "ceph.renumber",
@@ -204,6 +209,7 @@ export function laneOf(entry: Pick<Entry, "kind" | "body">): string {
     case kinds.voterOut:
       return lanes.votes;
     case kinds.bootstrap:
+    case kinds.takeOver:
     case kinds.monitor:
     case kinds.monitorOut:
       return lanes.monitors;

@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { Entry } from "../state/journal/types.ts";
-import { kinds } from "./decisions.ts";
+import type { Planner } from "./controller.ts";
+import { cephAccess, kinds } from "./decisions.ts";
 
 /** Kind of the first entry of every journal; its body names the founder and the public network. */
 export const foundKind = "cluster.found";
@@ -9,6 +10,8 @@ export const foundKind = "cluster.found";
 export const cephOrigin = z.object({
   /** Ceph waits for `cluster bootstrap-ceph`. */
   deferCeph: z.boolean().optional(),
+  /** Ceph ran before the cluster, with these monitors. */
+  adopted: cephAccess.pick({ fsid: true, monitors: true }).optional(),
 });
 
 export function originOf(entries: readonly Entry[]): z.infer<typeof cephOrigin> {
@@ -27,3 +30,14 @@ export function isDeferred(entries: readonly Entry[]): boolean {
 }
 
 export const deferredText = "the cluster has no Ceph yet: microceph cluster bootstrap-ceph";
+
+/** Whether Ceph is adopted and not taken over yet: then the cluster changes only what an operator names. */
+export function isGuest(entries: readonly Entry[]): boolean {
+  if (originOf(entries).adopted === undefined) return false;
+  return !entries.some(({ kind, state }) => kind === kinds.takeOver && state === "done");
+}
+
+/** For a planner that counts on all of Ceph being the cluster's own. */
+export function unlessGuest(journal: { entries(): readonly Entry[] }, planner: Planner): Planner {
+  return (signal, epoch) => (isGuest(journal.entries()) ? Promise.resolve([]) : planner(signal, epoch));
+}

@@ -77,6 +77,7 @@ it("decisions keep their kinds: the journal is read back for as long as the clus
     "ceph.pool-profile",
     "ceph.rekey",
     "ceph.renumber",
+    "ceph.take-over",
     "ceph.topology",
     "cluster.found",
     "cluster.key",

@@ -5,6 +5,7 @@ import type { CountedDaemon } from "../../ceph/plan/service-daemons.ts";
 import { decidedMonitors } from "../../control/ceph-planner.ts";
 import { countedSpec } from "../../control/counted-spec.ts";
 import { kinds, monitorOutBody } from "../../control/decisions.ts";
+import { isGuest } from "../../control/origin.ts";
 import { type PlacedDaemon, placedDaemons } from "../../control/placed-daemons.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { isMdsName } from "../../ids/ceph-name.ts";
@@ -59,7 +60,7 @@ export function wantCounted(
   const peers = members.map(({ id }) => id);
   const { targets, off } = specOf(cluster, type);
   const wanted = new Set([...targets, ...peers]);
-  const seats = type === "mon" ? monitorsByName(cluster) : Number.POSITIVE_INFINITY;
+  const seats = goesWithVote(cluster, type) ? monitorsByName(cluster) : Number.POSITIVE_INFINITY;
   if (wanted.size > seats) {
     const names = namedMembers(cluster).flatMap(({ id, name }) => (wanted.has(id) ? [name] : []));
     throw new MicrocephError(
@@ -95,8 +96,14 @@ export function unwantCounted(
   }
   const gone = [...off, ...peers];
   const names = members.map(({ name }) => name).join(", ");
-  if (type === "mon") checkMonitorsWithout(cluster, gone, names);
-  else {
+  if (goesWithVote(cluster, type)) checkMonitorsWithout(cluster, gone, names);
+  else if (type === "mon") {
+    if ((cluster.deps.cephNode.access?.monitors.length ?? 0) <= peers.length) {
+      throw new MicrocephError("DAEMON_NEEDED", `no monitor but that of ${names} would be left`, {
+        data: { type },
+      });
+    }
+  } else {
     const left = namedMembers(cluster).filter(
       ({ id, handle, alive }) => !gone.includes(id) && alive && running.get(handle)?.open === false,
     );
@@ -138,6 +145,11 @@ function monitorsByName(cluster: MemberContext): number {
     "with one or two members there is one monitor, which is needed; it can be moved: microceph cluster migrate",
     { data: { type: "mon" } },
   );
+}
+
+/** Monitors do, but for those of an adopted Ceph, whose number is the operator's. */
+function goesWithVote({ journal }: MemberContext, type: NamedDaemon): boolean {
+  return type === "mon" && !isGuest(journal.entries());
 }
 
 function stayingMembers(cluster: MemberContext): NamedMember[] {
@@ -226,7 +238,10 @@ export async function followCounted(
   /** A monitor that was named is there, and the one that gives way has not gone yet. */
   const isDoubled = (): boolean => {
     const seats = quorumSize(stayingMembers(cluster).length);
-    return service === "mon" && Math.max(placedOn(cluster, service).size, cluster.voters().length) > seats;
+    return (
+      goesWithVote(cluster, service) &&
+      Math.max(placedOn(cluster, service).size, cluster.voters().length) > seats
+    );
   };
   const left = (): NamedMember[] => {
     const placed = placedOn(cluster, service);
@@ -234,7 +249,7 @@ export async function followCounted(
       if (!peers.includes(id) || !alive) return false;
       if (isWanted) return placed.get(handle)?.open !== false;
       // The vote goes after the monitor.
-      return placed.has(handle) || (service === "mon" && cluster.voters().includes(id));
+      return placed.has(handle) || (goesWithVote(cluster, service) && cluster.voters().includes(id));
     });
   };
   for (let open = left(); open.length > 0 || isDoubled(); open = left()) {

@@ -1,4 +1,5 @@
 import { cephAccess, kinds } from "../../control/decisions.ts";
+import { originOf } from "../../control/origin.ts";
 import { lastRekey } from "../../control/rekey.ts";
 import { networksOf } from "./cluster-facts.ts";
 import { methods } from "./member-rpc.ts";
@@ -31,7 +32,9 @@ export const fetchAccess: Upkeep = (member) => {
         const isOutdated = rekey !== null && store.get(rekeyKey) !== rekey;
         const isSilent = isOutdated || steadyNow() - silentSince > silentMs;
         if (cephNode.access !== null && !isSilent) return;
-        const isFounded = entries.some(({ kind, state }) => kind === kinds.bootstrap && state === "done");
+        const isFounded =
+          originOf(entries).adopted !== undefined ||
+          entries.some(({ kind, state }) => kind === kinds.bootstrap && state === "done");
         const voter = member.voters().find((peer) => mesh.connected().includes(peer));
         // An only voter has the secrets itself, also of a Ceph that it did not bootstrap.
         if (!isFounded || (voter === undefined && (cephNode.access !== null || !member.voter.votes))) return;

@@ -194,8 +194,8 @@ export function votersToBe(entries: readonly Entry[]): PeerId[] {
   return [...new Set([...votersOf(entries), ...invited])];
 }
 
-/** Ceph's UUID once its bootstrap is decided and done. */
+/** Ceph's UUID once its bootstrap is decided and done, or it is adopted. */
 export function fsidOf(entries: readonly Entry[]): Fsid | null {
   const done = entries.find((entry) => entry.kind === kinds.bootstrap && entry.state === "done");
-  return done === undefined ? null : bootstrapBody.parse(done.body).fsid;
+  return done === undefined ? (originOf(entries).adopted?.fsid ?? null) : bootstrapBody.parse(done.body).fsid;
 }

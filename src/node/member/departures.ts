@@ -6,6 +6,7 @@ import { entityOf, keyedDaemons } from "../../ceph/daemons/keyed-daemon.ts";
 import { type DeparturePlan, planDepartures } from "../../ceph/plan/departure.ts";
 import type { QuorumMember } from "../../ceph/plan/quorum.ts";
 import type { Executor, Planner } from "../../control/controller.ts";
+import { isGuest } from "../../control/origin.ts";
 import { placedDaemons } from "../../control/placed-daemons.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { type Handle, isHandle, isPeerId, type PeerId } from "../../ids/ids.ts";
@@ -65,7 +66,8 @@ export class Departures {
     for (const peer of returnedMembers(this.#runtime)) callOffRemoval(this.#runtime, peer);
     const { ready, reasons, osds } = await this.#plan({ deadlineMs: this.#deps.callMs(), signal });
     this.#deps.explain("departures", reasons);
-    for (const { uuid, osd, mode } of osds) {
+    // In an adopted Ceph, OSDs below a member's name need not be the member's.
+    for (const { uuid, osd, mode } of isGuest(journal.entries()) ? [] : osds) {
       if (view.removals[uuid] === undefined) document.setRemoval(uuid, { osd, mode });
     }
     return ready.map(({ peer, handle, reason }) => ({
@@ -136,18 +138,17 @@ export class Departures {
     const ceph = this.#runtime.deps.cephNode.commands;
     if (ceph === null) return;
     const call = (): CallOptions => ({ deadlineMs: this.#deps.callMs(), signal });
+    const entries = this.#runtime.journal.entries();
+    const placed = placedDaemons(entries).filter((one) => one.handle === handle);
+    const isOurs = (type: string): boolean => !isGuest(entries) || placed.some((one) => one.type === type);
     // A manager or metadata server that stops to answer is replaced at once, not after its grace time.
-    for (const words of [
-      ["mgr", "fail", handle],
-      ["mds", "fail", handle],
-    ]) {
-      await runConfirmed(ceph, words, call()).catch((error: unknown) => {
+    for (const type of ["mgr", "mds"].filter(isOurs)) {
+      await runConfirmed(ceph, [type, "fail", handle], call()).catch((error: unknown) => {
         if (!isRefusal(error, "ENOENT") && !isRefusal(error, "EINVAL")) throw error;
       });
     }
-    for (const type of keyedDaemons) await ceph.authRemove(entityOf(type, handle), call());
-    const placed = placedDaemons(this.#runtime.journal.entries());
-    for (const { nfs } of placed.filter((one) => one.handle === handle)) {
+    for (const type of keyedDaemons.filter(isOurs)) await ceph.authRemove(entityOf(type, handle), call());
+    for (const { nfs } of placed) {
       if (nfs !== null) await ceph.authRemove(`client.${nfsUser(nfs)}`, call());
     }
   }

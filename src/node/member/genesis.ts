@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { z } from "zod";
 import type { Planner, Proposal } from "../../control/controller.ts";
-import { bootstrapBody, kinds, lanes } from "../../control/decisions.ts";
+import { bootstrapBody, bootstrapPayload, kinds, lanes } from "../../control/decisions.ts";
 import { bootstrapOf, cephOrigin, originOf } from "../../control/origin.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
@@ -16,6 +16,8 @@ import type { MemberContext } from "./member-context.ts";
 
 /** Name of the secret that holds the cluster's private key. */
 export const clusterKeySecret = "cluster-key";
+/** Name of the secret that holds the keys of `client.admin` and `mon.`. */
+export const cephSecret = "ceph";
 
 /** Where the store keeps what an operator asked of a bootstrap beyond its network. */
 export const foundingRequestKey = "founding-wish";
@@ -24,6 +26,8 @@ const foundingRequest = z.object({
   clusterNetwork: z.string().nullable(),
   v2Only: z.boolean().default(false),
   origin: cephOrigin.optional(),
+  /** Of a Ceph that is adopted. */
+  secrets: bootstrapPayload.optional(),
 });
 
 /** Where the document keeps which member is to bootstrap a deferred Ceph, and how. */
@@ -55,6 +59,8 @@ export function genesisPlanner(
       // First the key: a journal without the key that signs it could never grow.
       const { id, publicKey, privateKey } = key();
       await decider.ensureSecret(clusterKeySecret, () => ({ id, publicKey, privateKey }));
+      const { secrets } = specOf(runtime);
+      if (secrets !== undefined) await decider.ensureSecret(cephSecret, () => secrets);
       const body: FoundBody = {
         founder: runtime.self,
         name: cluster.name,
@@ -143,7 +149,7 @@ function welcome(runtime: MemberContext): void {
 
 function bootstrapProposal(runtime: MemberContext): readonly Proposal[] {
   const entries = runtime.journal.entries();
-  if (bootstrapOf(entries) !== undefined) return [];
+  if (bootstrapOf(entries) !== undefined || originOf(entries).adopted !== undefined) return [];
   if (originOf(entries).deferCeph) return deferredProposal(runtime);
   const founding = foundingOf(entries);
   const desired = founding?.founder === runtime.self ? specOf(runtime).monIp : null;

@@ -9,6 +9,7 @@ import { estimateMoves } from "../../control/crush-estimate.ts";
 import { type CephAccess, kinds, lanes, laneWithout } from "../../control/decisions.ts";
 import type { CephSecrets } from "../../control/executor-deps.ts";
 import { cephExecutors } from "../../control/executors.ts";
+import { isGuest, originOf, unlessGuest } from "../../control/origin.ts";
 import { removalPlanner } from "../../control/osd-removal.ts";
 import { keyMaker } from "../../control/renew-key.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
@@ -31,7 +32,7 @@ import { ClusterKeys } from "./cluster-keys.ts";
 import { Departures } from "./departures.ts";
 import { electorateKind, votersNamed, votersSetting } from "./electorate.ts";
 import { expelKind, expelledBy, judgementExecutor, spareKind, standDownPlanner } from "./expulsions.ts";
-import { bootstrapPlanner, genesisPlanner } from "./genesis.ts";
+import { bootstrapPlanner, cephSecret, genesisPlanner } from "./genesis.ts";
 import { keyReplacementExecutor, keyReplacementPlanner } from "./key-replacement.ts";
 import { isMaintained } from "./maintained.ts";
 import type { MemberContext } from "./member-context.ts";
@@ -54,7 +55,6 @@ export interface VoterControlDeps {
   readonly onKey: () => void;
 }
 
-const cephSecret = "ceph";
 const orderMs = 180_000;
 const voterMs = 60_000;
 const longestCallMs = 30_000;
@@ -240,11 +240,11 @@ export class VoterControl {
           },
           bootstrap: bootstrapPlanner(runtime),
           recovery: recoveryPlanner(runtime),
-          monitorRebuild: monitorRebuildPlanner(runtime),
-          networks: networksPlanner(runtime),
+          monitorRebuild: unlessGuest(journal, monitorRebuildPlanner(runtime)),
+          networks: unlessGuest(journal, networksPlanner(runtime)),
           lostVotes: () => this.#planLostVotes(),
           departures: departures.planner,
-          revocations: revocationPlanner(runtime),
+          revocations: unlessGuest(journal, revocationPlanner(runtime)),
           keyReplacement: keyReplacementPlanner(runtime),
           standDown: standDownPlanner(runtime, () => lease.resign()),
           removals,
@@ -254,6 +254,7 @@ export class VoterControl {
           ...executors,
           [removeKind]: departures.executor,
           [recoveredKind]: recoveryExecutor,
+          [kinds.takeOver]: judgementExecutor,
           [expelKind]: judgementExecutor,
           [spareKind]: judgementExecutor,
           [electorateKind]: judgementExecutor,
@@ -330,9 +331,13 @@ export class VoterControl {
     if (fsid === null) return null;
     const secrets = cephSecretsSchema.parse(await this.#deps.decider.getSecret(cephSecret));
     const map = await deps.cephNode.commands?.monMap({ deadlineMs: 3000, signal }).catch(() => undefined);
-    const monitors = map
-      ? map.monitors.map(({ name, addresses }) => ({ name, addresses: [...addresses] }))
-      : placedMonitors(journal.entries()).map(({ name, addresses }) => ({ name, addresses: [...addresses] }));
+    const entries = journal.entries();
+    // The journal does not follow the monitors of an adopted Ceph.
+    const seen = map ?? (isGuest(entries) ? (deps.cephNode.access ?? originOf(entries).adopted) : undefined);
+    const monitors = (seen?.monitors ?? placedMonitors(entries)).map(({ name, addresses }) => ({
+      name,
+      addresses: [...addresses],
+    }));
     // As they are after the waiting: what was decided meanwhile is followed once, and not to be taken back by this.
     const networks = networksOf(journal.entries());
     if (networks === null) return null;

@@ -937,3 +937,46 @@ describe("consent to moving data", () => {
     expect(again.at(-1)).toBe(options.crushPauseMs - 1_000);
   });
 });
+
+describe("an adopted Ceph", () => {
+  const adopted = { fsid: "00000000-1111-2222-3333-444444444444", monitors: [] };
+  async function proposed(): Promise<string[]> {
+    const plans = Object.values(planners()).map((one) => one(new AbortController().signal, 1));
+    return [...new Set((await Promise.all(plans)).flat().map(({ kind }) => kind))].sort();
+  }
+  beforeEach(() => {
+    entries = [entry("cluster.found", { adopted })];
+    nodes = 2;
+    monitors = ["n0", "n1", "n7"];
+  });
+
+  it("keeps monitors with members' names, and its rules, until the take-over", async () => {
+    hosts = ["n0", "n1", "n7"];
+    pools = [];
+    expect(await proposed()).toEqual([]);
+    entries.push(entry(kinds.takeOver, { monitors: monitors.map(placed) }));
+    expect(await proposed()).toEqual([kinds.daemon, kinds.failureDomain, kinds.monitorOut]);
+  });
+
+  it("loses a disabled monitor only if we made it, and the others have a quorum", async () => {
+    services = { mon: { targets: [peer(0)], off: [peer(1)] } };
+    expect(await proposed()).toEqual([]);
+    entries.push(seated("n1"));
+    expect(await proposed()).toEqual([kinds.monitorOut]);
+    out = ["n7"];
+    expect(await proposed()).toEqual([]);
+  });
+
+  it("gets no new monitor map when a member moves and the monitors are silent", async () => {
+    entries.push(seated("n0"));
+    addresses.set(0, "10.0.0.99");
+    silent = true;
+    expect([await proposed(), asked]).toEqual([[], []]);
+  });
+
+  it("does not keep the vote of a member that leaves", async () => {
+    [nodes, voters] = [3, [0, 1, 2]];
+    leaving.set(2, "moving");
+    expect(await proposed()).toEqual([kinds.voterOut]);
+  });
+});

@@ -6,7 +6,7 @@ import { Departures } from "../../../../src/node/member/departures.ts";
 const [former, anew, third] = ["former", "anew", "third"] as [PeerId, PeerId, PeerId];
 
 /** A host that was installed anew: osd.4 was adopted by it, osd.5 is on a disk that is gone; both lie in the old bucket. */
-function world(adopter: { readonly leaving: "moving" | null }) {
+function world(adopter: { readonly leaving: "moving" | null }, founding = {}) {
   const osd = (id: number) => ({ osd: id, path: `/dev/sd${id}`, uuid: `uuid-${id}` });
   const nodes = {
     [former]: { name: "n3", updatedAt: "1", osds: [osd(4), osd(5)] },
@@ -26,6 +26,7 @@ function world(adopter: { readonly leaving: "moving" | null }) {
       tombstones: () => new Map(),
       members: () => new Map(),
       entries: () => [
+        { kind: "cluster.found", body: founding },
         {
           kind: "ceph.bootstrap",
           state: "done",
@@ -74,6 +75,12 @@ describe("the OSDs of a dead member", () => {
     const { departures, going } = world({ leaving: null });
     expect(await departures.planner(never, 1)).toEqual([]);
     expect(going).toEqual([["uuid-5", { osd: 5, mode: "fewer-copies" }]]);
+  });
+
+  it("stay in an adopted Ceph, where others may have made them", async () => {
+    const adopted = { fsid: "00000000-1111-2222-3333-444444444444", monitors: [] };
+    const { departures, going } = world({ leaving: null }, { adopted });
+    expect([await departures.planner(never, 1), going]).toEqual([[], []]);
   });
 
   it("are to go with those that another member has, when that leaves, too", async () => {

@@ -1,0 +1,53 @@
+import type { Handle, PeerId } from "../../ids/ids.ts";
+import { hostOf, type PlacedMonitor } from "./moves.ts";
+import type { QuorumStep } from "./quorum.ts";
+import type { CountedSpec } from "./service-daemons.ts";
+
+interface Host {
+  readonly peer: PeerId;
+  readonly handle: Handle;
+  readonly alive: boolean;
+  readonly addresses: readonly string[];
+}
+
+export interface NamedMonitorFacts {
+  readonly members: readonly Host[];
+  readonly spec: CountedSpec;
+  /** Monitors that this cluster made. A name alone says nothing: others call monitors after hosts, too. */
+  readonly ours: ReadonlySet<string>;
+  readonly monitors: readonly PlacedMonitor[];
+  readonly quorum: readonly string[];
+}
+
+/** The monitor that has this host's name, or one of its addresses. */
+export function monitorOn(
+  host: { readonly handle: string; readonly addresses: readonly string[] },
+  monitors: readonly PlacedMonitor[],
+): PlacedMonitor | undefined {
+  return monitors.find(
+    ({ name, addresses }) =>
+      name === host.handle || addresses.some(({ address }) => host.addresses.includes(hostOf(address))),
+  );
+}
+
+/** The next change of the monitors of an adopted Ceph: only where an operator named a member, and only our own go. */
+export function planNamedMonitors({
+  members,
+  spec,
+  ours,
+  monitors,
+  quorum,
+}: NamedMonitorFacts): QuorumStep | null {
+  for (const member of members) {
+    const { peer, handle, alive } = member;
+    const isWanted = spec.targets.includes(peer) && alive && monitorOn(member, monitors) === undefined;
+    if (isWanted && quorum.length === monitors.length) {
+      return { kind: "monitor", peer, handle, reason: `mon is configured on ${handle}` };
+    }
+    const left = quorum.filter((name) => name !== handle).length;
+    if (spec.off.includes(peer) && ours.has(handle) && left * 2 > monitors.length - 1) {
+      return { kind: "monitor-out", peer, handle, reason: `mon is disabled on ${handle}` };
+    }
+  }
+  return null;
+}
