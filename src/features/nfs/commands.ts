@@ -59,6 +59,11 @@ export function addNfsCommands(program: Command, io: CliIo): void {
         (clean) => madeText(clean.made, clean.gateways),
         (all) => all.made,
       );
+      if (path === "/") return;
+      const isServed = (await session.client.fileSystems()).some(
+        (one) => one.name === fs && one.active.length > 0,
+      );
+      if (!isServed) session.tell({ fs, path }, uncheckedText);
     });
 
   exports
@@ -99,4 +104,8 @@ function madeText({ pseudo_path }: NfsExportRow, { wanted, nodes }: PlacedReport
   const { hostname, port } = new URL(first.url);
   const at = port === "" || port === "2049" ? "" : `-o port=${port} `;
   return `${pseudo_path} is exported. Mount it with:\n  mount -t nfs4 ${at}${shellWord(`${hostname}:${pseudo_path}`)} /mnt\n`;
+}
+
+function uncheckedText({ fs, path }: Pick<NfsExportRow, "fs" | "path">): string {
+  return `No metadata server serves ${fs} now, so ${path} was not looked up: gateways leave out a folder that does not exist.\n`;
 }

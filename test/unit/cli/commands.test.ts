@@ -730,6 +730,19 @@ describe("services", () => {
     expect((await run(api, "disable mgr --all")).code).toBe(2);
   });
 
+  test("an export says when no metadata server could look its folder up", async () => {
+    await using api = await runServer();
+    for (const active of [["n1"], []]) {
+      api.operations.fileSystemRows = api.operations.fileSystemRows.map((row) => ({
+        ...row,
+        name: "home",
+        active,
+      }));
+      const { stderr } = await run(api, "nfs export create /d --fs home --path /nowhere");
+      expect(stderr.includes("/nowhere was not looked up"), `active: ${active}`).toBe(active.length === 0);
+    }
+  });
+
   test("NFS gateways are wanted with a name, and folders exported through them", async () => {
     await using api = await runServer();
     await run(api, "enable nfs --cluster-id share");
