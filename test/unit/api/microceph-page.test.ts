@@ -1,6 +1,7 @@
 // Every command and call of docs/reference/microceph.md, through the real CLI and server.
 
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
+import { MicrocephError } from "../../../src/errors/microceph-error.ts";
 import { microcephRows } from "../../support/microceph-page.ts";
 import { microceph, TestIo } from "../cli/run-in-process.ts";
 import { type RawReply, type RunningServer, raw, runServer } from "./running-server.ts";
@@ -103,4 +104,18 @@ describe("cluster sql", () => {
     const { code, stderr } = await ask(query);
     expect([code === 0, stderr]).toEqual([false, expect.stringContaining(words)]);
   });
+});
+
+test.for([
+  ["removed", 0, 1],
+  ["member", 4, 0],
+] as const)("cluster join resets a node only if it was removed: %s", async ([state, exit, resets]) => {
+  await using api = await runServer();
+  const refusal = new MicrocephError("ALREADY_INITIALIZED", "no", { data: { state } });
+  vi.spyOn(api.operations, "joinByToken").mockRejectedValueOnce(refusal);
+  const { code } = await microceph(api.stateDir, `cluster join ${"t".repeat(20)}`);
+  const asked = api.operations.calls
+    .filter(({ operation }) => operation === "reset")
+    .map(({ input }) => input);
+  expect([code, asked]).toEqual([exit, Array(resets).fill({ keep_disks: false })]);
 });
