@@ -3,7 +3,7 @@ import type { PeerId } from "../ids/ids.ts";
 import type { Json } from "../ids/json.ts";
 import type { DaemonBody } from "./decisions.ts";
 import { settingsOf } from "./placed-daemons.ts";
-import { specFor } from "./placed-spec.ts";
+import { specFor, specOn } from "./placed-spec.ts";
 
 /** Milliseconds between looks at the document while a host works on a decision. */
 const lookMs = 500;
@@ -16,7 +16,8 @@ export function isStillWanted(
 ): boolean {
   if (body.type === "mgr" || body.type === "mds") return true;
   const spec = specFor(body.type, services);
-  if (spec === null || settingsOf(spec) !== settingsOf(body)) return false;
+  if (spec === null || settingsOf(host === null ? spec : specOn(spec, host)) !== settingsOf(body))
+    return false;
   return spec.count > 0 || host === null || spec.targets.includes(host);
 }
 

@@ -1,6 +1,8 @@
 import { beforeEach, describe, expect, it } from "vitest";
+import { daemonBody } from "../../../../src/control/decisions.ts";
 import { exportKey, shownExports } from "../../../../src/control/nfs-exports.ts";
 import { type Spec, specFor, specOn } from "../../../../src/control/placed-spec.ts";
+import { isStillWanted } from "../../../../src/control/still-wanted.ts";
 import {
   createExport,
   exportConditions,
@@ -10,6 +12,7 @@ import {
   unwantNfs,
   wantNfs,
 } from "../../../../src/features/nfs/nfs.ts";
+import { peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { Daemon } from "../../../../src/node/daemon.ts";
 import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
@@ -194,6 +197,19 @@ describe("two NFS clusters", () => {
     expect(told()).toEqual(["one 2050", "two 2049"]);
     wantNfs(daemon, { cluster_id: "two", targets: ["n2"], bind_port: 2051 });
     expect(told()).toEqual(["one 2050", "two 2051"]);
+  });
+
+  it("are placed with what each host is told", () => {
+    const body = daemonBody.parse({
+      type: "nfs",
+      handle: "n2",
+      cluster: "two",
+      port: 2049,
+      bind: null,
+      minVersion: 1,
+      rank: 1,
+    });
+    expect([second, self].map((host) => isStillWanted(body, peerId(host), services))).toEqual([true, false]);
   });
 
   it("take no host from each other", () => {
