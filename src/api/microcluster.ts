@@ -1,6 +1,7 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { z } from "zod";
 import { MicrocephError } from "../errors/microceph-error.ts";
+import { adoptRequest } from "../features/adopt/contract.ts";
 import type { bootstrapRequest, ClusterMember } from "../features/members/contract.ts";
 import { defaultTokenSeconds, tokenRequest } from "../features/members/token-contract.ts";
 import type { Job } from "./contract/jobs.ts";
@@ -17,6 +18,9 @@ const control = z.object({
   name: z.string().max(256).default(""),
   config: z.record(z.string().max(64), z.string().max(4096)).nullish(),
 });
+
+const { fsid, monHosts, adminKey } = adoptRequest.shape;
+const adoption = z.object({ AdoptFSID: fsid, AdoptMonHosts: monHosts, AdoptAdminKey: adminKey });
 
 const token = tokenRequest.extend({
   /** Nanoseconds, as Go has them; so few that they can only be seconds are those. */
@@ -83,6 +87,16 @@ export function addMicrocluster(app: FastifyInstance, handlers: Handlers): void 
       throw new MicrocephError("ALREADY_INITIALIZED", "Unable to initialize cluster: Database is online");
     }
     const settings = bootstrapOf(asked);
+    if (asked.bootstrap && asked.config?.AdoptFSID) {
+      const {
+        AdoptFSID: fsid,
+        AdoptMonHosts: monHosts,
+        AdoptAdminKey: adminKey,
+      } = read(adoption, asked.config);
+      const request = read(adoptRequest.strip(), { ...settings, fsid, monHosts, adminKey });
+      await ended(await handlers.adoptCluster(request, context), context);
+      return {};
+    }
     await ended(
       asked.bootstrap
         ? await handlers.bootstrap(settings, context)
@@ -125,8 +139,6 @@ function read<Schema extends z.ZodType>(schema: Schema, body: unknown): z.output
 /** MicroCeph's words for how a cluster is made, as ours; an empty one is none. */
 function bootstrapOf({ address, config }: z.output<typeof control>): Shape<typeof bootstrapRequest> {
   const given = (key: string): string | undefined => config?.[key] || undefined;
-  const unknown = ["AdoptFSID"].find((key) => ![undefined, "false"].includes(given(key)));
-  if (unknown !== undefined) throw new MicrocephError("USAGE", `${unknown} is not supported here`);
   const host = /^\[(.+)\]:\d+$|^([^:]+):\d+$/.exec(address);
   return {
     microcephIp: host?.[1] ?? host?.[2],

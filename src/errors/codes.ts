@@ -385,6 +385,18 @@ export const errorCodes = {
     meaning: "A placement policy cannot be followed, or forbids this.",
     remedy: "`GET /1.0/placement` shows the policy. Send another with PUT, or drop it with DELETE.",
   },
+  ADOPTION_REFUSED: {
+    http: 400,
+    exit: 4,
+    meaning: "The Ceph to adopt does not answer, or is not as described. Nothing has changed.",
+    remedy: "Compare with `ceph fsid`, `ceph mon dump` and `ceph auth get client.admin` on one of its hosts.",
+  },
+  CEPH_NOT_OURS: {
+    http: 409,
+    exit: 4,
+    meaning: "The cluster has adopted this Ceph, and leaves alone what it does not run.",
+    remedy: "Use the tools that made the daemon.",
+  },
   BACKUP_REFUSED: {
     http: 409,
     exit: 4,

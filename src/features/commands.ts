@@ -1,6 +1,7 @@
 import type { Command } from "commander";
 import { addCompletionCommand } from "../cli/completion-command.ts";
 import type { CliIo } from "../cli/io.ts";
+import { addAdoptCommands } from "./adopt/commands.ts";
 import { addBackupCommands } from "./backup/commands.ts";
 import { addClientCommands, addConfigCommands, addLogCommands } from "./config/commands.ts";
 import { addDiskCommands } from "./disks/commands.ts";
@@ -53,6 +54,7 @@ export const commands: readonly Commands[] = [
   { below: "cluster", add: addRemovalCommands },
   { below: "cluster", add: addFailureDomainCommands },
   { below: "cluster", add: addBootstrapCephCommand },
+  { below: "cluster", add: addAdoptCommands },
   { below: "cluster", add: addSqlCommand },
   { words: ["disk"], add: addDiskCommands },
   { words: ["mesh"], add: addMeshCommands },

@@ -1,4 +1,5 @@
 import type { AnyFeature, Feature } from "../node/feature.ts";
+import { adopt } from "./adopt/feature.ts";
 import { backup } from "./backup/feature.ts";
 import { config } from "./config/feature.ts";
 import { disks } from "./disks/feature.ts";
@@ -31,6 +32,7 @@ const all = [
   doctor,
   members,
   placement,
+  adopt,
   maintenance,
   recovery,
   backup,

@@ -1,4 +1,5 @@
 import type { EndpointOf } from "../api/route.ts";
+import { adoptRoutes } from "./adopt/routes.ts";
 import { backupRoutes } from "./backup/routes.ts";
 import { configRoutes } from "./config/routes.ts";
 import { diskRoutes } from "./disks/routes.ts";
@@ -33,6 +34,7 @@ export const routes = {
   ...doctorRoutes,
   ...memberRoutes,
   ...placementRoutes,
+  ...adoptRoutes,
   ...maintenanceRoutes,
   ...recoveryRoutes,
   ...backupRoutes,

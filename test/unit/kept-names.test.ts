@@ -15,6 +15,7 @@ import { replaceKeyKind } from "../../src/state/journal/seals.ts";
 
 it("jobs keep their kinds: one that was begun is taken up by them, and scripts read them", () => {
   expect(features.flatMap(({ jobs = [] }) => jobs.map(({ kind }) => kind)).sort()).toEqual([
+    "cluster.adopt",
     "cluster.bootstrap",
     "cluster.bootstrap-ceph",
     "cluster.join",

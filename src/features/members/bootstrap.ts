@@ -22,11 +22,7 @@ export function checkBootstrap(
   request: BootstrapRequest,
   isThere: (program: Program) => boolean = isInstalled,
 ): void {
-  const { state } = daemon.membership.lifecycle;
-  if (state !== "fresh") {
-    const text = state === "claimed" || state === "founding" ? "is claimed already" : "Database is online";
-    throw new MicrocephError("ALREADY_INITIALIZED", `Unable to initialize cluster: ${text}`);
-  }
+  checkFresh(daemon);
   const { deferCeph, monIp, publicNetwork, clusterNetwork, v2Only } = request;
   if (deferCeph && (monIp ?? publicNetwork ?? clusterNetwork ?? v2Only)) {
     throw new MicrocephError(
@@ -35,6 +31,15 @@ export function checkBootstrap(
     );
   }
   checkHost(daemon, request, isThere);
+}
+
+/** Throws ALREADY_INITIALIZED. */
+export function checkFresh(daemon: NodeContext): void {
+  const { state } = daemon.membership.lifecycle;
+  if (state !== "fresh") {
+    const text = state === "claimed" || state === "founding" ? "is claimed already" : "Database is online";
+    throw new MicrocephError("ALREADY_INITIALIZED", `Unable to initialize cluster: ${text}`);
+  }
 }
 
 /** Throws where this host lacks the programs, addresses or networks for a first monitor. */

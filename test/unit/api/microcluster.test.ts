@@ -61,6 +61,14 @@ describe("a client of microcluster", () => {
     expect((await send(api, "POST", "/core/control", { ...asked, name: "n9" })).status).toBe(400);
     const adopted = { ...asked, config: { ...config, AdoptFSID: "x" } };
     expect((await send(api, "POST", "/core/control", adopted)).body.error).toContain("AdoptFSID");
+    const fsid = "00000000-1111-2222-3333-444444444444";
+    const adoption = { ...config, AdoptFSID: fsid, AdoptMonHosts: "10.0.0.7,10.0.0.8", AdoptAdminKey: "key" };
+    expect((await send(api, "POST", "/core/control", { ...asked, config: adoption })).status).toBe(200);
+    expect(api.operations.inputOf("adoptCluster")).toMatchObject({
+      fsid,
+      monHosts: "10.0.0.7,10.0.0.8",
+      adminKey: "key",
+    });
     expect((await send(api, "POST", "/core/control", {})).status).toBe(400);
   });
 

@@ -442,6 +442,10 @@ export class StubOperations implements Handlers {
   clearPlacement() {
     return this.placement();
   }
+  async adoptCluster(input: unknown) {
+    this.#note("adoptCluster", input);
+    return this.#newJob("cluster.adopt");
+  }
   async migrate(input: unknown) {
     this.#note("migrate", input);
     this.jobResult = { source: "n1", destination: "n2", moved: ["voter", "mon"] };

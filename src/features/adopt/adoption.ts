@@ -1,0 +1,63 @@
+import { isCephKey, keyOf } from "../../ceph/config/keyring.ts";
+import { hostOf } from "../../ceph/plan/moves.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import { untilCephAnswers } from "../../node/ceph-wait.ts";
+import { defineJob, type NodeWork } from "../../node/define-job.ts";
+import { addressIn } from "../../node/interface-facts.ts";
+import { fsidOf } from "../../node/member/cluster-facts.ts";
+import type { MemberContext } from "../../node/member/member-context.ts";
+import { checkHost, foundAlone, networkOf, untilMember } from "../members/bootstrap.ts";
+import { type AdoptRequest, adoptRequest } from "./contract.ts";
+import { survey } from "./survey.ts";
+
+/** Of a bare key, or of a keyring. Throws USAGE. */
+export function adminKeyIn(text: string): string {
+  const key = keyOf(text, "client.admin") ?? text.trim();
+  if (isCephKey(key)) return key;
+  throw new MicrocephError("USAGE", "that is neither a cephx key nor a keyring with client.admin");
+}
+
+/** The job of `cluster adopt`. A refusal leaves this node fresh. */
+export const adoptJob = defineJob({
+  kind: "cluster.adopt",
+  request: adoptRequest,
+  needs: "node",
+  run: async (request, tools) => {
+    const cluster = tools.daemon.cluster ?? (await foundFor(request, tools));
+    await untilMember(tools);
+    if (fsidOf(cluster.journal.entries()) !== request.fsid) {
+      throw new MicrocephError("ALREADY_INITIALIZED", "this node has joined another cluster meanwhile");
+    }
+    const zone = request.availabilityZone;
+    if (zone !== undefined) cluster.document.setLabels(cluster.self, { zone });
+    await untilCephAnswers(cluster, tools);
+    return { cluster: cluster.options.cluster.id, fsid: request.fsid };
+  },
+});
+
+async function foundFor(request: AdoptRequest, tools: NodeWork): Promise<MemberContext> {
+  const { daemon } = tools;
+  const refusal = (text: string): MicrocephError => new MicrocephError("ADOPTION_REFUSED", text);
+  tools.report(2, `asking the monitors at ${request.monHosts}`);
+  const { fsid, monitors, monKey, ...seen } = await survey(request, tools);
+  if (fsid !== request.fsid) throw refusal(`the monitors are those of Ceph ${fsid}, not of ${request.fsid}`);
+  const shared = monitors.flatMap(({ addresses }) =>
+    addresses.flatMap(({ address }) => networkOf(daemon, hostOf(address)) ?? []),
+  );
+  const publicNetwork = request.publicNetwork ?? seen.publicNetwork ?? shared[0];
+  if (publicNetwork === undefined)
+    throw refusal("no monitor is in a subnet of this node: give --public-network");
+  checkHost(daemon, { ...request, publicNetwork });
+  // Our ceph.conf names both networks, and wins over the monitors' database: OSDs of ours must replicate where theirs do.
+  const clusterNetwork = request.clusterNetwork ?? seen.clusterNetwork;
+  const outside = seen.replication.find(
+    (address) => addressIn([address], clusterNetwork ?? publicNetwork) === null,
+  );
+  if (outside !== undefined) {
+    throw refusal(
+      `an OSD replicates at ${outside}, outside ${clusterNetwork ?? publicNetwork}: give --cluster-network`,
+    );
+  }
+  const ofCeph = { origin: { adopted: { fsid, monitors } }, secrets: { adminKey: request.adminKey, monKey } };
+  return foundAlone({ publicNetwork, clusterNetwork }, ofCeph, tools);
+}

@@ -1,0 +1,44 @@
+import { readFileSync } from "node:fs";
+import type { Command } from "commander";
+import type { CliIo } from "../../cli/io.ts";
+import { Session } from "../../cli/session.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import type { AdoptRequest } from "./contract.ts";
+
+/** `microceph cluster adopt` */
+export function addAdoptCommands(cluster: Command, io: CliIo): void {
+  cluster
+    .command("adopt")
+    .description("Found a cluster for a Ceph that runs already; nothing in that Ceph changes")
+    .argument("<keyfile>", "key or keyring of client.admin; - reads standard input")
+    .requiredOption("--fsid <uuid>", "as `ceph fsid` prints it")
+    .requiredOption(
+      "--mon-hosts <addresses>",
+      "its monitors, between commas",
+      (more: string, before?: string) => (before === undefined ? more : `${before},${more}`),
+    )
+    .option("--microceph-ip <address>", "an address of this node")
+    .option("--public-network <cidr>", "network of Ceph's clients (as Ceph has it)")
+    .option("--cluster-network <cidr>", "network between the OSDs (as Ceph has it)")
+    .option("--availability-zone <zone>", "zone of this node")
+    .action(async (file: string, options: Omit<AdoptRequest, "adminKey">, command: Command) => {
+      const session = new Session(io, command);
+      const job = await session.client.adoptCluster({ ...options, adminKey: await keyText(file, io) });
+      const { result } = await session.finish(job);
+      await session.print(result, () => "Ceph is adopted, and unchanged. Next: microceph status\n");
+    });
+}
+
+async function keyText(file: string, io: CliIo): Promise<string> {
+  if (file === "-") {
+    const lines: string[] = [];
+    for (let line = await io.ask(""); line !== null; line = await io.ask("")) lines.push(line);
+    return lines.join("\n");
+  }
+  try {
+    return readFileSync(file, "utf8");
+  } catch (error) {
+    // Without its name: that may be the key itself.
+    throw new MicrocephError("USAGE", `cannot read the key file (${(error as NodeJS.ErrnoException).code})`);
+  }
+}

@@ -1,0 +1,24 @@
+import { z } from "zod";
+import type { Endpoint } from "../../api/contract/endpoint.ts";
+import type { Shape } from "../../api/contract/shape.ts";
+import { bootstrapRequest } from "../members/contract.ts";
+
+export const adoptRequest = bootstrapRequest
+  .pick({ microcephIp: true, publicNetwork: true, clusterNetwork: true, availabilityZone: true })
+  .extend({
+    fsid: z.guid(),
+    monHosts: z
+      .string()
+      .regex(/^[\w[][\w.:,/[\] -]{0,4095}$/)
+      .describe("as `mon host` in ceph.conf"),
+    adminKey: z.string().min(1).max(65_536).describe("the key of client.admin, or a keyring that has it"),
+  });
+export type AdoptRequest = Shape<typeof adoptRequest>;
+
+export const adoptEndpoints = {
+  adoptCluster: {
+    summary:
+      "Found a cluster for a Ceph that runs already, and change nothing in it; the job's result: {cluster, fsid}",
+    body: adoptRequest,
+  },
+} as const satisfies Record<string, Endpoint>;

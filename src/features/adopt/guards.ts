@@ -1,0 +1,100 @@
+import { isRefusal } from "../../ceph/command/words.ts";
+import { storeFsid } from "../../ceph/daemons/mon.ts";
+import { monitorOn } from "../../ceph/plan/named-monitors.ts";
+import { decidedMonitors } from "../../control/ceph-planner.ts";
+import { isGuest } from "../../control/origin.ts";
+import { placedDaemons } from "../../control/placed-daemons.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import type { Call } from "../../node/call.ts";
+import type { Guards } from "../../node/feature.ts";
+import { namedMembers, osdHosts } from "../../node/member/cluster-report.ts";
+import { resolveNode } from "../../node/resolve-node.ts";
+import { commandsOf } from "../../node/runtime-of.ts";
+
+/** A guard that holds for an adopted Ceph. `objection`: why the request is refused; false when it is not. */
+function asGuest<Input>(objection: (input: Input, call: Call) => Promise<string | false> | string | false) {
+  return async (input: Input, call: Call): Promise<void> => {
+    if (!isGuest(call.daemon.cluster?.journal.entries() ?? [])) return;
+    const why = await objection(input, call);
+    if (why !== false) throw new MicrocephError("CEPH_NOT_OURS", `this Ceph is only adopted: ${why}`);
+  };
+}
+
+const later = (what: string) => asGuest<unknown>(() => `${what} is left to the tools that made it`);
+
+const ownOsd = asGuest<{ readonly osdid: number }>(async ({ osdid }, { cluster, signal }) => {
+  const osd = (await commandsOf(cluster).osdDump({ signal })).osds.find(({ id }) => id === osdid);
+  return osd !== undefined && !osdHosts(cluster).has(osd.uuid) && `no member runs osd.${osdid}`;
+});
+
+/** A removal takes all that bears the member's name, whoever made it. */
+const emptyMember = asGuest<{ readonly node: string; readonly revoke: boolean }>(
+  async ({ node, revoke }, { cluster, signal }) => {
+    if (revoke) return "replacing its keys is left to the tools that made it";
+    const { handle } = resolveNode(node, namedMembers(cluster));
+    const ceph = commandsOf(cluster);
+    const [{ monitors }, { osds }] = await Promise.all([ceph.monMap({ signal }), ceph.osdTree({ signal })]);
+    const isUsed = monitors.some(({ name }) => name === handle) || osds.some(({ host }) => host === handle);
+    return isUsed && `remove the monitor and the OSDs of ${handle} first`;
+  },
+);
+
+/** Whether the cluster's daemon would take the name or address of one that it did not place. */
+async function isTaken(type: string, node: string, { cluster, signal }: Call): Promise<boolean> {
+  const { id, handle } = resolveNode(node, namedMembers(cluster));
+  const entries = cluster.journal.entries();
+  const ceph = commandsOf(cluster);
+  if (type === "mon") {
+    const ours: ReadonlySet<string> = decidedMonitors(entries);
+    const { monitors } = await ceph.monMap({ signal });
+    return (
+      !ours.has(handle) && monitorOn({ handle, addresses: cluster.addressesOf(id) }, monitors) !== undefined
+    );
+  }
+  if (placedDaemons(entries).some((one) => one.type === type && one.handle === handle)) return false;
+  try {
+    await ceph.run(["auth", "get", `${type}.${handle}`], { signal });
+    return true;
+  } catch (error) {
+    if (isRefusal(error, "ENOENT")) return false;
+    throw error;
+  }
+}
+
+const noRestart = asGuest<{ readonly skip_restart: boolean }>(
+  ({ skip_restart }) => !skip_restart && "the cluster cannot restart its daemons; add --skip-restart",
+);
+
+/** Requests that count on every daemon being the cluster's own. */
+export const guestGuards: Guards = {
+  upgrade: later("an upgrade"),
+  changeNetworks: later("a change of networks"),
+  rebuildMonitors: later("rebuilding the monitors"),
+  setFailureDomain: later("a change of the failure domain"),
+  setZone: later("a change of zones"),
+  migrate: later("a migration"),
+  maintenance: later("maintenance"),
+  setPlacement: asGuest(
+    ({ members }) =>
+      Object.values(members ?? {}).some(({ control }) => control != null) &&
+      "the control role is left to the tools that made it",
+  ),
+  changeConfig: noRestart,
+  resetConfig: noRestart,
+  removeDisk: ownOsd,
+  replaceDisk: ownOsd,
+  planRemoval: emptyMember,
+  removeMember: emptyMember,
+  enableCounted: asGuest(async ({ daemon: type, targets }, call) => {
+    for (const node of targets.length === 0 ? [call.cluster.self] : targets) {
+      if (await isTaken(type, node, call))
+        return `it has a ${type} with that member's name or address already`;
+    }
+    return false;
+  }),
+  reset: asGuest(
+    async (_, { cluster }) =>
+      (await storeFsid(cluster.deps.cephNode.deps, cluster.handle)) !== undefined &&
+      "a reset would delete one of its monitors",
+  ),
+};

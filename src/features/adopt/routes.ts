@@ -1,0 +1,6 @@
+import type { Routes } from "../../api/route.ts";
+import type { adoptEndpoints } from "./contract.ts";
+
+export const adoptRoutes: Routes<typeof adoptEndpoints> = {
+  adoptCluster: { method: "POST", path: "/1.0/cluster/adopt" },
+};
