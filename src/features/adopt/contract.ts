@@ -9,7 +9,7 @@ export const adoptRequest = bootstrapRequest
     fsid: z.guid(),
     monHosts: z
       .string()
-      .regex(/^[\w[][\w.:,/[\] -]{0,4095}$/)
+      .regex(/^[\w[][\w.:,/[\] -]{0,4095}$/, "it takes addresses of monitors: 192.0.2.1,192.0.2.2")
       .describe("as `mon host` in ceph.conf"),
     adminKey: z.string().min(1).max(65_536).describe("the key of client.admin, or a keyring that has it"),
   });
