@@ -1,0 +1,28 @@
+import { readFileSync } from "node:fs";
+import { findDaemon } from "../../../scripts/lab/node-daemon.ts";
+import { processesOf } from "../../../scripts/lab/processes.ts";
+import type { Lab } from "./lab.ts";
+
+export interface DaemonCost {
+  readonly pid: number;
+  readonly residentMB: number;
+  /** Processor time since its start. */
+  readonly seconds: number;
+}
+
+export function residentMB(pid: number): number {
+  const [, kib] = /^VmRSS:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, "utf8")) ?? [];
+  return (Number(kib) * 1024) / 1e6;
+}
+
+/** What a host's microcephd takes, as the kernel counts it. */
+export function daemonCost(lab: Lab, node: string): DaemonCost {
+  const pid = findDaemon(processesOf(lab.hosts.node(node).holder))?.pid;
+  if (pid === undefined) throw new Error(`no daemon runs on ${node}\n${lab.logs()}`);
+  // Fields 14 and 15 of proc_pid_stat(5), in hundredths of a second.
+  const [user, system] = readFileSync(`/proc/${pid}/stat`, "utf8")
+    .replace(/^.*\) /, "")
+    .split(" ")
+    .slice(11);
+  return { pid, residentMB: residentMB(pid), seconds: (Number(user) + Number(system)) / 100 };
+}
