@@ -395,7 +395,13 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning: "The cluster has adopted this Ceph, and leaves alone what it does not run.",
-    remedy: "Use the tools that made the daemon.",
+    remedy: "Use the tools that made the daemon, or see `microceph cluster take-over --dry-run`.",
+  },
+  MOVE_REFUSED: {
+    http: 409,
+    exit: 4,
+    meaning: "A daemon cannot move safely from or to MicroCeph.",
+    remedy: "`microceph cluster move-in` shows who has each daemon, and what is in its way.",
   },
   BACKUP_REFUSED: {
     http: 409,

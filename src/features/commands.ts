@@ -17,6 +17,7 @@ import { addRemovalCommands } from "./members/removal-commands.ts";
 import { addSqlCommand } from "./members/sql-command.ts";
 import { addTokenCommands } from "./members/token-commands.ts";
 import { addMeshCommands } from "./mesh/commands.ts";
+import { addMoveInCommand } from "./move-in/commands.ts";
 import { addNetworkCommands } from "./networks/commands.ts";
 import { addNfsCommands } from "./nfs/commands.ts";
 import { disablePanels, enablePanels } from "./panels/commands.ts";
@@ -55,6 +56,7 @@ export const commands: readonly Commands[] = [
   { below: "cluster", add: addFailureDomainCommands },
   { below: "cluster", add: addBootstrapCephCommand },
   { below: "cluster", add: addAdoptCommands },
+  { below: "cluster", add: addMoveInCommand },
   { below: "cluster", add: addSqlCommand },
   { words: ["disk"], add: addDiskCommands },
   { words: ["mesh"], add: addMeshCommands },

@@ -10,6 +10,7 @@ import { jobs } from "./jobs/feature.ts";
 import { maintenance } from "./maintenance/feature.ts";
 import { members } from "./members/feature.ts";
 import { mesh } from "./mesh/feature.ts";
+import { moveIn } from "./move-in/feature.ts";
 import { networks } from "./networks/feature.ts";
 import { nfs } from "./nfs/feature.ts";
 import { panels } from "./panels/feature.ts";
@@ -33,6 +34,7 @@ const all = [
   members,
   placement,
   adopt,
+  moveIn,
   maintenance,
   recovery,
   backup,

@@ -10,6 +10,7 @@ import { jobRoutes } from "./jobs/routes.ts";
 import { maintenanceRoutes } from "./maintenance/routes.ts";
 import { memberRoutes } from "./members/routes.ts";
 import { meshRoutes } from "./mesh/routes.ts";
+import { moveInRoutes } from "./move-in/routes.ts";
 import { networkRoutes } from "./networks/routes.ts";
 import { nfsRoutes } from "./nfs/routes.ts";
 import { panelRoutes } from "./panels/routes.ts";
@@ -35,6 +36,7 @@ export const routes = {
   ...memberRoutes,
   ...placementRoutes,
   ...adoptRoutes,
+  ...moveInRoutes,
   ...maintenanceRoutes,
   ...recoveryRoutes,
   ...backupRoutes,

@@ -3,9 +3,9 @@ import type { Command } from "commander";
 import type { CliIo } from "../../cli/io.ts";
 import { Session } from "../../cli/session.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { AdoptRequest } from "./contract.ts";
+import type { AdoptRequest, TakeOverPlan } from "./contract.ts";
 
-/** `microceph cluster adopt` */
+/** `microceph cluster adopt` and `microceph cluster take-over` */
 export function addAdoptCommands(cluster: Command, io: CliIo): void {
   cluster
     .command("adopt")
@@ -27,6 +27,27 @@ export function addAdoptCommands(cluster: Command, io: CliIo): void {
       const { result } = await session.finish(job);
       await session.print(result, () => "Ceph is adopted, and unchanged. Next: microceph status\n");
     });
+
+  cluster
+    .command("take-over")
+    .description("Let the cluster manage an adopted Ceph by itself, once members run all its daemons")
+    .option("--dry-run", "only show what changes, and what is in the way")
+    .option("--yes", "do it: there is no way back")
+    .action(async ({ dryRun, yes }: { readonly dryRun?: true; readonly yes?: true }, command: Command) => {
+      const session = new Session(io, command);
+      const plan = await session.client.planTakeOver();
+      await session.print(plan, planText);
+      if (dryRun || plan.steps.length === 0) return;
+      if (!yes) throw new MicrocephError("CONSENT_NEEDED", "there is no way back: confirm with --yes");
+      await session.finish(await session.client.takeOver());
+    });
+}
+
+function planText({ steps, obstacles }: TakeOverPlan): string {
+  if (steps.length === 0) return "The cluster manages its Ceph already.\n";
+  const list = (title: string, lines: readonly string[]): string =>
+    lines.length === 0 ? "" : `${title}:\n${lines.map((line) => `  - ${line}\n`).join("")}`;
+  return list("After the take-over", steps) + list("In the way", obstacles);
 }
 
 async function keyText(file: string, io: CliIo): Promise<string> {

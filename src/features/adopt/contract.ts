@@ -15,10 +15,23 @@ export const adoptRequest = bootstrapRequest
   });
 export type AdoptRequest = Shape<typeof adoptRequest>;
 
+const takeOverPlan = z.object({
+  obstacles: z.array(z.string()),
+  steps: z.array(z.string()).describe("none where the cluster manages its Ceph already"),
+});
+export type TakeOverPlan = Shape<typeof takeOverPlan>;
+
 export const adoptEndpoints = {
   adoptCluster: {
     summary:
       "Found a cluster for a Ceph that runs already, and change nothing in it; the job's result: {cluster, fsid}",
     body: adoptRequest,
+  },
+  planTakeOver: {
+    summary: "What taking an adopted Ceph over would change, and what is in the way",
+    reply: takeOverPlan,
+  },
+  takeOver: {
+    summary: "Manage an adopted Ceph like one that the cluster bootstrapped; there is no way back",
   },
 } as const satisfies Record<string, Endpoint>;

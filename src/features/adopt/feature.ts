@@ -4,13 +4,15 @@ import { checkFresh } from "../members/bootstrap.ts";
 import { adminKeyIn, adoptJob } from "./adoption.ts";
 import { adoptEndpoints } from "./contract.ts";
 import { guestGuards } from "./guards.ts";
+import { planTakeOver, takeOverJob } from "./take-over.ts";
 
-const guestText = "Ceph is adopted: the cluster repairs nothing by itself";
+const guestText =
+  "Ceph is adopted: the cluster repairs nothing by itself; microceph cluster take-over --dry-run";
 
-/** A Ceph that somebody else made. The cluster is its guest, and does only what it is told. */
+/** A Ceph that somebody else made. The cluster is its guest, and does only what it is told, until the take-over. */
 export const adopt: Feature<typeof adoptEndpoints> = {
   endpoints: adoptEndpoints,
-  jobs: [adoptJob],
+  jobs: [adoptJob, takeOverJob],
   guards: guestGuards,
   conditions: ({ cluster }) =>
     isGuest(cluster?.journal.entries() ?? [])
@@ -25,5 +27,7 @@ export const adopt: Feature<typeof adoptEndpoints> = {
         adminKey: adminKeyIn(request.adminKey),
       });
     },
+    planTakeOver: (_, { cluster, signal }) => planTakeOver(cluster, signal),
+    takeOver: (_, { start }) => start(takeOverJob, {}),
   },
 };

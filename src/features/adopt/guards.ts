@@ -11,7 +11,7 @@ import { namedMembers, osdHosts } from "../../node/member/cluster-report.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 
-/** A guard that holds for an adopted Ceph. `objection`: why the request is refused; false when it is not. */
+/** A guard that holds until the take-over. `objection`: why the request is refused; false when it is not. */
 function asGuest<Input>(objection: (input: Input, call: Call) => Promise<string | false> | string | false) {
   return async (input: Input, call: Call): Promise<void> => {
     if (!isGuest(call.daemon.cluster?.journal.entries() ?? [])) return;
@@ -20,7 +20,7 @@ function asGuest<Input>(objection: (input: Input, call: Call) => Promise<string 
   };
 }
 
-const later = (what: string) => asGuest<unknown>(() => `${what} is left to the tools that made it`);
+const later = (what: string) => asGuest<unknown>(() => `${what} needs the take-over`);
 
 const ownOsd = asGuest<{ readonly osdid: number }>(async ({ osdid }, { cluster, signal }) => {
   const osd = (await commandsOf(cluster).osdDump({ signal })).osds.find(({ id }) => id === osdid);
@@ -30,7 +30,7 @@ const ownOsd = asGuest<{ readonly osdid: number }>(async ({ osdid }, { cluster, 
 /** A removal takes all that bears the member's name, whoever made it. */
 const emptyMember = asGuest<{ readonly node: string; readonly revoke: boolean }>(
   async ({ node, revoke }, { cluster, signal }) => {
-    if (revoke) return "replacing its keys is left to the tools that made it";
+    if (revoke) return "replacing its keys needs the take-over";
     const { handle } = resolveNode(node, namedMembers(cluster));
     const ceph = commandsOf(cluster);
     const [{ monitors }, { osds }] = await Promise.all([ceph.monMap({ signal }), ceph.osdTree({ signal })]);
@@ -77,7 +77,7 @@ export const guestGuards: Guards = {
   setPlacement: asGuest(
     ({ members }) =>
       Object.values(members ?? {}).some(({ control }) => control != null) &&
-      "the control role is left to the tools that made it",
+      "the control role needs the take-over",
   ),
   changeConfig: noRestart,
   resetConfig: noRestart,

@@ -446,6 +446,19 @@ export class StubOperations implements Handlers {
     this.#note("adoptCluster", input);
     return this.#newJob("cluster.adopt");
   }
+  async planTakeOver() {
+    return { obstacles: [], steps: [] };
+  }
+  async takeOver() {
+    return this.#newJob("cluster.take-over");
+  }
+  async planMoveIn() {
+    return [];
+  }
+  async moveIn() {
+    this.jobResult = { daemon: "osd.1", next: null };
+    return this.#newJob("cluster.move-in");
+  }
   async migrate(input: unknown) {
     this.#note("migrate", input);
     this.jobResult = { source: "n1", destination: "n2", moved: ["voter", "mon"] };

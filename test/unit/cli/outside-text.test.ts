@@ -108,6 +108,8 @@ const lines: Readonly<Record<string, string | { readonly line: string; readonly 
   "cluster sql": "SELECT*FROM(disks)",
   "cluster bootstrap-ceph": "",
   "cluster adopt": "- --fsid 00000000-1111-2222-3333-444444444444 --mon-hosts 10.0.0.7",
+  "cluster take-over": "--yes",
+  "cluster move-in": "osd.1",
   "cluster config list": "",
   "cluster config get": "osd_max_backfills",
   "cluster config set": "osd_max_backfills 5 --wait",

@@ -1,0 +1,127 @@
+import { z } from "zod";
+import { isRefusal } from "../../ceph/command/words.ts";
+import { keyedCapabilities } from "../../ceph/config/keyring.ts";
+import { quorumSize } from "../../ceph/plan/quorum.ts";
+import { isOurRack, rackOf } from "../../ceph/plan/topology.ts";
+import { countedSpec } from "../../control/counted-spec.ts";
+import { kinds } from "../../control/decisions.ts";
+import { isGuest } from "../../control/origin.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import { DecisionWait } from "../../node/decision-wait.ts";
+import { type CephWork, defineJob } from "../../node/define-job.ts";
+import { namedMembers, osdHosts } from "../../node/member/cluster-report.ts";
+import type { MemberContext } from "../../node/member/member-context.ts";
+import { finishOn } from "../../node/member-job.ts";
+import { commandsOf } from "../../node/runtime-of.ts";
+import type { TakeOverPlan } from "./contract.ts";
+import { adoptRoutes } from "./routes.ts";
+
+const callMs = 20_000;
+const holderMs = 120_000;
+const standbyTypes = ["mgr", "mds"] as const;
+const mgrMap = z.object({ active_name: z.string(), standbys: z.array(z.object({ name: z.string() })) });
+
+/** Who runs what, by Ceph's maps and the members' facts. */
+async function inspect(cluster: MemberContext, signal: AbortSignal) {
+  const ceph = commandsOf(cluster);
+  const call = { deadlineMs: callMs, signal };
+  const { quorum, monMap } = await ceph.quorumStatus(call);
+  const [dump, tree, mds] = await Promise.all([ceph.osdDump(call), ceph.osdTree(call), ceph.mdsStat(call)]);
+  const mgr = mgrMap.parse(await ceph.run(["mgr", "dump"], call));
+  const { nodes, labels } = cluster.document.view();
+  const members = namedMembers(cluster).map((member) => {
+    const rack = tree.hosts.find(({ name }) => name === member.handle)?.rack ?? "";
+    const zone = isOurRack(rack) ? rack.slice(rackOf("").length) : (labels[member.id]?.zone ?? null);
+    return { ...member, zone, services: nodes[member.id]?.services ?? [] };
+  });
+  const hosts = osdHosts(cluster);
+  const monitors = monMap.monitors.map(({ name }) => name);
+  const names = {
+    mon: monitors,
+    mgr: [mgr.active_name, ...mgr.standbys.map(({ name }) => name)].filter((name) => name !== ""),
+    mds: [...mds.active, ...mds.standby],
+  };
+  const runs = (type: string, name: string): boolean =>
+    members.some(({ handle, services }) => handle === name && services.includes(type));
+  const foreign = [
+    ...Object.entries(names).flatMap(([type, all]) =>
+      all.flatMap((name) => (runs(type, name) ? [] : `${type}.${name}`)),
+    ),
+    ...dump.osds.flatMap(({ id, uuid }) => (hosts.has(uuid) ? [] : `osd.${id}`)),
+  ];
+  const obstacles = [
+    ...(foreign.length === 0 ? [] : [`no member runs ${foreign.join(", ")}`]),
+    ...members.flatMap(({ name, alive }) => (alive ? [] : `${name} does not answer`)),
+    ...monitors.flatMap((name) => (quorum.includes(name) ? [] : `mon.${name} is out of quorum`)),
+    ...dump.osds.flatMap(({ id, up }) => (up ? [] : `osd.${id} is down`)),
+  ];
+  return { members, obstacles, monitors: monMap.monitors };
+}
+
+export async function planTakeOver(cluster: MemberContext, signal: AbortSignal): Promise<TakeOverPlan> {
+  if (!isGuest(cluster.journal.entries())) return { obstacles: [], steps: [] };
+  const { members, obstacles, monitors } = await inspect(cluster, signal);
+  const steps = [
+    `the cluster keeps the number of monitors at ${quorumSize(members.length)} (now ${monitors.length}), and replaces lost ones`,
+    "it places managers and metadata servers, and sets the capabilities of their keys",
+    ...members.flatMap(({ name, zone }) => (zone === null ? [] : `it keeps ${name} in the zone ${zone}`)),
+    "it adjusts rules named microceph_auto_*, CRUSH's tries and, unless you set it, the default number of copies",
+    "no daemon can move back to MicroCeph",
+  ];
+  return { obstacles, steps };
+}
+
+/** The job of `cluster take-over`. The holder of the lease does the work, so that its planners see all of it at once. */
+export const takeOverJob = defineJob({
+  kind: "cluster.take-over",
+  request: z.object({}),
+  needs: "ceph",
+  run: async (_, tools) => {
+    const { cluster, daemon, signal } = tools;
+    const { journal } = cluster;
+    if (!journal.entries().some(({ kind }) => kind === kinds.takeOver) && isGuest(journal.entries())) {
+      const seen = await inspect(cluster, signal);
+      if (seen.obstacles.length > 0) throw new MicrocephError("CEPH_NOT_OURS", seen.obstacles.join("; "));
+      const { holder } = cluster.quorum.report();
+      if (holder === null) throw new MicrocephError("NO_QUORUM", "nobody can decide it now");
+      const request = { method: "POST", path: adoptRoutes.takeOver.path, body: {} } as const;
+      if (holder === cluster.self) await decide(seen, tools);
+      else await finishOn(cluster, holder, request, { deadlineMs: holderMs, signal });
+    }
+    const wait = new DecisionWait(daemon, tools, "the take-over");
+    while (isGuest(journal.entries())) await wait.next();
+    return {};
+  },
+});
+
+async function decide(
+  { members, monitors }: Awaited<ReturnType<typeof inspect>>,
+  { cluster, ceph, signal }: CephWork,
+): Promise<void> {
+  const { document } = cluster;
+  // Without its zone, the planner would take a host out of its rack.
+  for (const { id, zone } of members) if (zone !== null) document.setLabels(id, { zone });
+  for (const type of standbyTypes) {
+    // Ceph hands out an existing key only for the same words, and others write `allow profile` for `profile`.
+    const capabilities = Object.entries(keyedCapabilities[type]).flat();
+    for (const { handle } of members) {
+      await ceph
+        .run(["auth", "caps", `${type}.${handle}`, ...capabilities], { deadlineMs: callMs, signal })
+        .catch((error: unknown) => {
+          if (!isRefusal(error, "ENOENT")) throw error;
+        });
+    }
+    // Named, so that the planner records those that run and starts no others beside them.
+    const targets = members.flatMap(({ id, services }) => (services.includes(type) ? id : []));
+    const off = countedSpec(type, document.view().services).off.filter((peer) => !targets.includes(peer));
+    document.setService(type, { targets, off });
+  }
+  const body = {
+    monitors: monitors.map(({ name, addresses }) => ({
+      name,
+      addresses: addresses.map((one) => ({ ...one })),
+    })),
+  };
+  const reason = "members run all daemons of the adopted Ceph, and an operator hands it over";
+  await cluster.voter.decide({ kind: kinds.takeOver, body, agent: null, reason });
+}

@@ -1,0 +1,39 @@
+import { z } from "zod";
+import type { Endpoint } from "../../api/contract/endpoint.ts";
+import type { Shape } from "../../api/contract/shape.ts";
+
+const source = z.strictObject({
+  from: z
+    .string()
+    .max(1024)
+    .startsWith("/")
+    .default("/var/snap/microceph")
+    .describe("has MicroCeph's `common` and `current`"),
+});
+
+export const moveRequest = source.extend({
+  daemon: z.string().max(300).describe("as the plan names it: osd.1, mon.n1"),
+  back: z.boolean().default(false).describe("give it back to MicroCeph"),
+  bypass_safety_checks: z.boolean().default(false).describe("stop it although clients must wait meanwhile"),
+});
+export type MoveRequest = Shape<typeof moveRequest>;
+
+const plannedMove = z.object({
+  daemon: z.string(),
+  owner: z.enum(["microceph", "mesh", "interrupted"]),
+  obstacle: z.string().nullable().describe("what keeps it from moving in"),
+});
+export type PlannedMove = Shape<typeof plannedMove>;
+
+export const moveInEndpoints = {
+  planMoveIn: {
+    summary: "MicroCeph's daemons on this host, and which of them can move in",
+    body: source,
+    reply: z.array(plannedMove),
+  },
+  moveIn: {
+    summary:
+      "Run one of MicroCeph's daemons here with its data, or give it back; the job's result: {daemon, next}",
+    body: moveRequest,
+  },
+} as const satisfies Record<string, Endpoint>;

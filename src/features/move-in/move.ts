@@ -1,0 +1,141 @@
+import { unitName } from "../../ceph/daemons/deps.ts";
+import { answersOnSocket } from "../../ceph/daemons/keyed-daemon.ts";
+import { monMarker, startMon, waitMonInQuorum } from "../../ceph/daemons/mon.ts";
+import { controlOsd } from "../../ceph/daemons/osd-control.ts";
+import { waitUntil } from "../../ceph/daemons/wait-until.ts";
+import { hostOf } from "../../ceph/plan/moves.ts";
+import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
+import { osdId } from "../../ids/ids.ts";
+import { untilCephAnswers } from "../../node/ceph-wait.ts";
+import { defineJob, type MemberWork } from "../../node/define-job.ts";
+import { commandsOf, commandsOnceKnown } from "../../node/runtime-of.ts";
+import { Rolling } from "../upgrade/rolling-restart.ts";
+import { type MoveRequest, moveRequest } from "./contract.ts";
+import { fenceOsd, handOver, mirrorOsd, refusal, returnOsd, shareStore, unfenceOsd } from "./folders.ts";
+import { findMovers, type Mover, monitorEndpoint, obstacleOf, runsThere } from "./plan.ts";
+
+const patience = { deadlineMs: 300_000, intervalMs: 250 };
+/** No decision has placed a monitor that moved in: any later one counts. */
+const undecided = { generation: 1, revision: 1 };
+
+/** The job of `cluster move-in`, one at a time on a node. It keeps no memory: the folders say how far it is. */
+export const moveJob = defineJob({
+  kind: "cluster.move-in",
+  request: moveRequest,
+  needs: "member",
+  run: (request, tools) => tools.daemon.diskTurns.run(["move-in"], () => move(request, tools)),
+});
+
+async function move(
+  request: MoveRequest,
+  tools: MemberWork,
+): Promise<{ daemon: string; next: string | null }> {
+  const { cluster, daemon, signal } = tools;
+  await commandsOnceKnown(cluster, tools);
+  const mover = (await findMovers(cluster, request.from)).find(({ name }) => name === request.daemon);
+  if (mover === undefined)
+    throw new MicrocephError("NOT_FOUND", `MicroCeph has no ${request.daemon} on this host`);
+  const { type, name } = mover;
+  if (request.back) await moveBack(mover, request, tools);
+  else {
+    // Taken up after a boot, it must not fail and leave an OSD stopped. A monitor may be what Ceph waits for.
+    if (type !== "mon") await untilCephAnswers(cluster, tools);
+    const obstacle = await obstacleOf(cluster, mover, signal);
+    if (obstacle !== null) throw refusal(`${name}: ${obstacle}`);
+    await (type === "osd" ? moveOsd(mover, request, tools) : moveService(type, mover, tools));
+  }
+  await daemon.disks.look();
+  await cluster.upkeep.settleFacts();
+  const start =
+    type === "osd" ? "snap restart --reload microceph.osd" : `snap start --enable microceph.${type}`;
+  return { daemon: name, next: request.back ? start : null };
+}
+
+/** Wait until Ceph serves all data without this daemon. Throws MOVE_REFUSED. */
+async function untilSpare({ type, id, name }: Mover, request: MoveRequest, tools: MemberWork): Promise<void> {
+  if (request.bypass_safety_checks) return;
+  const { daemon, cluster, signal } = tools;
+  const ceph = commandsOf(cluster);
+  const needed = (why: string): MicrocephError => refusal(`${why}; --bypass-safety-checks lets clients wait`);
+  if (type === "mon") {
+    const { quorum, monMap } = await ceph.quorumStatus({ signal });
+    if (quorum.filter((one) => one !== id).length * 2 <= monMap.monitors.length)
+      throw needed(`there is no quorum without ${name}`);
+  }
+  if (type !== "osd" || !(await ceph.osdDump({ signal })).osds.some((osd) => osd.up && String(osd.id) === id))
+    return;
+  await new Rolling(daemon, cluster, false, tools, [])
+    .calm(10, `${name} stops`, Number(id))
+    .catch((error: unknown) => {
+      throw isMicrocephError(error, "UPGRADE_BLOCKED") ? needed(error.message) : error;
+    });
+}
+
+async function moveOsd(mover: Mover, request: MoveRequest, tools: MemberWork): Promise<void> {
+  const { cluster, signal, report } = tools;
+  const { name, id, theirs, ours } = mover;
+  if (mover.owner !== "mesh") {
+    const ceph = commandsOf(cluster);
+    if (await runsThere(mover)) await untilSpare(mover, request, tools);
+    await mirrorOsd(mover);
+    await fenceOsd(theirs);
+    report(40, `stopping MicroCeph's ${name}`);
+    // By Ceph, because the snap has one service for all its OSDs. Ceph forgets the mark when the OSD boots.
+    await ceph.run(["osd", "stop", id], { signal });
+    const hasEnded = async (): Promise<true | undefined> => ((await runsThere(mover)) ? undefined : true);
+    await waitUntil(`the end of MicroCeph's ${name}`, hasEnded, { ...patience, signal });
+    await unfenceOsd(ours);
+  }
+  report(70, `starting ${name}`);
+  await controlOsd(cluster.deps.cephNode.deps, osdId(Number(id)), "start", {
+    signal,
+    upDeadlineMs: patience.deadlineMs,
+  });
+}
+
+async function moveService(
+  type: "mon" | "mgr" | "mds",
+  { name, theirs, ours }: Mover,
+  { cluster, signal, report }: MemberWork,
+): Promise<void> {
+  const { cephNode } = cluster.deps;
+  const { deps, handle } = cephNode;
+  report(40, `starting ${name} from a copy of its data`);
+  if (type !== "mon") {
+    await handOver(theirs, ours);
+    await cephNode[type].start();
+    await waitUntil(
+      `the start of ${name}`,
+      async () => (await answersOnSocket(deps, type, handle)) || undefined,
+      { ...patience, signal },
+    );
+    return;
+  }
+  const endpoint = monitorEndpoint(cluster);
+  if (endpoint === undefined) throw refusal(`${name} is not in the monitor map`);
+  const address = hostOf(endpoint);
+  await cephNode.inOrder(async () => {
+    cephNode.rememberMonAddress(address, undecided);
+    await handOver(theirs, ours, {
+      [monMarker]: `${JSON.stringify({ v: 1, fsid: cephNode.access?.fsid, handle })}\n`,
+    });
+    await startMon(deps, { handle, address });
+  });
+  await waitMonInQuorum(deps, handle, { ...patience, signal });
+}
+
+async function moveBack(mover: Mover, request: MoveRequest, tools: MemberWork): Promise<void> {
+  const { cephNode } = tools.cluster.deps;
+  const { type, id, owner, theirs, ours } = mover;
+  if (owner === "mesh") {
+    if (type === "osd" && !(await shareStore(mover)))
+      throw refusal(`${theirs} no longer leads to this OSD's data`);
+    if (await answersOnSocket(cephNode.deps, type, id)) await untilSpare(mover, request, tools);
+  }
+  await cephNode.inOrder(async () => {
+    if (type === "osd") await fenceOsd(ours);
+    if (type === "osd" || owner !== "microceph")
+      await cephNode.deps.runner.stop(unitName(type, id), { removeAlso: true });
+    await (type === "osd" ? returnOsd(mover) : handOver(ours, theirs));
+  });
+}
