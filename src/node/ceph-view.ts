@@ -4,7 +4,7 @@ import type { CephCommands, CephStatus, OsdTree, Pool } from "../ceph/command/co
 import { type SharedHosts, sharedHosts } from "../ceph/plan/shared-hosts.ts";
 import { liveOsds, poolDefault } from "../control/crush-facts.ts";
 import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
-import type { CephHealth } from "../features/status/contract.ts";
+import type { CephHealth, Recovery } from "../features/status/contract.ts";
 import type { CephSnapshot } from "./events/ceph-events.ts";
 import { placesOf } from "./pool-places.ts";
 
@@ -235,7 +235,7 @@ export class CephView {
   #seen(): string {
     const { health } = this;
     return JSON.stringify([
-      ...[health && { ...health, asOf: "", usage: null }, this.#answersNow],
+      ...[health && { ...health, asOf: "", usage: null, recovery: null }, this.#answersNow],
       ...[this.#sharing, this.#olderKeys],
     ]);
   }
@@ -271,7 +271,7 @@ function osdsOf({ osds }: OsdTree): CephSnapshot["osds"] {
 }
 
 /** Nothing is known to be well that cannot be asked. */
-function silentHealth(last: CephHealth): CephHealth {
+function silentHealth({ recovery: _, ...last }: CephHealth): CephHealth {
   const summary = `Ceph's monitors do not answer this node; ${last.status} was what they last said`;
   return {
     ...{ ...last, answers: false, status: "HEALTH_ERR" },
@@ -296,5 +296,20 @@ function healthOf(status: CephStatus, now: number): CephHealth {
       usedBytes: status.bytes.used,
       availableBytes: status.bytes.available,
     },
+    ...(status.recovery && { recovery: recoveryOf(status.recovery) }),
+  };
+}
+
+export function recoveryOf({
+  degraded,
+  misplaced,
+  total,
+  perSecond,
+}: NonNullable<CephStatus["recovery"]>): Recovery {
+  const left = degraded + misplaced;
+  return {
+    ...{ degraded, misplaced },
+    percent: total > left ? Math.floor((100 * (total - left)) / total) : 0,
+    secondsLeft: perSecond > 0 ? Math.ceil(left / perSecond) : null,
   };
 }

@@ -86,6 +86,8 @@ export interface CephStatus {
     /** Objects that no OSD which is up has. */
     readonly unfound: number;
   };
+  /** In copies of objects; absent while all are in their places. */
+  readonly recovery?: Readonly<Record<"degraded" | "misplaced" | "total" | "perSecond", number>>;
   readonly bytes: {
     readonly data: number;
     readonly used: number;

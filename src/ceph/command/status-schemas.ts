@@ -72,6 +72,11 @@ export const statusSchema = z
       num_pools: z.int().default(0),
       num_objects: z.number().default(0),
       unfound_objects: z.number().default(0),
+      degraded_objects: z.number().default(0),
+      degraded_total: z.number().default(0),
+      misplaced_objects: z.number().default(0),
+      misplaced_total: z.number().default(0),
+      recovering_objects_per_sec: z.number().default(0),
       data_bytes: z.number().default(0),
       bytes_used: z.number().default(0),
       bytes_avail: z.number().default(0),
@@ -98,6 +103,14 @@ export const statusSchema = z
         objects: status.pgmap.num_objects,
         unfound: status.pgmap.unfound_objects,
       },
+      ...(status.pgmap.degraded_objects + status.pgmap.misplaced_objects > 0 && {
+        recovery: {
+          degraded: status.pgmap.degraded_objects,
+          misplaced: status.pgmap.misplaced_objects,
+          total: Math.max(status.pgmap.degraded_total, status.pgmap.misplaced_total),
+          perSecond: status.pgmap.recovering_objects_per_sec,
+        },
+      }),
       bytes: {
         data: status.pgmap.data_bytes,
         used: status.pgmap.bytes_used,

@@ -54,6 +54,14 @@ export type Condition = Shape<typeof condition>;
 export const health = z.object({ conditions: z.array(condition) });
 export type Health = Shape<typeof health>;
 
+const recovery = z.object({
+  degraded: z.number().describe("copies of objects that are missing"),
+  misplaced: z.number().describe("copies that are to move"),
+  percent: z.number().describe("of all copies, those that are in their place"),
+  secondsLeft: z.number().nullable().describe("at the present pace; null while nothing moves"),
+});
+export type Recovery = Shape<typeof recovery>;
+
 /** What Ceph says of itself, with the time of its saying. */
 const cephHealth = z.object({
   status: z.enum(["HEALTH_OK", "HEALTH_WARN", "HEALTH_ERR"]),
@@ -67,6 +75,7 @@ const cephHealth = z.object({
   osds: z.object({ total: z.int(), up: z.int(), in: z.int() }),
   pools: z.int(),
   usage: z.object({ totalBytes: z.int(), usedBytes: z.int(), availableBytes: z.int() }),
+  recovery: recovery.optional().describe("absent while every copy is in its place"),
 });
 export type CephHealth = Shape<typeof cephHealth>;
 

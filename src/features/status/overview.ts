@@ -4,6 +4,7 @@ import { ago, bytes, counted, naturally, presenceText, serviceOrder } from "../.
 import { admissionText } from "../mesh/admission-text.ts";
 import { decisionsText, quorumAlarm } from "../mesh/status-text.ts";
 import type { CephHealth, Condition, StatusReport } from "./contract.ts";
+import { recoveryText } from "./recovery-text.ts";
 
 const healthStyles: Readonly<Record<CephHealth["status"], Style>> = {
   HEALTH_OK: "green",
@@ -49,6 +50,7 @@ function heading(report: StatusReport, paint: Paint): string {
     rows.push(["Ceph", cephText(health, report.monitors?.wanted ?? 0)]);
     const { usedBytes, totalBytes } = health.usage;
     rows.push(["Data", `${bytes(usedBytes, " ")} of ${bytes(totalBytes, " ")} used`]);
+    if (health.recovery) rows.push(["Recovery", recoveryText(health.recovery)]);
   } else if (cluster) {
     rows.push(["Health", paint("yellow", "Ceph has not answered here yet")]);
   }

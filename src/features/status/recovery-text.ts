@@ -1,0 +1,12 @@
+import { counted, duration } from "../../cli/render/words.ts";
+import type { Recovery } from "./contract.ts";
+
+/** What Ceph has left to do, and how long that takes at its present pace. */
+export function recoveryText({ degraded, misplaced, secondsLeft }: Recovery): string {
+  const work = [
+    ...(degraded > 0 ? [`restore ${counted(degraded, "copy", "copies")}`] : []),
+    ...(misplaced > 0 ? [`move ${counted(misplaced, "copy", "copies")}`] : []),
+  ];
+  const time = secondsLeft === null ? "nothing moves now" : `about ${duration(secondsLeft * 1000)} left`;
+  return `Ceph has yet to ${work.join(" and ")}; ${time}`;
+}
