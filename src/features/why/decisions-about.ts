@@ -52,6 +52,22 @@ export function lastDecisions(entries: readonly Entry[], member: About): Entry[]
   return [...last.values()];
 }
 
+/** Decisions about one daemon of a member. A monitor that took another's place brings the reason why that one went. */
+export function daemonDecisions(entries: readonly Entry[], member: About, type: string): Entry[] {
+  const found = new Set<Entry>();
+  let vacancy: Entry | undefined;
+  for (const entry of entries) {
+    if (partOf(entry, member) === type) {
+      if (entry.kind === kinds.monitor && vacancy !== undefined) found.add(vacancy);
+      found.add(entry);
+    }
+    if (entry.state === "done" && kindsOf[entry.kind] === "mon") {
+      vacancy = entry.kind === kinds.monitorOut ? entry : undefined;
+    }
+  }
+  return [...found];
+}
+
 /** `2026-12-23 08:46 UTC: monitor n2 is in quorum: 3 members need 3 monitors, there are 1` */
 export function told({ state, reason, openedAt, closedAt }: Entry): string {
   const at = `${(closedAt ?? openedAt).slice(0, 16).replace("T", " ")} UTC`;

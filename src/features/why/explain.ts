@@ -7,7 +7,7 @@ import { metadataOf } from "../../node/member-job.ts";
 import { type Nameable, resolveNode } from "../../node/resolve-node.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import { type Explanation, explanation } from "./contract.ts";
-import { type About, isOfOsd, lastDecisions, partOf, told } from "./decisions-about.ts";
+import { type About, daemonDecisions, isOfOsd, lastDecisions, partOf, told } from "./decisions-about.ts";
 
 const askMs = 8_000;
 const cephMs = 5_000;
@@ -84,7 +84,7 @@ function daemonReasons(cluster: MemberContext, subject: string): string[] | null
   if (type === undefined || on === undefined) return null;
   const member = memberNamed(on, namedMembers(cluster));
   if (member === undefined) return null;
-  const decisions = cluster.journal.entries().filter((entry) => partOf(entry, member) === type);
+  const decisions = daemonDecisions(cluster.journal.entries(), member, type);
   if (decisions.length === 0) return [`no ${type} was ever placed on ${member.name}`];
   return decisions.slice(-latest).map(told);
 }
