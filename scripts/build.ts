@@ -13,7 +13,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { basename, join } from "node:path";
-import { bundleProgram, bundleStart } from "./build/bundle.ts";
+import { bundlePage, bundleProgram, bundleStart } from "./build/bundle.ts";
 import { makeCache } from "./build/cache.ts";
 
 const root = join(import.meta.dirname, "..");
@@ -40,6 +40,7 @@ try {
     bundleProgram("src/node/main.ts", at("microcephd.js")),
     bundleStart(at("microceph.cjs")),
     bundleStart(at("microcephd.cjs")),
+    bundlePage(work),
   ]);
   for (const asset of assets()) copyFileSync(asset, at(basename(asset)));
   makeCache(at("microceph.js"), ["--state-dir", at("none"), "status"]);

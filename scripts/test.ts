@@ -143,7 +143,7 @@ type Step = (args: readonly string[], folder: string) => Promise<Counts>;
 
 const steps: Readonly<Record<string, Step>> = {
   lint: async () => wholeStep(await runTool("@biomejs/biome/bin/biome", ["check", "."])),
-  types: async () => wholeStep(await runTool("typescript/bin/tsc", ["--noEmit"])),
+  types: async () => wholeStep(await runTool("typescript/bin/tsc", ["--build", ".", "src/features/ui/page"])),
   unit: async (args, folder) => (await vitest("unit", args, folder)).counts,
   sim: async (args, folder) => (await vitest("sim", args, folder)).counts,
   lab: (args, folder) => onRealParts("lab", args, folder),

@@ -98,3 +98,17 @@ export async function bundleProgram(
 export async function bundleStart(outfile: string): Promise<void> {
   await build({ ...shared, entryPoints: ["src/start/main.ts"], outfile });
 }
+
+/** Bundle the web page: page.html, page.js and page.css. */
+export async function bundlePage(outdir: string): Promise<void> {
+  await build({
+    absWorkingDir: root,
+    entryPoints: ["html", "tsx", "css"].map((kind) => `src/features/ui/page/page.${kind}`),
+    loader: { ".html": "copy" },
+    outdir,
+    bundle: true,
+    minify: true,
+    target: "es2022",
+    logLevel: "warning",
+  });
+}

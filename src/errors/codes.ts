@@ -55,6 +55,12 @@ export const errorCodes = {
     remedy:
       "Run as root or as a member of the group microceph. Where root may not either: `journalctl -k | grep apparmor`.",
   },
+  LOGIN_NEEDED: {
+    http: 401,
+    exit: 3,
+    meaning: "The web page was asked without a session, or with a link that was used or has expired.",
+    remedy: "Run `microceph ui` on a member, and open the link that it prints.",
+  },
   NOT_INITIALIZED: {
     http: 503,
     exit: 3,

@@ -29,6 +29,7 @@ import { addS3Commands } from "./s3/commands.ts";
 import { addServiceCommands } from "./services/commands.ts";
 import { addStatusCommand } from "./status/commands.ts";
 import { addWaitreadyCommand } from "./status/waitready-command.ts";
+import { addUiCommand, disableUi } from "./ui/commands.ts";
 import { addUpgradeCommands } from "./upgrade/commands.ts";
 import { addExplainCommand, addWhyCommands } from "./why/commands.ts";
 
@@ -74,6 +75,8 @@ export const commands: readonly Commands[] = [
   { words: ["log"], add: addLogCommands },
   { words: ["events", "metrics"], add: addEventCommands },
   { words: ["status"], add: addStatusCommand },
+  { words: ["ui"], add: addUiCommand },
+  { below: "disable", add: disableUi },
   { words: ["jobs"], add: addJobCommands },
   { words: ["completion"], add: addCompletionCommand },
   { words: ["doctor"], add: addDoctorCommand },

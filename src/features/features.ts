@@ -22,6 +22,7 @@ import type { RouteName } from "./routes.ts";
 import { s3 } from "./s3/feature.ts";
 import { services } from "./services/feature.ts";
 import { status } from "./status/feature.ts";
+import { ui } from "./ui/feature.ts";
 import { upgrade } from "./upgrade/feature.ts";
 import { why } from "./why/feature.ts";
 
@@ -31,6 +32,7 @@ const all = [
   mesh,
   why,
   doctor,
+  ui,
   members,
   placement,
   adopt,

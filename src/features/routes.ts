@@ -21,6 +21,7 @@ import { replicationRoutes } from "./replication/routes.ts";
 import { s3Routes } from "./s3/routes.ts";
 import { serviceRoutes } from "./services/routes.ts";
 import { statusRoutes } from "./status/routes.ts";
+import { uiRoutes } from "./ui/routes.ts";
 import { upgradeRoutes } from "./upgrade/routes.ts";
 import { whyRoutes } from "./why/routes.ts";
 
@@ -33,6 +34,7 @@ export const routes = {
   ...meshRoutes,
   ...whyRoutes,
   ...doctorRoutes,
+  ...uiRoutes,
   ...memberRoutes,
   ...placementRoutes,
   ...adoptRoutes,

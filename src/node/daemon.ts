@@ -37,11 +37,12 @@ import { processMetrics } from "./metrics/process.ts";
 import { renderMetrics } from "./metrics/registry.ts";
 import { stateMetrics } from "./metrics/state.ts";
 import { diskOwnersOf, makeCephNode } from "./node-ceph.ts";
-import type { NodeContext } from "./node-context.ts";
+import type { NodeContext, Resident, ResidentKind } from "./node-context.ts";
 import { NodeDisks } from "./node-disks.ts";
 import { type NodeParts, openParts } from "./node-parts.ts";
 import { checkReset, finishReset } from "./node-reset.ts";
 import { type ProgramVersions, programVersions } from "./program-versions.ts";
+import { Residents } from "./residents.ts";
 import type { DaemonSettings } from "./settings.ts";
 import { SnapRefresh } from "./snap-refresh.ts";
 import type { StaticPeers } from "./static-peers.ts";
@@ -72,6 +73,7 @@ export class Daemon implements NodeContext {
   #versions: ProgramVersions = { ceph: "", etcd: "" };
   #stopped = false;
   readonly #cephAhead = new CephAhead();
+  readonly #residents = new Residents();
   readonly #life: MemberLife;
   #stopping: Promise<void> | null = null;
 
@@ -90,7 +92,7 @@ export class Daemon implements NodeContext {
           sights,
           interfaces: () => this.#interfaces(),
           inject: async (request) => ({ ...(await api.inject(request)) }),
-          upkeep: features.flatMap(({ upkeep = [] }) => upkeep),
+          upkeep: [...features.flatMap(({ upkeep = [] }) => upkeep), this.#residents.upkeep],
         };
       },
       lookForPrograms: async () => {
@@ -123,6 +125,10 @@ export class Daemon implements NodeContext {
 
   conditions(mesh: MeshStatus): Condition[] {
     return features.flatMap((feature) => feature.conditions?.(this, mesh) ?? []);
+  }
+
+  resident<One extends Resident>(kind: ResidentKind<One>): One {
+    return this.#residents.of(kind);
   }
 
   heard(): ReadonlySet<string> {
@@ -199,6 +205,7 @@ export class Daemon implements NodeContext {
       },
     });
     this.#parts = { ...parts, cephNode: null };
+    this.#residents.make(this, features);
     const { identity, events, health, lobby, discovery, membership, jobs, api } = parts;
     events.emit("daemon.started", { version: productVersion });
 
@@ -257,6 +264,7 @@ export class Daemon implements NodeContext {
       await parts.discovery.stop();
       await parts.membership.stop();
       await parts.api.stop();
+      await this.#residents.stop();
       await parts.jobs.stop();
       await this.disks.stop();
       await this.#life.stop();
@@ -336,6 +344,7 @@ export class Daemon implements NodeContext {
       txt: membership.announcement(),
     });
     this.#neighboursChanged();
+    void this.#residents.follow();
   }
 
   #health(): EventData<"health.changed"> {

@@ -5,7 +5,7 @@ import type { Condition } from "../features/status/contract.ts";
 import type { Call, HandlersOf } from "./call.ts";
 import type { JobKind } from "./define-job.ts";
 import type { Upkeep } from "./member/upkeep-task.ts";
-import type { NodeContext } from "./node-context.ts";
+import type { NodeContext, ResidentKind } from "./node-context.ts";
 
 /** One capability, as `microcephd` has it. */
 export interface Feature<Endpoints> extends AnyFeature {
@@ -20,6 +20,8 @@ export interface AnyFeature {
   readonly guards?: Guards;
   /** Jobs that it begins, and takes up again after a crash. */
   readonly jobs?: readonly JobKind<never>[];
+  /** What it keeps running on any node. */
+  readonly resident?: ResidentKind;
   /** What it sees to on a member. */
   readonly upkeep?: Upkeep;
   /** What a person should know of, each with a stable code. */

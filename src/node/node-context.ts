@@ -18,6 +18,14 @@ import type { DaemonSettings } from "./settings.ts";
 import type { SnapRefresh } from "./snap-refresh.ts";
 import type { StaticPeers } from "./static-peers.ts";
 
+/** A part of a feature that lives as long as the daemon, on a member or not. */
+export interface Resident {
+  /** Bring about the desired state: at the start, and when the document or the membership changed. Never throws. */
+  follow(): Promise<void>;
+  stop(): Promise<void>;
+}
+export type ResidentKind<One extends Resident = Resident> = new (node: NodeContext) => One;
+
 /** What handlers and jobs have of this node. The composition root makes it, and is named by none of them. */
 export interface NodeContext {
   readonly settings: DaemonSettings;
@@ -39,6 +47,8 @@ export interface NodeContext {
   readonly refresh: SnapRefresh | null;
   /** What runs on a member; null on a node that is none. */
   readonly cluster: MemberContext | null;
+  /** The one of its kind that a feature has registered. */
+  resident<One extends Resident>(kind: ResidentKind<One>): One;
   /** What a person should know of, each with a stable code. */
   conditions(mesh: MeshStatus): Condition[];
   /** PeerIds that are announced by mDNS on this node's links. */

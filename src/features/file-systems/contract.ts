@@ -2,6 +2,7 @@ import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
 import { type Shape, text } from "../../api/contract/shape.ts";
 import { newPoolName } from "../pools/contract.ts";
+import { folderName } from "./folder-name.ts";
 
 const fileSystemName = z.string().min(1).max(200);
 
@@ -35,6 +36,13 @@ export const fileSystemEndpoints = {
     summary: "Make a file system, with the two pools it is kept in",
     body: fileSystemRequest,
     reply: fileSystemRow,
+  },
+  createFolder: {
+    summary:
+      "Make a folder (a subvolume group) in a file system without mounting it; one that exists stays as it is",
+    params: fileSystemParams,
+    body: z.strictObject({ folder: z.string().regex(folderName.pattern, folderName.rule) }),
+    reply: z.object({ path: z.string() }),
   },
   removeFileSystem: {
     summary: "Remove a file system, its pools and all files; the job's result: {name}",

@@ -5,4 +5,5 @@ export const fileSystemRoutes: Routes<typeof fileSystemEndpoints> = {
   fileSystems: { method: "GET", path: "/1.0/file-systems", deadline: "ceph" },
   createFileSystem: { method: "POST", path: "/1.0/file-systems", deadline: "ceph" },
   removeFileSystem: { method: "DELETE", path: "/1.0/file-systems/{name}", deadline: "ceph" },
+  createFolder: { method: "POST", path: "/1.0/file-systems/{name}/folders", deadline: "minutes" },
 };

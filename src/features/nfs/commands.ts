@@ -3,9 +3,9 @@ import type { CliIo } from "../../cli/io.ts";
 import { collect } from "../../cli/option-values.ts";
 import type { Table } from "../../cli/render/table.ts";
 import { Session } from "../../cli/session.ts";
-import { shellWord } from "../../ids/shell-word.ts";
 import type { PlacedReport } from "../services/contract.ts";
 import type { NfsExportRow } from "./contract.ts";
+import { mountCommand } from "./mount-command.ts";
 
 interface CreateOptions {
   readonly fs: string;
@@ -101,9 +101,7 @@ function madeText({ pseudo_path }: NfsExportRow, { wanted, nodes }: PlacedReport
   if (wanted === null || first?.url == null) {
     return `${pseudo_path} is exported once there is a gateway: microceph enable nfs --cluster-id NAME\n`;
   }
-  const { hostname, port } = new URL(first.url);
-  const at = port === "" || port === "2049" ? "" : `-o port=${port} `;
-  return `${pseudo_path} is exported. Mount it with:\n  mount -t nfs4 ${at}${shellWord(`${hostname}:${pseudo_path}`)} /mnt\n`;
+  return `${pseudo_path} is exported. Mount it with:\n  ${mountCommand(first.url, pseudo_path)}\n`;
 }
 
 function uncheckedText({ fs, path }: Pick<NfsExportRow, "fs" | "path">): string {

@@ -77,7 +77,24 @@ export const replicasPlan = z.object({
 });
 export type ReplicasPlan = Shape<typeof replicasPlan>;
 
+const capacity = z.object({
+  osds: z
+    .array(z.object({ osd: z.int(), size_bytes: z.number(), used_bytes: z.number(), pgs: z.int() }))
+    .describe("empty while no manager tells"),
+  pools: z.array(
+    poolRow.pick({ pool: true, size: true, erasure: true }).extend({
+      failure_domain: z.string().describe("over what copies are spread"),
+      places: z.int().describe("of these there are so many with running OSDs"),
+    }),
+  ),
+});
+export type Capacity = Shape<typeof capacity>;
+
 export const poolEndpoints = {
+  capacity: {
+    summary: "What each OSD holds, and over what each pool spreads its copies",
+    reply: capacity,
+  },
   pools: {
     summary: "Pools with their copies, rules and what is stored in them",
     reply: z.array(poolRow),

@@ -72,8 +72,20 @@ export function addS3Commands(program: Command, io: CliIo): void {
       await session.print(result, () => `${name} is removed.\n`);
     });
 
-  s3.command("bucket")
-    .description("Buckets of all users")
+  const bucket = s3.command("bucket").description("Buckets of all users");
+
+  bucket
+    .command("create")
+    .description("Make a bucket for a user")
+    .argument("<name>")
+    .requiredOption("--owner <user>", "microceph s3 user list")
+    .action(async (name: string, { owner }: { readonly owner: string }, command: Command) => {
+      const session = new Session(io, command);
+      const made = await session.client.createS3Bucket({ name, owner });
+      await session.print(made, (clean) => `${clean.owner} has the bucket ${clean.name}.\n`);
+    });
+
+  bucket
     .command("list")
     .description("List the buckets with their owners and sizes")
     .action(async (_options: object, command: Command) => {

@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
 import { type Shape, text } from "../../api/contract/shape.ts";
+import { bucketName } from "./bucket-name.ts";
 
 /** Whatever gateways take: `a@b.c`, `TENANT$USER`, with blanks and letters of any script. */
 const s3UserName = z
@@ -43,6 +44,11 @@ export type S3UserRow = Shape<typeof s3UserRow>;
 const s3Bucket = z.object({ name: text, owner: text, objects: z.int(), bytes: z.int() });
 export type S3Bucket = Shape<typeof s3Bucket>;
 
+const s3BucketRequest = z.strictObject({
+  name: z.string().regex(bucketName.pattern, bucketName.rule),
+  owner: s3UserName,
+});
+
 export const s3Endpoints = {
   s3Users: {
     summary: "S3 users",
@@ -73,5 +79,10 @@ export const s3Endpoints = {
   s3Buckets: {
     summary: "Buckets with their owners and sizes",
     reply: z.array(s3Bucket),
+  },
+  createS3Bucket: {
+    summary: "Make a bucket for an S3 user; one that the user has already stays as it is",
+    body: s3BucketRequest,
+    reply: s3Bucket,
   },
 } as const satisfies Record<string, Endpoint>;

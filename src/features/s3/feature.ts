@@ -1,5 +1,6 @@
 import type { Feature } from "../../node/feature.ts";
 import { s3Endpoints } from "./contract.ts";
+import { createBucket } from "./create-bucket.ts";
 import { removeS3UserJob, s3UsersOf } from "./s3-users.ts";
 
 /** Who has buckets. */
@@ -20,5 +21,6 @@ export const s3: Feature<typeof s3Endpoints> = {
       return start(removeS3UserJob, { user, purgeData: purge_data });
     },
     s3Buckets: (_, { cluster, signal }) => s3UsersOf(cluster, signal).buckets(),
+    createS3Bucket: (asked, { cluster, signal }) => createBucket(s3UsersOf(cluster, signal), asked, signal),
   },
 };

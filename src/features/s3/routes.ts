@@ -8,4 +8,5 @@ export const s3Routes: Routes<typeof s3Endpoints> = {
   createS3Key: { method: "POST", path: "/1.0/s3/users/{user}/keys", deadline: "minutes" },
   removeS3User: { method: "DELETE", path: "/1.0/s3/users/{user}", deadline: "minutes" },
   s3Buckets: { method: "GET", path: "/1.0/s3/buckets", deadline: "minutes" },
+  createS3Bucket: { method: "POST", path: "/1.0/s3/buckets", deadline: "minutes" },
 };

@@ -876,6 +876,33 @@ export class StubOperations implements Handlers {
     this.jobResult = { name: input.user };
     return this.#newJob("s3.user.remove");
   }
+  async createS3Bucket(input: { readonly name: string; readonly owner: string }) {
+    this.#note("createS3Bucket", input);
+    return { ...input, objects: 0, bytes: 0 };
+  }
+  async createFolder({ folder }: { readonly folder: string }) {
+    return { path: `/volumes/${folder}` };
+  }
+  async capacity() {
+    return { osds: [], pools: [] };
+  }
+  async openPage(input: object) {
+    this.#note("openPage", input);
+    return {
+      links: ["https://10.77.0.1:7445/#login=code"],
+      until: at,
+      certificates: [await this.pageCertificate()],
+    };
+  }
+  async closePage() {
+    return { enabled: false as const };
+  }
+  async pageCertificate() {
+    return { node: "n1", sha256: "AB:CD" };
+  }
+  async redeemPageLink() {
+    return { session: "session" };
+  }
   async s3Buckets() {
     return [{ name: "photos", owner: "alice", objects: 2, bytes: 2048 }];
   }

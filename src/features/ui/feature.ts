@@ -1,0 +1,61 @@
+import type { Shape } from "../../api/contract/shape.ts";
+import { parseCertificate } from "../../control/given-certificate.ts";
+import { hostPort } from "../../ids/host-port.ts";
+import type { Feature } from "../../node/feature.ts";
+import type { NodeContext } from "../../node/node-context.ts";
+import { placedReport, specOf } from "../services/placed-report.ts";
+import { givenPair } from "../services/placed-services.ts";
+import { type openPageRequest, type PageLinks, uiEndpoints } from "./contract.ts";
+import { PageHost } from "./page-host.ts";
+
+/** Milliseconds that another member has to name its certificate. */
+const askMs = 5_000;
+
+/** The web page of the mesh. */
+export const ui: Feature<typeof uiEndpoints> = {
+  endpoints: uiEndpoints,
+  resident: PageHost,
+  conditions: (node) => {
+    const { trouble } = node.resident(PageHost);
+    const text = `this node does not serve the web page: ${trouble}`;
+    return trouble === null ? [] : [{ code: "PAGE_NOT_SERVED", severity: "warning", text }];
+  },
+  handlers: {
+    openPage: (asked, { daemon }) => openPage(daemon, asked),
+    closePage: async (_, { daemon }) => {
+      await daemon.settled();
+      await daemon.resident(PageHost).close();
+      return { enabled: false as const };
+    },
+    pageCertificate: async (_, { daemon }) => ({
+      node: daemon.settings.name,
+      sha256: await daemon.resident(PageHost).fingerprint(),
+    }),
+    redeemPageLink: ({ code }, { daemon }) => ({ session: daemon.resident(PageHost).logins.redeem(code) }),
+  },
+};
+
+async function openPage(daemon: NodeContext, asked: Shape<typeof openPageRequest>): Promise<PageLinks> {
+  await daemon.settled();
+  const { cluster } = daemon;
+  const host = daemon.resident(PageHost);
+  const given = givenPair(asked);
+  const port = await host.open(asked.port, given && parseCertificate(given, daemon.now()));
+
+  const ingress = cluster === null ? [] : placedReport(cluster, "ingress").nodes;
+  const holders = ingress.filter(({ state }) => state === "placed").map(({ node }) => node);
+  const common = cluster === null || holders.length === 0 ? undefined : specOf(cluster, "ingress")?.vip;
+  const own = cluster?.publicAddress(cluster.self) ?? host.addresses()[0] ?? "localhost";
+  const answers = await Promise.allSettled(
+    [undefined, ...holders].map((node) => host.api.withTarget(node).within(askMs).pageCertificate()),
+  );
+  const certificates = answers.flatMap((answer) => (answer.status === "fulfilled" ? [answer.value] : []));
+
+  const { code, until } = host.logins.issue();
+  return {
+    // Browsers keep the fragment out of requests, and so out of logs and link previews.
+    links: [common ?? [], own].flat().map((address) => `https://${hostPort(address, port)}/#login=${code}`),
+    until: new Date(until).toISOString(),
+    certificates: [...new Map(certificates.map((one) => [one.node, one])).values()],
+  };
+}

@@ -1,0 +1,69 @@
+import { createHash, randomBytes } from "node:crypto";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import { isPeerId, type PeerId } from "../../ids/ids.ts";
+
+export const linkMs = 10 * 60_000;
+export const sessionMs = 12 * 3_600_000;
+
+export interface LoginDeps {
+  readonly self: PeerId;
+  readonly sign: (bytes: Uint8Array) => Uint8Array;
+  readonly verify: (peer: PeerId, bytes: Uint8Array, signature: Uint8Array) => boolean;
+  /** Whether that node may command this one now. */
+  readonly trusts: (peer: PeerId) => boolean;
+  /** Another one each time the page is enabled; null while it is disabled. */
+  readonly generation: () => string | null;
+  readonly now: () => number;
+}
+
+/**
+ * Links and sessions of the page. Only the node that made a link knows its code, so the code works once in the whole
+ * cluster. A session is that node's signature: every member can check it, and it ends with the node's membership.
+ */
+export class Logins {
+  readonly #deps: LoginDeps;
+  /** When each code expires, by its hash. */
+  readonly #codes = new Map<string, number>();
+
+  constructor(deps: LoginDeps) {
+    this.#deps = deps;
+  }
+
+  issue(): { readonly code: string; readonly until: number } {
+    const now = this.#deps.now();
+    for (const [key, until] of this.#codes) if (until <= now) this.#codes.delete(key);
+    const code = `${this.#deps.self}.${randomBytes(16).toString("base64url")}`;
+    this.#codes.set(this.#keyOf(code), now + linkMs);
+    return { code, until: now + linkMs };
+  }
+
+  /** Throws LOGIN_NEEDED. @returns a session */
+  redeem(code: string): string {
+    const { self, sign, now } = this.#deps;
+    const key = this.#keyOf(code);
+    const until = this.#codes.get(key) ?? 0;
+    this.#codes.delete(key);
+    if (until <= now()) throw linkRefused();
+    const claim = `${self}.${now() + sessionMs}`;
+    return `${claim}.${Buffer.from(sign(this.#signed(claim))).toString("base64url")}`;
+  }
+
+  accepts(session: string): boolean {
+    const { verify, trusts, generation, now } = this.#deps;
+    const [by, until, signature = ""] = session.split(".");
+    if (generation() === null || !isPeerId(by) || !trusts(by) || !(Number(until) > now())) return false;
+    return verify(by, this.#signed(`${by}.${until}`), Buffer.from(signature, "base64url"));
+  }
+
+  #keyOf(code: string): string {
+    return createHash("sha256").update(`${this.#deps.generation()}\n${code}`).digest("hex");
+  }
+
+  #signed(claim: string): Buffer {
+    return Buffer.from(`microceph page session 1\n${this.#deps.generation()}\n${claim}`);
+  }
+}
+
+export function linkRefused(): MicrocephError {
+  return new MicrocephError("LOGIN_NEEDED", "this link was used already, or has expired");
+}

@@ -1,0 +1,40 @@
+import { X509Certificate } from "node:crypto";
+import { z } from "zod";
+import type { CertificatePair } from "../../control/decisions.ts";
+import { parseCertificate } from "../../control/given-certificate.ts";
+import { runProgram } from "../../process/run-program.ts";
+import type { LocalStore } from "../../state/store/local-store.ts";
+
+type Store = Pick<LocalStore, "get" | "put">;
+
+const storeKey = "ui/certificate";
+const stored = z.object({ certificate: z.string(), key: z.string() });
+/** Apple's systems refuse a server's certificate that lasts longer. */
+const days = 825;
+
+export function keepCertificate(store: Store, { certificate, key }: CertificatePair): void {
+  store.put(storeKey, { certificate, key });
+}
+
+/** This node's certificate; a self-signed one where it has none that is still valid. Throws MISSING_PROGRAM. */
+export async function certificateOf(
+  store: Store,
+  addresses: () => readonly string[],
+  now: number,
+): Promise<CertificatePair> {
+  const kept = stored.safeParse(store.get(storeKey)).data;
+  if (kept !== undefined && Date.parse(new X509Certificate(kept.certificate).validTo) > now) return kept;
+  const names = ["DNS:localhost", ...addresses().map((address) => `IP:${address}`)];
+  const { stdout } = await runProgram(
+    "openssl",
+    [
+      ...["req", "-x509", "-config", "/dev/null", "-subj", "/CN=MicroCeph Mesh", "-days", String(days)],
+      ...["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-keyout", "-"],
+      ...["-addext", `subjectAltName=${names.join(",")}`, "-addext", "extendedKeyUsage=serverAuth"],
+    ],
+    { deadlineMs: 20_000 },
+  );
+  const made = parseCertificate({ certificate: stdout, key: stdout }, now);
+  keepCertificate(store, made);
+  return made;
+}

@@ -1,0 +1,132 @@
+import { readFile } from "node:fs/promises";
+import type { AddressInfo, Socket } from "node:net";
+import { join } from "node:path";
+import fastify, { type FastifyRequest } from "fastify";
+import { z } from "zod";
+import { nodeReference } from "../../api/contract/shape.ts";
+import { codedError, errorReply, syncReply } from "../../api/envelopes.ts";
+import type { CertificatePair } from "../../control/decisions.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import { loginCode } from "./contract.ts";
+import { linkRefused } from "./logins.ts";
+import { isPageCall, type PageCall } from "./page-calls.ts";
+
+/** Anybody on the network reaches this server, so all that it holds for a caller is bounded. */
+const limits = { connections: 128, bodyBytes: 64 * 1024, requestMs: 10_000, loginsAtOnce: 4 };
+
+const files = {
+  "/": ["page.html", "text/html"],
+  "/page.js": ["page.js", "text/javascript"],
+  "/page.css": ["page.css", "text/css"],
+} as const;
+
+const headers = {
+  "content-security-policy":
+    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+  "x-content-type-options": "nosniff",
+  "referrer-policy": "no-referrer",
+  "cache-control": "no-store",
+};
+
+const loginBody = z.object({ code: loginCode });
+const callBody = z.object({
+  name: z.string().max(64),
+  input: z.record(z.string(), z.unknown()),
+  target: nodeReference.optional(),
+});
+
+export interface PageServerOptions {
+  readonly port: number;
+  readonly pair: CertificatePair;
+  /** Where the page's built files are. */
+  readonly folder: string;
+}
+
+export interface PageServerDeps {
+  readonly redeem: (code: string) => Promise<{ readonly session: string }>;
+  readonly accepts: (session: string) => boolean;
+  readonly call: (name: PageCall, input: object, target: string | undefined) => Promise<unknown>;
+}
+
+export interface PageServer {
+  readonly port: number;
+  close(): Promise<void>;
+}
+
+/**
+ * Serve the page over TLS on all addresses of this host: so whoever holds the common address answers there. A session
+ * comes in a header, never in a cookie, which browsers would also send to an S3 gateway on the same host. Throws PORT_IN_USE.
+ */
+export async function servePage(
+  { port, pair, folder }: PageServerOptions,
+  deps: PageServerDeps,
+): Promise<PageServer> {
+  const app = fastify({
+    https: { cert: pair.certificate, key: pair.key, handshakeTimeout: limits.requestMs },
+    bodyLimit: limits.bodyBytes,
+    requestTimeout: limits.requestMs,
+    keepAliveTimeout: limits.requestMs,
+  });
+  app.server.maxConnections = limits.connections;
+  // Node's own list lacks connections that are still in their handshake.
+  const sockets = new Set<Socket>();
+  app.server.on("connection", (socket: Socket) => {
+    sockets.add(socket.once("close", () => sockets.delete(socket)));
+  });
+  app.addHook("onRequest", async (_request, answer) => void answer.headers(headers));
+  app.setErrorHandler(async (thrown, _request, answer) => {
+    const error = codedError(thrown);
+    return answer.code(error.httpStatus).send(errorReply(error));
+  });
+
+  for (const [path, [name, type]] of Object.entries(files)) {
+    const content = await readFile(join(folder, name));
+    app.get(path, async (_request, answer) => answer.type(`${type}; charset=utf-8`).send(content));
+  }
+  app.post("/login", loginHandler(deps));
+  app.post("/call", async (request) => {
+    if (!deps.accepts(request.headers.authorization?.replace(/^Bearer /, "") ?? "")) {
+      throw new MicrocephError("LOGIN_NEEDED", "you are not logged in");
+    }
+    const { name = "", input = {}, target } = callBody.safeParse(request.body).data ?? {};
+    if (!isPageCall(name, input))
+      throw new MicrocephError("PERMISSION_DENIED", "the page may not ask for that");
+    return syncReply(await deps.call(name, input, target));
+  });
+
+  await app.ready();
+  await new Promise<void>((resolve, reject) => {
+    app.server.on("error", (cause: NodeJS.ErrnoException) => {
+      const message = `another program listens on port ${port}: microceph ui --port PORT moves the page`;
+      reject(cause.code === "EADDRINUSE" ? new MicrocephError("PORT_IN_USE", message, { cause }) : cause);
+    });
+    // Without a host Node takes IPv6 and IPv4, or IPv4 alone where the kernel has no IPv6.
+    app.server.listen(port, resolve);
+  });
+  return {
+    port: (app.server.address() as AddressInfo).port,
+    close: () =>
+      new Promise((resolve) => {
+        app.server.close(() => resolve());
+        for (const socket of sockets) socket.destroy();
+      }),
+  };
+}
+
+/** A login may cost a request to another member, and strangers may ask for it. */
+function loginHandler({ redeem }: PageServerDeps): (request: FastifyRequest) => Promise<unknown> {
+  let running = 0;
+  return async (request) => {
+    const code = loginBody.safeParse(request.body).data?.code;
+    if (code === undefined) throw linkRefused();
+    if (running >= limits.loginsAtOnce) {
+      throw new MicrocephError("LOGIN_NEEDED", "too many logins are under way; open the link again");
+    }
+    running += 1;
+    try {
+      return syncReply(await redeem(code));
+    } finally {
+      running -= 1;
+    }
+  };
+}

@@ -1,0 +1,100 @@
+import type { VNode } from "preact";
+import { bytes, naturally } from "../../../cli/render/words.ts";
+import type { DiskReport, InventoryDisk } from "../../disks/contract.ts";
+import type { MemberStatus } from "../../mesh/contract.ts";
+import type { StatusReport } from "../../status/contract.ts";
+import { call, finish, Refusal } from "./api.ts";
+import { type Tell, useAction, useAnswer } from "./hooks.ts";
+import { Progress, Refused, Section } from "./parts.tsx";
+
+export function Disks({ status }: { readonly status: StatusReport }): VNode {
+  const { value = [], refusal } = useAnswer(() => call("diskInventory", {}), 3);
+  return (
+    <>
+      <Refused refusal={refusal} />
+      {[...status.members]
+        .sort((a, b) => naturally(a.name, b.name))
+        .map((member) => (
+          <NodeDisks
+            key={member.id}
+            member={member}
+            used={status.disks.filter(({ location }) => location === member.name)}
+            found={value.find(({ location }) => location === member.name)?.disks ?? []}
+          />
+        ))}
+      <p class="quiet">
+        This page erases nothing. <code>microceph disk add PATH --wipe</code> takes a disk with old data on
+        it.
+      </p>
+    </>
+  );
+}
+
+interface NodeDisksProps {
+  readonly member: MemberStatus;
+  readonly used: StatusReport["disks"];
+  readonly found: readonly InventoryDisk[];
+}
+
+function NodeDisks({ member, used, found }: NodeDisksProps): VNode {
+  const action = useAction();
+  const others = found.filter(
+    ({ path, device }) => !used.some((one) => one.path === path || one.path === device),
+  );
+  const offer = (label: string, path: string, question: string): VNode => (
+    <button
+      type="button"
+      disabled={action.step !== null || member.presence !== "alive"}
+      onClick={() => confirm(question) && action.run((tell) => addDisk(member.id, path, tell))}
+    >
+      {label}
+    </button>
+  );
+  return (
+    <Section title={`Disks of ${member.name}`}>
+      <ul class="lines">
+        {used.map(({ osd, path, state = "running", reason }) => (
+          <li key={osd} class="row apart">
+            <span>
+              <b>osd.{osd}</b> {path} <small>{reason}</small>
+            </span>
+            <span class={state === "running" ? "ok" : "warning"}>{state}</span>
+          </li>
+        ))}
+        {others.map(({ path, device, model, sizeBytes, available, reasons }) => (
+          <li key={path} class="row apart">
+            <span>
+              <b>{device}</b> {bytes(sizeBytes, " ")} {model}
+            </span>
+            {available ? (
+              offer(
+                `Add ${device}`,
+                path,
+                `Give all of ${device} (${bytes(sizeBytes, " ")}) on ${member.name} to Ceph?`,
+              )
+            ) : (
+              <small>{reasons.join("; ")}</small>
+            )}
+          </li>
+        ))}
+        {!others.some(({ available }) => available) && (
+          <li class="row apart">
+            <span class="quiet">No empty disk is left. For a trial, a file can stand in.</span>
+            {offer(
+              "Add a 4 GiB file",
+              "loop,4G,1",
+              `Keep up to 4 GiB of Ceph's data in a file on ${member.name}?`,
+            )}
+          </li>
+        )}
+      </ul>
+      <Progress action={action} />
+    </Section>
+  );
+}
+
+async function addDisk(member: string, path: string, tell: Tell): Promise<void> {
+  const { result } = await finish(await call("addDisks", { path: [path] }, member), tell, member);
+  const failed = (result as DiskReport).report.find(({ report }) => report === "Failure");
+  if (failed !== undefined) throw new Refusal("", failed.error);
+}

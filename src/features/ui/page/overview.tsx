@@ -1,0 +1,135 @@
+import type { VNode } from "preact";
+import { bytes } from "../../../cli/render/words.ts";
+import type { Capacity } from "../../pools/contract.ts";
+import type { CephHealth, StatusReport } from "../../status/contract.ts";
+import { recoveryText } from "../../status/recovery-text.ts";
+import { spreadOf } from "../sentences.ts";
+import { call } from "./api.ts";
+import { useAnswer } from "./hooks.ts";
+import { Pending } from "./joining.tsx";
+import { Nodes } from "./nodes.tsx";
+import { Fill, Section, Shown, Why } from "./parts.tsx";
+
+/** Members whose jobs the page asks for, one request each. */
+const mostAsked = 16;
+
+export function Overview({ status }: { readonly status: StatusReport }): VNode {
+  const capacity = useAnswer(() => call("capacity", {}), 5);
+  const { health } = status;
+  return (
+    <>
+      <Pending nodes={status.pending} />
+      <Nodes status={status} usage={capacity.value?.osds ?? []} />
+      <Work status={status} />
+      {health === null || status.disks.length === 0 ? (
+        <Section title="Next step">
+          <p>
+            <a href="#disks">Add disks</a>, best one on each of three nodes: then any node may fail.
+          </p>
+        </Section>
+      ) : (
+        <div class="cards wide">
+          <Room usage={health.usage} pools={capacity.value?.pools ?? []} />
+          <Section title="Copies">
+            <Shown answer={capacity}>{({ pools }) => <Copies pools={pools} />}</Shown>
+          </Section>
+        </div>
+      )}
+    </>
+  );
+}
+
+function Room({ usage, pools }: Pick<CephHealth, "usage"> & Pick<Capacity, "pools">): VNode {
+  const copies = Math.max(1, ...pools.filter(({ erasure }) => !erasure).map(({ size }) => size));
+  return (
+    <Section title="Capacity">
+      <Fill label="Used capacity" used={usage.usedBytes} size={usage.totalBytes} />
+      <p>
+        {bytes(usage.usedBytes, " ")} of {bytes(usage.totalBytes, " ")} used on all disks.
+      </p>
+      {copies > 1 && (
+        <p class="quiet">
+          With {copies} copies there is room for at most{" "}
+          {bytes(Math.floor(usage.availableBytes / copies), " ")} more; less where nodes differ in size.
+        </p>
+      )}
+    </Section>
+  );
+}
+
+function Copies({ pools }: Pick<Capacity, "pools">): VNode {
+  if (pools.length === 0) return <p class="quiet">The cluster stores nothing yet.</p>;
+  return (
+    <ul class="lines">
+      {[...new Set(pools.map(spreadOf))].map((spread) => (
+        <li key={spread}>
+          <p>{spread}</p>
+          <div class="row">
+            {pools
+              .filter((one) => spreadOf(one) === spread)
+              .map(({ pool }) => (
+                <Why
+                  key={pool}
+                  subject={pool}
+                  label={pool}
+                  title={`Where does the pool ${pool} keep its copies?`}
+                />
+              ))}
+          </div>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+interface Task {
+  readonly id: string;
+  readonly text: string;
+  /** Undefined where nobody can tell. */
+  readonly percent?: number;
+}
+
+function Work({ status }: { readonly status: StatusReport }): VNode | null {
+  const asked = useAnswer(() => tasksOf(status), 3).value ?? [];
+  const recovery = status.health?.recovery;
+  const tasks: Task[] =
+    recovery === undefined
+      ? asked
+      : [{ id: "recovery", text: recoveryText(recovery), percent: recovery.percent }, ...asked];
+  if (tasks.length === 0) return null;
+  return (
+    <Section title="In progress">
+      <ul class="lines">
+        {tasks.map(({ id, text, percent }) => (
+          <li key={id}>
+            <progress aria-label="Progress" max={100} value={percent} /> {text}
+          </li>
+        ))}
+      </ul>
+    </Section>
+  );
+}
+
+/** Open decisions and running jobs; the health says who does not answer. */
+async function tasksOf({ members }: StatusReport): Promise<Task[]> {
+  const decided = call("plan", {}).then(({ open }) =>
+    open.map(({ id, reason, trouble }) => ({
+      id,
+      text: trouble === null ? reason : `${reason} (${trouble})`,
+    })),
+  );
+  const jobs = members
+    .filter(({ presence }) => presence === "alive")
+    .slice(0, mostAsked)
+    .map(async (member) =>
+      (await call("jobs", {}, member.id))
+        .filter(({ state }) => state === "running")
+        .map(({ id, kind, step, progress }) => ({
+          id,
+          text: `${member.name}, ${kind.replaceAll(".", " ")}: ${step}`,
+          percent: progress,
+        })),
+    );
+  const answers = await Promise.allSettled([decided, ...jobs]);
+  return answers.flatMap((answer): Task[] => (answer.status === "fulfilled" ? answer.value : []));
+}

@@ -1,0 +1,15 @@
+import type { PlacedReport } from "../../services/contract.ts";
+import { call, Refusal } from "./api.ts";
+
+export function servingUrls({ nodes }: PlacedReport): string[] {
+  return nodes.flatMap(({ state, url }) => (state === "placed" && url !== null ? [url] : []));
+}
+
+/** A gateway on pools that take no data would wait without a word. */
+export async function assertStorage(): Promise<void> {
+  if ((await call("ready", {})).storage) return;
+  throw new Refusal(
+    "OSD_NEEDED",
+    "the cluster has too few running disks for its copies: add some under Disks first",
+  );
+}

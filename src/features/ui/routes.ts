@@ -1,0 +1,9 @@
+import type { Routes } from "../../api/route.ts";
+import type { uiEndpoints } from "./contract.ts";
+
+export const uiRoutes: Routes<typeof uiEndpoints> = {
+  openPage: { method: "PUT", path: "/1.0/ui", deadline: "ceph" },
+  closePage: { method: "DELETE", path: "/1.0/ui", deadline: "ceph" },
+  pageCertificate: { method: "GET", path: "/1.0/ui/certificate", deadline: "ceph" },
+  redeemPageLink: { method: "POST", path: "/1.0/ui/sessions" },
+};

@@ -1,0 +1,82 @@
+import { counted } from "../../cli/render/words.ts";
+import { cephChecks } from "../doctor/ceph-checks.ts";
+import type { Capacity } from "../pools/contract.ts";
+import type { StatusReport } from "../status/contract.ts";
+
+export interface Verdict {
+  readonly tone: "ok" | "warning" | "error";
+  readonly sentence: string;
+  /** What else is wrong, the gravest first. */
+  readonly more: readonly string[];
+}
+
+/** Only a first word that is plainly English gets a capital: it may be a node's name. */
+export function sentence(text: string): string {
+  const begun = text.replace(
+    /^(?:an?|another|the|this|there|no|some|too|you|it) /,
+    (word) => word.charAt(0).toUpperCase() + word.slice(1),
+  );
+  return /[.?!]$/.test(text) ? begun : `${begun}.`;
+}
+
+/** The cluster's health in one sentence: "healthy" only when neither Ceph nor the mesh knows of a fault. */
+export function verdictOf(status: StatusReport): Verdict {
+  const { cluster, health, self, members } = status;
+  if (cluster === null || self.state !== "member") {
+    return {
+      tone: "warning",
+      sentence: `${self.name} is in no cluster yet.`,
+      more: self.waitingFor === null ? [] : [self.waitingFor],
+    };
+  }
+  const { errors, warnings } = faultsOf(status);
+  const [first, ...more] = [...new Set([...errors, ...warnings])].map(sentence);
+  if (first !== undefined) return { tone: errors.length > 0 ? "error" : "warning", sentence: first, more };
+  const parts = `${counted(members.length, "node")} and ${counted(health?.osds.up ?? 0, "disk")}`;
+  return { tone: "ok", sentence: `The cluster is healthy: ${parts} work.`, more: [] };
+}
+
+function faultsOf({
+  health,
+  members,
+  lease,
+  conditions,
+}: StatusReport): Record<"errors" | "warnings", string[]> {
+  const ours = (severity: string): string[] =>
+    conditions.filter((one) => one.severity === severity).map(({ text }) => text);
+  const cephs = (severity: string): string[] =>
+    (health?.checks ?? [])
+      .filter((one) => one.severity === severity)
+      .map(({ code, summary }) => cephChecks[code]?.text ?? summary);
+  const when = (holds: boolean, text: string): string[] => (holds ? [text] : []);
+  const bare = (status: string): string[] =>
+    when(health?.status === status && cephs(status).length === 0, `Ceph says ${status}`);
+  return {
+    errors: [
+      ...cephs("HEALTH_ERR"),
+      ...ours("error"),
+      ...when(lease.quorum === "lost", "too few nodes answer for the cluster to decide anything"),
+      ...bare("HEALTH_ERR"),
+    ],
+    warnings: [
+      ...members.filter(({ presence }) => presence !== "alive").map(({ name }) => `${name} does not answer`),
+      ...when(health === null, "Ceph has not answered this node yet"),
+      ...when(health?.osds.total === 0, "the cluster has no disks yet"),
+      ...cephs("HEALTH_WARN"),
+      ...when(health !== null && health.osds.up < health.osds.total, "some disks do not run"),
+      ...ours("warning"),
+      ...bare("HEALTH_WARN"),
+    ],
+  };
+}
+
+const placeWords: Readonly<Record<string, string>> = { osd: "disk", host: "node" };
+
+/** Where a pool's copies go, and whether there are places enough for them. */
+export function spreadOf({ size, erasure, failure_domain, places }: Capacity["pools"][number]): string {
+  if (size === 1) return "One copy only: a disk that fails loses data.";
+  const place = placeWords[failure_domain] ?? failure_domain;
+  const rule = `${size} ${erasure ? "chunks" : "copies"}, each on another ${place}`;
+  if (places < size) return `${rule}, but only ${counted(places, place)} can take one now.`;
+  return failure_domain === "osd" ? `${rule}; one node may hold them all.` : `${rule}.`;
+}

@@ -1,0 +1,32 @@
+import type { AnyFeature } from "./feature.ts";
+import type { Upkeep } from "./member/upkeep-task.ts";
+import type { NodeContext, Resident, ResidentKind } from "./node-context.ts";
+
+/** The residents of all features. */
+export class Residents {
+  #all: readonly Resident[] = [];
+
+  /** On a member they follow the document. */
+  readonly upkeep: Upkeep = () => [
+    { follows: ["document"], trouble: "a feature does not follow the document", run: () => this.follow() },
+  ];
+
+  /** Once the node has its parts. */
+  make(node: NodeContext, features: readonly AnyFeature[]): void {
+    this.#all = features.flatMap(({ resident: Kind }) => (Kind === undefined ? [] : [new Kind(node)]));
+  }
+
+  of<One extends Resident>(kind: ResidentKind<One>): One {
+    const found = this.#all.find((one): one is One => one instanceof kind);
+    if (found === undefined) throw new Error(`no feature registers ${kind.name}`);
+    return found;
+  }
+
+  async follow(): Promise<void> {
+    await Promise.all(this.#all.map((one) => one.follow()));
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all(this.#all.map((one) => one.stop()));
+  }
+}
