@@ -4,14 +4,16 @@ import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
 import type { CliIo } from "./io.ts";
 import { printable } from "./render/sanitize.ts";
 import { duration } from "./render/words.ts";
+import { TimeLeft } from "./time-left.ts";
 
 /** No operation is silent for longer. */
 const longestSilenceMs = 2000;
 
 /** The line that shows a job: how far, what now, for how long. */
-export function progressLine(job: Job | undefined, elapsedMs: number): string {
+export function progressLine(job: Job | undefined, elapsedMs: number, leftMs?: number): string {
   if (!job) return `[ … ] waiting for the daemon to come back (${duration(elapsedMs)})`;
-  return `[${String(Math.round(job.progress)).padStart(3)}%] ${printable(job.step)} (${duration(elapsedMs)})`;
+  const left = leftMs === undefined ? "" : `, about ${duration(leftMs)} left`;
+  return `[${String(Math.round(job.progress)).padStart(3)}%] ${printable(job.step)} (${duration(elapsedMs)}${left})`;
 }
 
 export interface FollowOptions {
@@ -40,8 +42,10 @@ export async function followJob(
   const startedAt = io.now();
   let job: Job | undefined = started;
   let shown = { step: "", at: Number.NEGATIVE_INFINITY };
+  const timeLeft = new TimeLeft();
   const show = (): void => {
-    const line = `${label === undefined ? "" : `${printable(label)}: `}${progressLine(job, io.now() - startedAt)}`;
+    const left = job && timeLeft.after(job.progress, io.now());
+    const line = `${label === undefined ? "" : `${printable(label)}: `}${progressLine(job, io.now() - startedAt, left)}`;
     if (oneLine) stderr.write(`\r\u001b[K${line}`);
     else {
       const step = job?.step ?? "away";
