@@ -44,7 +44,7 @@ const depends = [
 const recommends =
   "radosgw, haproxy, keepalived, ceph-fuse, ceph-mgr-dashboard, cryptsetup-bin, openssl, bash-completion";
 /** For what few want; the package of nfs-ganesha brings a service of its own. */
-const suggests = "rbd-mirror, cephfs-mirror, nfs-ganesha, nfs-ganesha-ceph, apparmor";
+const suggests = "rbd-mirror, cephfs-mirror, nfs-ganesha, nfs-ganesha-ceph, apparmor, smartmontools";
 
 /** Of `packaging/deb`: what an administrator may change, and keeps. */
 const conffiles = [

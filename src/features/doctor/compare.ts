@@ -17,6 +17,7 @@ const leastShare = 0.05;
 export function compareNodes(nodes: readonly Examined[], nameOf: (peer: string) => string): Finding[] {
   return [
     ...nodes.flatMap(littleRoom),
+    ...nodes.flatMap(failingDisks),
     ...clocks(nodes),
     ...nodes.flatMap(({ name, seen }) =>
       seen.unreached.map(
@@ -41,6 +42,14 @@ function deaf(name: string, others: readonly string[]): Finding {
     text: `${name} does not hear ${others.slice(0, 3).join(", ")}${more} by multicast: new nodes may not find the cluster`,
     remedy: "let UDP 5353 through, or tell new nodes where to look: microceph mesh add ADDRESS",
   };
+}
+
+function failingDisks({ name, seen: { failing = [] } }: Examined): Finding[] {
+  return failing.map((device) => ({
+    ...{ code: "DISK_FAILING", severity: "error" },
+    text: `the disk ${device} of ${name} says by SMART that it fails`,
+    remedy: "replace it now; where it holds an OSD: microceph disk replace OSD PATH",
+  }));
 }
 
 function littleRoom({ name, seen: { room } }: Examined): Finding[] {

@@ -26,6 +26,7 @@ export const nodeExamination = z.object({
   unreached: z.array(place).describe("daemons of others that run and take no connection from here"),
   truncated: z.array(z.string()).describe("addresses that small packets reach, and whole ones do not"),
   unheard: z.array(z.string()).describe("PeerIds of members on the same subnet that are not heard by mDNS"),
+  failing: z.array(z.string()).optional().describe("disks that say by SMART that they fail"),
 });
 export type NodeExamination = Shape<typeof nodeExamination>;
 

@@ -9,6 +9,7 @@ import type { MemberContext } from "../../node/member/member-context.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { runProgram } from "../../process/run-program.ts";
 import type { NodeExamination } from "./contract.ts";
+import { failingDisks } from "./smart.ts";
 
 const cephMs = 5_000;
 const pingMs = 3_000;
@@ -20,9 +21,13 @@ export async function examineNode(daemon: NodeContext, signal: AbortSignal): Pro
   const path = daemon.settings.stateDir;
   const { bavail, blocks, bsize } = await statfs(path);
   const { cluster } = daemon;
-  const seen = cluster === null ? alone : await seeOthers(cluster, daemon.heard(), signal);
+  const disks = daemon.disks.all.filter(({ type }) => type !== "loop").map(({ device }) => device);
+  const [seen, failing] = await Promise.all([
+    cluster === null ? alone : seeOthers(cluster, daemon.heard(), signal),
+    failingDisks(disks, runProgram),
+  ]);
   const room = { path, freeBytes: bavail * bsize, totalBytes: blocks * bsize };
-  return { room, ...seen };
+  return { room, ...seen, failing };
 }
 
 type Seen = Pick<NodeExamination, "mtu" | "unreached" | "truncated" | "unheard">;
