@@ -2,10 +2,13 @@ import { X509Certificate } from "node:crypto";
 import { z } from "zod";
 import type { CertificatePair } from "../../control/decisions.ts";
 import { parseCertificate } from "../../control/given-certificate.ts";
+import type { Json } from "../../ids/json.ts";
 import { runProgram } from "../../process/run-program.ts";
-import type { LocalStore } from "../../state/store/local-store.ts";
 
-type Store = Pick<LocalStore, "get" | "put">;
+interface Store {
+  get(key: string): unknown;
+  put(key: string, value: Json): void;
+}
 
 const storeKey = "ui/certificate";
 const stored = z.object({ certificate: z.string(), key: z.string() });

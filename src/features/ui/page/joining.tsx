@@ -58,6 +58,10 @@ function Candidate({
   readonly node: PendingNode;
 }): VNode {
   const action = useAction();
+  // Rows come and go: the one under the pointer need not be the one that was read.
+  const approve = (): void => {
+    if (confirm(`Approve ${name} (${fingerprint})?`)) action.run(() => call("approve", { nodes: [id] }));
+  };
   return (
     <li>
       <div class="row apart">
@@ -69,12 +73,7 @@ function Candidate({
         </span>
         <code>{fingerprint}</code>
         <span class="row">
-          <button
-            type="button"
-            class="main"
-            aria-label={`Approve ${name}`}
-            onClick={() => action.run(() => call("approve", { nodes: [id] }))}
-          >
+          <button type="button" class="main" aria-label={`Approve ${name}`} onClick={approve}>
             Approve
           </button>
           <button

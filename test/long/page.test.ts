@@ -5,10 +5,10 @@ import { join } from "node:path";
 import type { Browser, Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import type { PageLinks } from "../../src/features/ui/contract.ts";
-import { browserOn, picture, visit } from "./support/browser.ts";
-import { LabCluster, minutes } from "./support/cluster.ts";
-import { Lab } from "./support/lab.ts";
-import { labSuite } from "./support/lab-suite.ts";
+import { browserOn, picture, visit } from "../lab/support/browser.ts";
+import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
 
 const three = ["n1", "n2", "n3"];
 const markup = "<img src=x>";

@@ -1,0 +1,71 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { beforeEach, expect, it } from "vitest";
+import { Logins, linkMs, sessionMs } from "../../../../src/features/ui/logins.ts";
+import { loadOrCreateIdentity } from "../../../../src/mesh/identity/node-identity.ts";
+import { nodeSigner, nodeVerifier } from "../../../../src/node/node-signature.ts";
+
+let world: { now: number; generation: string | null; members: Set<string> };
+let maker: Logins;
+let other: Logins;
+
+async function member(): Promise<Logins> {
+  const folder = await mkdtemp(join(tmpdir(), "logins-"));
+  const identity = await loadOrCreateIdentity(folder);
+  await rm(folder, { recursive: true });
+  world.members.add(identity.peerId);
+  return new Logins({
+    ...{ self: identity.peerId, sign: nodeSigner(identity), verify: nodeVerifier() },
+    trusts: (peer) => world.members.has(peer),
+    generation: () => world.generation,
+    now: () => world.now,
+  });
+}
+
+beforeEach(async () => {
+  world = { now: 1_000, generation: "first", members: new Set() };
+  [maker, other] = await Promise.all([member(), member()]);
+});
+
+it("gives one session for a link, on the node that made it, and every member accepts that", () => {
+  const { code } = maker.issue();
+  expect(() => other.redeem(code)).toThrow("used already");
+  expect(other.accepts(maker.redeem(code))).toBe(true);
+  expect(() => maker.redeem(code)).toThrow("used already");
+});
+
+it.each([
+  ["has expired", { now: 1_000 + linkMs }],
+  ["was made before the page was disabled", { generation: "second" }],
+])("refuses a link that %s", (_, change) => {
+  const { code } = maker.issue();
+  Object.assign(world, change);
+  expect(() => maker.redeem(code)).toThrow("expired");
+});
+
+it.each([
+  ["after twelve hours", { now: 1_000 + sessionMs }],
+  ["when the page is disabled", { generation: null }],
+  ["although the page is enabled again", { generation: "second" }],
+  ["with the membership of its signer", { members: new Set() }],
+])("ends a session %s", (_, change) => {
+  const session = maker.redeem(maker.issue().code);
+  Object.assign(world, change);
+  expect(other.accepts(session)).toBe(false);
+});
+
+it("accepts no session that was changed", () => {
+  const { code } = maker.issue();
+  const [by, until, signature] = maker.redeem(code).split(".");
+  for (const wrong of [
+    "",
+    "null",
+    code,
+    `${by}.${until}`,
+    `${by}.${until}0.${signature}`,
+    `${by}.${until}.AAAA`,
+  ]) {
+    expect(maker.accepts(wrong), wrong).toBe(false);
+  }
+});

@@ -1,0 +1,84 @@
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import type { IncomingMessage } from "node:http";
+import { request } from "node:https";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, it, vi } from "vitest";
+import type { CertificatePair } from "../../../../src/control/decisions.ts";
+import { certificateOf } from "../../../../src/features/ui/page-certificate.ts";
+import { type PageServer, servePage } from "../../../../src/features/ui/page-server.ts";
+import type { Json } from "../../../../src/ids/json.ts";
+
+const values = new Map<string, Json>();
+const store = {
+  get: (key: string) => values.get(key),
+  put: (key: string, value: Json) => void values.set(key, value),
+};
+const deps = {
+  accepts: (session: string) => session === "good",
+  redeem: async () => ({ session: "good" }),
+  call: vi.fn(async () => ({})),
+};
+let folder = "";
+let pair: CertificatePair;
+let server: PageServer;
+
+/** As a client that trusts the node's own certificate, and no other. */
+function ask(path: string, body?: object, session = "good"): Promise<IncomingMessage> {
+  const headers = { authorization: `Bearer ${session}`, "content-type": "application/json" };
+  const options = { method: body ? "POST" : "GET", ca: pair.certificate, headers, agent: false };
+  return new Promise((resolve, reject) => {
+    request(`https://127.0.0.1:${server.port}${path}`, options, (answer) => resolve(answer.resume()))
+      .on("error", reject)
+      .end(body && JSON.stringify(body));
+  });
+}
+
+beforeAll(async () => {
+  folder = await mkdtemp(join(tmpdir(), "page-server-"));
+  for (const name of ["page.html", "page.js", "page.css", "other.js"])
+    await writeFile(join(folder, name), name);
+  pair = await certificateOf(store, () => ["127.0.0.1", "::1"], Date.now());
+  server = await servePage({ port: 0, pair, folder }, deps);
+});
+afterAll(async () => {
+  await server.close();
+  await rm(folder, { recursive: true });
+});
+
+it("keeps its certificate", async () => {
+  expect(await certificateOf(store, () => [], Date.now())).toEqual(pair);
+});
+
+it("serves its three files, which may load nothing from elsewhere", async () => {
+  expect((await ask("/")).headers["content-security-policy"]).toContain(
+    "default-src 'none'; script-src 'self';",
+  );
+  for (const path of ["/other.js", "/1.0/status"]) expect((await ask(path)).statusCode, path).toBe(404);
+});
+
+it("passes a call on to the member that it names", async () => {
+  expect(
+    (await ask("/call", { name: "addDisks", input: { path: ["/dev/sdb"] }, target: "n2" })).statusCode,
+  ).toBe(200);
+  expect(deps.call).toHaveBeenLastCalledWith("addDisks", { path: ["/dev/sdb"] }, "n2");
+});
+
+it.each([
+  [401, { name: "status", input: {} }, "other"],
+  [403, { name: "addDisks", input: { path: ["/dev/sdb"], wipe: true } }, "good"],
+  [403, { name: "removePool", input: { pool: "a" } }, "good"],
+  [403, { name: "openPage", input: {} }, "good"],
+  [403, { name: "constructor", input: {} }, "good"],
+  [403, [], "good"],
+])("answers %i to %j", async (status, body, session) => {
+  deps.call.mockClear();
+  expect((await ask("/call", body, session)).statusCode).toBe(status);
+  expect(deps.call).not.toHaveBeenCalled();
+});
+
+it("names a port that is taken", async () => {
+  await expect(servePage({ port: server.port, pair, folder }, deps)).rejects.toMatchObject({
+    code: "PORT_IN_USE",
+  });
+});

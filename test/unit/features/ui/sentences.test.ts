@@ -1,0 +1,40 @@
+import { expect, it } from "vitest";
+import type { CephHealth, StatusReport } from "../../../../src/features/status/contract.ts";
+import { spreadOf, verdictOf } from "../../../../src/features/ui/sentences.ts";
+import { healthyStatus } from "../../api/stub-operations.ts";
+
+const well = { ...healthyStatus(), conditions: [] };
+const ceph = (change: Partial<CephHealth>): Partial<StatusReport> => ({
+  health: well.health && { ...well.health, ...change },
+});
+
+it.each<[string, string, Partial<StatusReport>]>([
+  ["ok", "The cluster is healthy: 3 nodes", {}],
+  ["warning", "Ceph has not answered", { health: null }],
+  ["warning", "The cluster has no disks", ceph({ osds: { total: 0, up: 0, in: 0 } })],
+  ["warning", "Some disks do not run", ceph({ osds: { total: 4, up: 3, in: 3 } })],
+  ["warning", "Ceph says HEALTH_WARN", ceph({ status: "HEALTH_WARN" })],
+  [
+    "warning",
+    "n1 does not answer",
+    { members: well.members.map((one) => ({ ...one, presence: "suspect" })) },
+  ],
+  ["warning", "A fault.", { conditions: [{ code: "ANY", severity: "warning", text: "a fault" }] }],
+  ["error", "Too few nodes", { lease: { ...well.lease, quorum: "lost" } }],
+  [
+    "error",
+    "An OSD is full",
+    ceph({ status: "HEALTH_ERR", checks: [{ code: "OSD_FULL", severity: "HEALTH_ERR", summary: "" }] }),
+  ],
+])("says %s: %s", (tone, words, change) => {
+  expect(verdictOf({ ...well, ...change })).toMatchObject({ tone, sentence: expect.stringContaining(words) });
+});
+
+it.each([
+  [3, "host", 3, "3 copies, each on another node."],
+  [3, "rack", 2, "3 copies, each on another rack, but only 2 racks can take one now."],
+  [2, "osd", 4, "2 copies, each on another disk; one node may hold them all."],
+  [1, "host", 3, "One copy only: a disk that fails loses data."],
+])("tells how %i copies spread over %s", (size, failure_domain, places, words) => {
+  expect(spreadOf({ pool: "a", erasure: false, size, failure_domain, places })).toBe(words);
+});
