@@ -5,7 +5,9 @@ export const programs: readonly { readonly path: string; readonly mode: number }
     ...["dist/microceph.cjs", "dist/microceph.js", "dist/microceph.cache"],
     ...["dist/microcephd.cjs", "dist/microcephd.js", "dist/microcephd.cache"],
     ...["dist/page.html", "dist/page.js", "dist/page.css"],
-    ...["package", "module", "select", "backend", "changes", "client"].map((part) => `dist/orch-${part}.py`),
+    ...["package", "module", "select", "backend", "changes", "client", "removal", "nfs", "nfs-select"].map(
+      (part) => `dist/orch-${part}.py`,
+    ),
     ...["dist/automerge_wasm_bg.wasm", "dist/mgr-bcrypt.py", "dist/mgr-openssl.py", "dist/sitecustomize.py"],
   ].map((path) => ({ path, mode: 0o644 })),
 ];

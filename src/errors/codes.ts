@@ -230,6 +230,12 @@ export const errorCodes = {
     meaning: "The operation was cancelled, or the daemon is stopping.",
     remedy: "Run it again: what was begun is completed or undone.",
   },
+  NOT_CANCELLABLE: {
+    http: 409,
+    exit: 4,
+    meaning: "Only removals of disks and members, upgrades and restarts in turn can stop half-way.",
+    remedy: "Let the job end (`microceph jobs show ID`), then undo what it did.",
+  },
   PORT_IN_USE: {
     http: 500,
     exit: 1,

@@ -26,6 +26,8 @@ interface Definition<Request extends z.ZodType, Needs extends keyof Work> {
   readonly request: Request;
   /** `node`: it runs on any. `member`: only on a member. `ceph`: there, once the monitors answer, also after a crash. */
   readonly needs: Needs;
+  /** It asks `isCancelled` wherever it may stop. */
+  readonly cancellable?: true;
   /** Runs again from the start after a crash, with its memory; what it returns is the job's result. */
   readonly run: (asked: Shape<Request>, work: Work[Needs]) => Promise<unknown>;
 }
@@ -33,6 +35,7 @@ interface Definition<Request extends z.ZodType, Needs extends keyof Work> {
 /** One kind of job; `Asked` is what a caller has to say. */
 export interface JobKind<Asked> {
   readonly kind: string;
+  readonly cancellable: boolean;
   /** Begin one. Throws NOT_INITIALIZED where it takes a member and this node is none. */
   start(daemon: NodeContext, asked: Asked): JobRecord;
   /** The one that runs and was asked for the same, else a new one. Throws as `start` does. */
@@ -51,6 +54,7 @@ export function defineJob<Request extends z.ZodType, Needs extends keyof Work>(
   };
   return {
     kind,
+    cancellable: definition.cancellable ?? false,
     start: (daemon, asked) => jobsOf(daemon).start(kind, asked as Json),
     join: (daemon, asked) => jobsOf(daemon).join(kind, asked as Json),
     async run(daemon, request, tools) {

@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import type { Logger } from "pino";
-import { isMicrocephError, messageOf } from "../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import type { Json } from "../ids/json.ts";
 
 export type JobState = "running" | "success" | "failure";
@@ -31,6 +31,8 @@ export interface JobTools {
   /** Record durable memory before acting on it. */
   remember(memory: Json): void;
   report(progress: number, step: string): void;
+  /** Whether somebody cancelled it. A job that can be cancelled asks wherever it may stop. */
+  readonly isCancelled?: () => boolean;
 }
 
 /** Carries out one kind of job; runs again from the start after a crash, with its memory. */
@@ -47,12 +49,15 @@ export interface JobStore {
 export interface JobsDeps {
   readonly store: JobStore;
   readonly runners: Readonly<Record<string, JobRunner>>;
+  /** Kinds whose runners heed `isCancelled`. */
+  readonly cancellable?: readonly string[];
   readonly now: () => number;
   readonly log: Logger;
   readonly onChange: (job: JobRecord) => void;
 }
 
 const prefix = "job/";
+const cancelPrefix = "cancelled-job/";
 const keptJobs = 100;
 
 /** The node's jobs: durable records, one runner per kind. */
@@ -100,6 +105,15 @@ export class Jobs {
       (job) => job.state === "running" && job.kind === kind && JSON.stringify(job.request) === wanted,
     );
     return same ?? this.start(kind, request);
+  }
+
+  /** Ask a job to stop where that is safe, also after a crash. One that has ended stays as it is. Throws NOT_CANCELLABLE. */
+  cancel({ id, kind, state }: JobRecord): void {
+    if (state !== "running") return;
+    if (!this.#deps.cancellable?.includes(kind)) {
+      throw new MicrocephError("NOT_CANCELLABLE", `a job of the kind ${kind} cannot stop half-way`);
+    }
+    this.#deps.store.put(cancelPrefix + id, true);
   }
 
   get(id: string): JobRecord | undefined {
@@ -160,6 +174,7 @@ export class Jobs {
         id: job.id,
         signal,
         memory: job.memory,
+        isCancelled: () => this.#deps.store.get(cancelPrefix + job.id) === true,
         remember: (memory) => update({ memory }),
         // Nothing is resumed from it: it is not worth a write that waits for the disk.
         report: (progress, step) => {
@@ -196,6 +211,7 @@ export class Jobs {
   #forgetOld(): void {
     const ended = this.list().filter((job) => job.state !== "running");
     for (const job of ended.slice(0, Math.max(0, ended.length - keptJobs))) {
+      this.#deps.store.delete(cancelPrefix + job.id);
       this.#deps.store.delete(prefix + job.id);
     }
   }

@@ -113,12 +113,12 @@ export async function openParts(
       hooks: hooks.membership,
     },
   );
+  const kinds = features.flatMap(({ jobs = [] }) => jobs);
   const jobs = new Jobs({
     store,
+    cancellable: kinds.filter(({ cancellable }) => cancellable).map(({ kind }) => kind),
     runners: Object.fromEntries(
-      features
-        .flatMap(({ jobs = [] }) => jobs)
-        .map((job): [string, JobRunner] => [job.kind, (request, tools) => job.run(node, request, tools)]),
+      kinds.map((job): [string, JobRunner] => [job.kind, (request, tools) => job.run(node, request, tools)]),
     ),
     now: () => node.now(),
     log,

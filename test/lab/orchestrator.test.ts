@@ -1,12 +1,12 @@
 // Ceph's own ways to manage hosts, disks and services: `ceph orch`, and the pages of its dashboard. Nobody set them up.
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import type { PanelReport } from "../../src/features/panels/contract.ts";
 import type { PlacedReport } from "../../src/features/services/contract.ts";
+import { browserOn, visit } from "./support/browser.ts";
 import { LabCluster, minutes } from "./support/cluster.ts";
+import { configWithDashboard, openDashboard, tableOn } from "./support/dashboard.ts";
 import { Lab } from "./support/lab.ts";
 import { labSuite } from "./support/lab-suite.ts";
 
@@ -31,9 +31,7 @@ labSuite("Ceph's orchestrator", () => {
 
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), "microceph-orchestrator-"));
-    const config = join(checkout, "scripts/lab/ceph-extra.conf");
-    await writeFile(join(folder, "ceph.conf"), (await readFile(config, "utf8")).replace(/\bdashboard,/, ""));
-    process.env.MICROCEPH_LAB_CEPH_CONFIG = join(folder, "ceph.conf");
+    process.env.MICROCEPH_LAB_CEPH_CONFIG = await configWithDashboard(folder);
     lab = await Lab.up("orchestrator", { nodes: 3 });
     cluster = new LabCluster(lab);
     await cluster.formedWithDisks(three);
@@ -129,25 +127,26 @@ labSuite("Ceph's orchestrator", () => {
     await lab.waitFor("maintenance", async () => (await status()) === "maintenance", minutes(1));
     await cluster.ceph("n1", "orch", "host", "maintenance", "exit", "n3");
     await lab.waitFor("its end", async () => (await status()) === "", minutes(1));
-    expect(await refused("apply", "nfs", "share")).toContain("microceph enable nfs");
-    expect(await refused("restart", "osd")).toContain("microceph cluster upgrade run --all");
-    expect(await refused("osd", "rm", "1", "--replace")).toContain("microceph disk replace");
+    expect(await refused("stop", "osd")).toContain("it takes restart");
     expect(await refused("host", "add", "n9")).toContain("NOT_FOUND");
   });
 
   it("fills the dashboard's pages in a real browser", async () => {
-    const { urls, password } = JSON.parse(
-      await cluster.run("n2", "enable", "dashboard", "--format", "json"),
-    ) as PanelReport;
-    const script = [join(checkout, "scripts/run.sh"), join(checkout, "test/lab/support/browse.ts")];
-    const pages = ["hosts=n3", "inventory=/dev/loop", "services=mon", "osd=n2"];
-    const shown = await lab.run(
-      "n3",
-      ["sh", ...script, urls[0] ?? "", password ?? "", folder, ...pages],
-      minutes(4),
+    await using browser = await browserOn(lab, "n3", folder);
+    const page = await openDashboard(cluster, browser);
+    const hosts = await tableOn(page, "hosts", "n3");
+    for (const node of three) expect(hosts).toMatch(new RegExp(`${node}\\s[^]*?available`));
+    await tableOn(page, "inventory", "/dev/loop");
+    expect(await tableOn(page, "services", "mon")).toMatch(/mgr\s+3 \/ 3/);
+    await tableOn(page, "osd", "n2");
+  });
+
+  it("shows the same hosts on the mesh's own page", async () => {
+    await using browser = await browserOn(lab, "n3", folder);
+    const page = await visit(browser, /https:\S+/.exec(await cluster.run("n1", "ui"))?.[0] ?? "");
+    await page.getByRole("article", { name: "n2" }).getByRole("button", { name: "monitor" }).click();
+    expect(await page.getByRole("dialog").getByRole("list").innerText()).toContain(
+      "3 members need 3 monitors",
     );
-    const seen = JSON.parse(shown) as Record<string, string>;
-    for (const node of three) expect(seen.hosts).toMatch(new RegExp(`${node}\\s[^]*?available`));
-    expect(seen.services).toMatch(/mgr\s+3 \/ 3/);
   });
 });

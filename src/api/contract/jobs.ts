@@ -34,6 +34,13 @@ export const jobEndpoints = {
     params: jobParams,
     reply: job,
   },
+  cancelJob: {
+    summary:
+      "Ask a removal, an upgrade or restarts in turn to stop where that is safe; the job then fails with CANCELLED",
+    params: jobParams,
+    body: z.strictObject({}),
+    reply: job,
+  },
   waitForJob: {
     summary: "The job when it ended, or as it is after the timeout",
     params: jobParams,

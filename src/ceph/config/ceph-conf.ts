@@ -79,8 +79,8 @@ export function renderCephConf(input: CephConfInput): string {
       [
         ["mon data", `${paths.data}/mon/$cluster-$id`],
         ["keyring", `${paths.data}/mon/$cluster-$id/keyring`],
-        // Not restful, which Ceph has given up. By the other `ceph orch` and the dashboard ask microcephd.
-        ["mgr initial modules", "iostat microceph"],
+        // Not restful, which Ceph has given up. By the last two `ceph orch`, `ceph nfs` and the dashboard ask microcephd.
+        ["mgr initial modules", "iostat microceph nfs"],
         // A monitor that joins is let in at once, and learns of it only when it asks again: after 2 s by default, in
         // which a second monitor costs the first its quorum.
         ...(input.joining ? [["mon probe timeout", joiningProbeSeconds] as const] : []),

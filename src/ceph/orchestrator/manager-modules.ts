@@ -7,12 +7,14 @@ import { putOwnFile } from "../daemons/own-file.ts";
 /** Where every distribution has Ceph's own. */
 const cephsModules = "/usr/share/ceph/mgr";
 
-/** Our files, by the names that Python looks for. */
+/** Our files, by the names that Python looks for. A package without a module.py wraps Ceph's of its name. */
 const ours = {
   orchestrator: { "__init__.py": "orch-select.py" },
+  nfs: { "__init__.py": "orch-nfs-select.py" },
   microceph: {
     ...{ "__init__.py": "orch-package.py", "module.py": "orch-module.py" },
     ...{ "backend.py": "orch-backend.py", "changes.py": "orch-changes.py", "client.py": "orch-client.py" },
+    ...{ "nfs.py": "orch-nfs.py", "removal.py": "orch-removal.py" },
   },
 } as const;
 
@@ -42,12 +44,16 @@ export async function prepareManagerModules(
   }
   await Promise.all(links.map((name) => link(join(folder, name), join(system, name))));
   for (const [name, files] of Object.entries(ours)) {
+    const wraps = !("module.py" in files);
+    // An older version linked to Ceph's folder, where our files must not go.
+    if ((await lstat(join(folder, name)).catch(() => null))?.isSymbolicLink()) await rm(join(folder, name));
+    if (wraps && !names.includes(name)) continue;
     await mkdir(join(folder, name), { recursive: true, mode: 0o755 });
     for (const [file, source] of Object.entries(files)) {
       await putOwnFile(join(import.meta.dirname, source), join(folder, name, file));
     }
+    if (wraps) await link(join(folder, name, "module.py"), join(system, name, "module.py"));
   }
-  await link(join(folder, "orchestrator", "module.py"), join(system, "orchestrator", "module.py"));
   return {
     args: [`--mgr-module-path=${folder}`],
     env: { MICROCEPH_CONTROL_SOCKET: join(paths.state, "control.socket") },

@@ -22,6 +22,7 @@ from orchestrator import (
 
 from .changes import Changes
 from .client import Client
+from .removal import Removal
 
 # Of these a service needs a name in Ceph's orchestrator.
 _with_names = ("rgw", "mds", "ingress")
@@ -60,7 +61,7 @@ class Backend(Changes):
             status = "maintenance" if member.get("maintenance") else away
             zone = [] if member["zone"] is None else [f"zone:{member['zone']}"]
             # By this label Ceph's own orchestrator says where ceph.conf and the key of client.admin are.
-            labels = ["_admin", *zone]
+            labels = ["_admin", *zone, *self._labels(member["name"])]
             return HostSpec(member["name"], next(iter(member["addresses"]), member["name"]), labels, status)
 
         return [spec(member) for member in self._client.ask("GET", "/1.0/mesh")["members"]]
@@ -168,8 +169,8 @@ class Backend(Changes):
     def describe_service(
         self, service_type: Optional[str] = None, service_name: Optional[str] = None, refresh: bool = False
     ) -> List[ServiceDescription]:
-        # So Ceph's module nfs asks where it may put exports, which our gateways do not read: see apply_nfs.
-        if service_type == "nfs" and service_name is None:
+        # So Ceph's module nfs asks where it may put exports; before Ceph 18 it puts them where no gateway reads.
+        if service_type == "nfs" and service_name is None and self._module.release_name in ("pacific", "quincy"):
             return []
         daemons = self._daemons()
         found = []
@@ -182,6 +183,17 @@ class Backend(Changes):
             running = sum(daemon.status == DaemonDescriptionStatus.running for daemon in mine)
             found.append(self._service(kind, name, told, len(mine), running))
         return found
+
+    @handle_orch_error
+    def remove_osds_status(self) -> List[Removal]:
+        held = {row["osd"]: row["num_pgs"] for row in self._module.get("osd_stats")["osd_stats"]}
+        # The disk of a removed OSD is always erased; the API does not tell how the removal was asked for.
+        same = {"drain_status": "draining", "zap": True, "replace": None, "force": None, "drain_started_at": None}
+        return [
+            Removal(same, osd_id=disk["osd"], hostname=disk["location"], pg_count=held.get(disk["osd"], 0))
+            for disk in self._client.ask("GET", "/1.0/disks")
+            if disk.get("state") == "removing"
+        ]
 
     @handle_orch_error
     def upgrade_status(self) -> UpgradeStatusSpec:

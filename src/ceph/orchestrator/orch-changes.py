@@ -4,6 +4,7 @@ microcephd keeps one service of a kind, and decides by itself where monitors, ma
 cannot be said to it is refused with the command that helps, rather than half done.
 """
 
+import json
 import re
 from inspect import signature
 from typing import Any, List, Optional
@@ -17,7 +18,6 @@ from orchestrator import HostSpec, Orchestrator, OrchestratorError, handle_orch_
 from .client import Client
 
 _named = ("rgw", "ingress")
-_labels = "labels are not kept; services are placed by host, or in a zone: microceph enable rgw --zone"
 
 
 class Changes(Orchestrator):
@@ -42,7 +42,10 @@ class Changes(Orchestrator):
         # A dry run comes here, too, before Ceph asks for the plan.
         flags = ("preview_only", "unmanaged")
         meant = [spec for spec in specs if not any(getattr(spec, flag, False) for flag in flags)]
-        said = raise_if_exception(super().apply(meant))
+        # Ceph's own table of kinds lacks this one.
+        mirrors = [spec for spec in meant if getattr(spec, "service_type", None) == "cephfs-mirror"]
+        said = raise_if_exception(super().apply([spec for spec in meant if spec not in mirrors]))
+        said += [self._apply(spec, self._where(spec.placement)) for spec in mirrors]
         return [line for one in said for line in (one if isinstance(one, list) else [one])]
 
     # Hosts
@@ -83,11 +86,24 @@ class Changes(Orchestrator):
 
     @handle_orch_error
     def add_host_label(self, host: str, label: str) -> str:
-        raise OrchestratorError(_labels)
+        self._keep_labels(host, label, {*self._labels(host), label})
+        return f"Added label {label} to host {host}"
 
     @handle_orch_error
     def remove_host_label(self, host: str, label: str, force: bool = False) -> str:
-        raise OrchestratorError(_labels)
+        self._keep_labels(host, label, set(self._labels(host)) - {label})
+        return f"Removed label {label} from host {host}"
+
+    def _labels(self, host: str) -> List[str]:
+        """Those that people gave it. A placement reads them once, when it is applied."""
+        return json.loads(self._module.get_store(f"labels/{host}") or "[]")
+
+    def _keep_labels(self, host: str, changed: str, labels: set) -> None:
+        if all(one.hostname != host for one in self._hosts()):
+            raise OrchestratorError(f"there is no host {host} (ceph orch host ls)")
+        if changed.startswith(("_", "zone:")):
+            raise OrchestratorError("labels that begin with _ or zone: follow from the mesh: microceph cluster --help")
+        self._module.set_store(f"labels/{host}", json.dumps(sorted(labels)))
 
     # OSDs
 
@@ -117,20 +133,39 @@ class Changes(Orchestrator):
                 raise OrchestratorError(
                     "databases of several OSDs are placed by: microceph disk add --osd-match … --db-match …"
                 )
+            for osd in [] if any(fast.values()) else self._vacant(host)[: len(data)]:
+                body = {"path": data.pop(0), "encrypt": bool(spec.encrypted)}
+                begun = self._client.begin("POST", f"/1.0/disks/{osd}/replace", body, host)
+                said.append(f"{host}: osd.{osd} on {body['path']}: {begun}")
+            if not data:
+                continue
             body = {"path": data, "encrypt": bool(spec.encrypted)}
             body.update({key: found[0].path for key, found in fast.items() if found})
             said.append(f"{host}: OSDs on {', '.join(data)}: {self._client.begin('POST', '/1.0/disks', body, host)}")
         return said or ["No member matches the placement"]
 
+    def _vacant(self, host: str) -> List[int]:
+        """OSDs of a host that wait for another disk."""
+        members = self._client.ask("GET", "/1.0/mesh")["members"]
+        handle = next(member["handle"] for member in members if member["name"] == host)
+        nodes = self._module.get("osd_map_tree")["nodes"]
+        below = [osd for node in nodes if (node["type"], node["name"]) == ("host", handle) for osd in node["children"]]
+        return sorted(node["id"] for node in nodes if node["id"] in below and node.get("status") == "destroyed")
+
+    @handle_orch_error
+    def zap_device(self, host: str, path: str) -> str:
+        # Ceph's command has asked for --force.
+        self._client.ask("POST", "/1.0/disks/wipe", {"path": path, "confirmed": True}, host)
+        return f"Erased {path} on {host}"
+
     @handle_orch_error
     def remove_osds(self, *args: Any, **kwargs: Any) -> str:
         # The order of the flags differs between releases of Ceph.
         asked = signature(Orchestrator.remove_osds).bind(self, *args, **kwargs).arguments
-        if asked.get("replace"):
-            raise OrchestratorError("an OSD gets another disk, and keeps its number, by: microceph disk replace")
+        method, verb = ("POST", "/vacate") if asked.get("replace") else ("DELETE", "")
         body = {"bypass_safety_checks": bool(asked.get("force"))}
         return "\n".join(
-            f"Removal of osd.{osd}: {self._client.begin('DELETE', f'/1.0/disks/{int(osd)}', body)}"
+            f"Removal of osd.{osd}: {self._client.begin(method, f'/1.0/disks/{int(osd)}{verb}', body)}"
             for osd in asked["osd_ids"]
         )
 
@@ -174,8 +209,8 @@ class Changes(Orchestrator):
 
     @handle_orch_error
     def apply_nfs(self, spec: ServiceSpec) -> str:
-        # Exports of Ceph's module nfs lie in objects that our gateways do not read.
-        raise OrchestratorError("gateways and exports are made by: microceph enable nfs, microceph nfs export create")
+        body = {**self._where(spec.placement, usual=1), "cluster_id": spec.service_id}
+        return self._apply(spec, {**body, "bind_port": spec.port} if spec.port else body)
 
     @handle_orch_error
     def apply_mds(self, spec: ServiceSpec, *_: Any, **__: Any) -> str:
@@ -207,7 +242,7 @@ class Changes(Orchestrator):
             self._module.set_store(f"name/{kind}", spec.service_id)
         return f"{spec.service_name()}: {said}"
 
-    def _where(self, placement: PlacementSpec) -> dict:
+    def _where(self, placement: PlacementSpec, usual: int = 2) -> dict:
         """Exactly these hosts, or so many anywhere."""
         pattern = getattr(placement.host_pattern, "pattern", placement.host_pattern)
         if placement.hosts:
@@ -217,7 +252,7 @@ class Changes(Orchestrator):
             if not targets:
                 raise OrchestratorError("no member matches the placement (ceph orch host ls)")
         else:
-            return {"count": placement.count or 2}
+            return {"count": placement.count or usual}
         return {"targets": targets, "count": len(targets)}
 
     @handle_orch_error
@@ -249,5 +284,9 @@ class Changes(Orchestrator):
 
     @handle_orch_error
     def service_action(self, action: str, service_name: str) -> List[str]:
-        # All at once they would interrupt what they serve.
-        raise OrchestratorError("daemons are restarted in turn by: microceph cluster upgrade run --all")
+        if all(daemon.service_name() != service_name for daemon in self._daemons()):
+            raise OrchestratorError(f"there is no service {service_name} (ceph orch ls)")
+        if action != "restart":
+            raise OrchestratorError(f"{action} is not for a whole service; it takes restart, or ceph orch rm")
+        begun = self._client.begin("POST", "/1.0/cluster/restart", {"service": service_name.split(".")[0]})
+        return [f"Restart of {service_name}, one daemon at a time: {begun}"]

@@ -207,6 +207,17 @@ export const diskEndpoints = {
     params: osdParams,
     body: replaceDiskRequest,
   },
+  vacateDisk: {
+    summary:
+      "Take an OSD of any member off its disk; its number and its weight wait for replaceDisk. The job's result: {osd}",
+    params: osdParams,
+    body: replaceDiskRequest.pick({ bypass_safety_checks: true }),
+  },
+  wipeDisk: {
+    summary: "Erase a disk of this node that nothing uses, so that it is available: what is on it is lost",
+    body: z.strictObject({ path: z.string().min(1).max(4096), confirmed: z.literal(true) }),
+    reply: z.object({ path: z.string() }),
+  },
   cancelDiskRemoval: {
     summary: "Call the removal of an OSD off; it gets its data back",
     params: osdParams,

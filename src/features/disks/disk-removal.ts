@@ -35,6 +35,7 @@ export const removeDiskJob = defineJob({
   kind: "disk.remove",
   request: removalRequest,
   needs: "member",
+  cancellable: true,
   run: removeDisk,
 });
 
@@ -74,6 +75,8 @@ async function removeDisk(asked: Shape<typeof removalRequest>, tools: MemberWork
       wait.report(98, "its disk is emptied");
     } else if (removals[uuid] === undefined && (await isThere(cluster, uuid, tools.signal))) {
       throw new MicrocephError("CANCELLED", `the removal of osd.${asked.osd} was called off`);
+    } else if (removals[uuid] !== undefined && tools.isCancelled?.()) {
+      await cancelDiskRemoval(daemon, asked.osd);
     } else {
       await progress.look(cluster, asked.osd, { ...tools, report: wait.report });
     }
@@ -104,7 +107,7 @@ export async function cancelDiskRemoval(daemon: NodeContext, osd: number): Promi
 
 /** Data that is still on it, from Ceph's own figures; what is not known is not said. */
 class DrainProgress {
-  #first: { readonly kib: number; readonly at: number } | null = null;
+  #firstKiB: number | null = null;
   #looked = 0;
 
   async look(cluster: MemberContext, osd: number, tools: JobTools): Promise<void> {
@@ -119,13 +122,10 @@ class DrainProgress {
       });
     const own = usage.find(({ id }) => id === osd);
     if (own === undefined) return;
-    this.#first ??= { kib: own.usedKiB, at: now };
-    const moved = this.#first.kib - own.usedKiB;
-    const seconds = (now - this.#first.at) / 1000;
-    const left = moved > 1024 && seconds > 5 ? Math.round(own.usedKiB / (moved / seconds)) : null;
-    const estimate = left === null ? "" : `, about ${left} s to go`;
-    const share = this.#first.kib === 0 ? 0 : Math.max(0, moved / this.#first.kib);
-    const text = `its data moves to the others: ${own.pgs} placement groups, ${Math.round(own.usedKiB / 1024)} MiB left${estimate}`;
+    this.#firstKiB ??= own.usedKiB;
+    const moved = this.#firstKiB - own.usedKiB;
+    const share = this.#firstKiB === 0 ? 0 : Math.max(0, moved / this.#firstKiB);
+    const text = `its data moves to the others: ${own.pgs} placement groups, ${Math.round(own.usedKiB / 1024)} MiB left`;
     tools.report(5 + Math.round(share * 85), text);
   }
 }

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Shape } from "../../api/contract/shape.ts";
-import type { CallOptions } from "../../ceph/command/commands.ts";
+import type { CallOptions, CephCommands, OsdDumpEntry } from "../../ceph/command/commands.ts";
 import { wholeWithout } from "../../ceph/command/served-without.ts";
 import { listLocalOsds } from "../../ceph/daemons/osd.ts";
 import { checkOsdSize } from "../../ceph/daemons/osd-size.ts";
@@ -9,7 +9,6 @@ import { encryptionSupport, notSupported } from "../../ceph/disks/luks.ts";
 import type { AddRequestDraft } from "../../control/add-request.ts";
 import { purgedOsds } from "../../control/osd-removal.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import { osdId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { DecisionWait } from "../../node/decision-wait.ts";
 import { defineJob, type MemberWork } from "../../node/define-job.ts";
@@ -98,12 +97,7 @@ async function replaceDisk(asked: DiskReplacementRequest, tools: MemberWork): Pr
   };
   const parts: ReplacementParts = {
     check: () => check(runtimeOf(daemon), asked, tools.signal),
-    wish: (uuid, mode) => {
-      const cluster = runtimeOf(daemon);
-      cluster.document.setRemoval(uuid, { osd: asked.osd, mode });
-      cluster.wake("disk replacement");
-    },
-    gone: (uuid) => gone(daemon, asked.osd, uuid, tools),
+    ...leavingParts(asked.osd, tools),
     add: (addTools) => addDisksJob.run(daemon, add as unknown as Json, { ...addTools, id: tools.id }),
   };
   const result = await replaceInTurn(parts, tools);
@@ -117,6 +111,30 @@ async function replaceDisk(asked: DiskReplacementRequest, tools: MemberWork): Pr
     );
   }
   return { osd: asked.osd, path: asked.disk };
+}
+
+/** The first half of a replacement, for `ceph orch osd rm --replace`: the OSD's number and weight wait for a disk. */
+export const vacateDiskJob = defineJob({
+  kind: "disk.vacate",
+  request: replacementRequest.pick({ osd: true, bypass: true }),
+  needs: "ceph",
+  run: ({ osd, bypass }, tools) => {
+    const call = { deadlineMs: callMs, signal: tools.signal };
+    const check = async (): Promise<Memory> =>
+      checkLeaving(tools.ceph, await entryOf(tools.ceph, osd, call), bypass, call);
+    return replaceInTurn({ check, ...leavingParts(osd, tools), add: async () => ({ osd }) }, tools);
+  },
+});
+
+function leavingParts(osd: number, tools: MemberWork): Pick<ReplacementParts, "wish" | "gone"> {
+  return {
+    wish: (uuid, mode) => {
+      const cluster = runtimeOf(tools.daemon);
+      cluster.document.setRemoval(uuid, { osd, mode });
+      cluster.wake("disk replacement");
+    },
+    gone: (uuid) => gone(tools.daemon, osd, uuid, tools),
+  };
 }
 
 /** Refuse what cannot be while the old OSD still serves. */
@@ -139,8 +157,8 @@ async function check(
   if ((await deps.guard.ownerOf(path)) !== `osd.${osd}`) {
     await (wipe ? deps.guard.toWipe(disk) : deps.guard.toFill(disk));
   }
-  if (entry.destroyed) return { uuid: null, wished: true, mode: "replace", add: null };
-  const used = (await ceph.osdDf(call)).find(({ id }) => id === osd)?.usedKiB ?? 0;
+  const usage = entry.destroyed ? [] : await ceph.osdDf(call);
+  const used = usage.find(({ id }) => id === osd)?.usedKiB ?? 0;
   if (bytes < used * 1024) {
     throw new MicrocephError(
       "DISK_TOO_SMALL",
@@ -148,8 +166,20 @@ async function check(
       { data: { path, bytes } },
     );
   }
+  return checkLeaving(ceph, entry, bypass, call);
+}
+
+/** Throws OSD_NEEDED unless the others serve all data meanwhile. */
+async function checkLeaving(
+  ceph: CephCommands,
+  entry: OsdDumpEntry,
+  bypass: boolean,
+  call: CallOptions,
+): Promise<Memory> {
+  if (entry.destroyed) return { uuid: null, wished: true, mode: "replace", add: null };
+  const osd = entry.id;
   const mode: OsdRemoval["mode"] = bypass ? "replace-now" : "replace";
-  if (!bypass && !entry.up && (await wholeWithout(osdId(osd), ceph, call)) === false) {
+  if (!bypass && !entry.up && (await wholeWithout(osd, ceph, call)) === false) {
     throw new MicrocephError(
       "OSD_NEEDED",
       `osd.${osd} is needed: without it the others do not serve all data (start what else is down first; --bypass-safety-checks gives up what only this disk has)`,

@@ -1,3 +1,4 @@
+import { statDisk, wipeDisk } from "../../ceph/disks/disks.ts";
 import { encryptionSupport } from "../../ceph/disks/luks.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { shown } from "../../node/call.ts";
@@ -11,7 +12,7 @@ import { diskEndpoints } from "./contract.ts";
 import { adoptDisksJob } from "./disk-adoption.ts";
 import { addDisksJob, osdJobs } from "./disk-jobs.ts";
 import { cancelDiskRemoval, removeDiskJob } from "./disk-removal.ts";
-import { replaceDiskJob } from "./disk-replacement.ts";
+import { replaceDiskJob, vacateDiskJob } from "./disk-replacement.ts";
 import { pathsOf } from "./disk-request.ts";
 import { addRequestOf, diskInventory, startOsdJob } from "./disk-requests.ts";
 import { spareConsent } from "./spare-consent.ts";
@@ -19,7 +20,7 @@ import { spareConsent } from "./spare-consent.ts";
 /** Disks, and the OSDs on them. */
 export const disks: Feature<typeof diskEndpoints> = {
   endpoints: diskEndpoints,
-  jobs: [addDisksJob, adoptDisksJob, removeDiskJob, replaceDiskJob, ...Object.values(osdJobs)],
+  jobs: [addDisksJob, adoptDisksJob, removeDiskJob, replaceDiskJob, vacateDiskJob, ...Object.values(osdJobs)],
   conditions: osdConditions,
   upkeep: cleanOsds,
   handlers: {
@@ -49,6 +50,16 @@ export const disks: Feature<typeof diskEndpoints> = {
       start(adoptDisksJob, { dryRun: dry_run, withoutMonitors: without_monitors }),
     replaceDisk: ({ osdid, path, wipe, encrypt, bypass_safety_checks }, { start }) =>
       start(replaceDiskJob, { osd: osdid, disk: path, wipe, encrypt, bypass: bypass_safety_checks }),
+    vacateDisk: ({ osdid, bypass_safety_checks }, { start }) =>
+      start(vacateDiskJob, { osd: osdid, bypass: bypass_safety_checks }),
+    wipeDisk: async ({ path }, { daemon, cluster }) => {
+      const { guard } = cluster.deps.cephNode.deps;
+      await daemon.diskTurns.run([`disk ${(await statDisk(path)).disk}`], async () =>
+        wipeDisk(await guard.toWipe(path)),
+      );
+      await daemon.disks.look();
+      return { path };
+    },
     restartOsd: async ({ osdid }, { daemon }) => shown(await startOsdJob(daemon, "restart", osdid)),
     stopOsd: async ({ osdid }, { daemon }) => shown(await startOsdJob(daemon, "stop", osdid)),
     startOsd: async ({ osdid }, { daemon }) => shown(await startOsdJob(daemon, "start", osdid)),

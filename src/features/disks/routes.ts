@@ -8,6 +8,8 @@ export const diskRoutes: Routes<typeof diskEndpoints> = {
   removeDisk: { method: "DELETE", path: "/1.0/disks/{osdid}" },
   adoptDisks: { method: "POST", path: "/1.0/disks/adopt" },
   replaceDisk: { method: "POST", path: "/1.0/disks/{osdid}/replace" },
+  vacateDisk: { method: "POST", path: "/1.0/disks/{osdid}/vacate" },
+  wipeDisk: { method: "POST", path: "/1.0/disks/wipe", deadline: "minutes" },
   cancelDiskRemoval: { method: "POST", path: "/1.0/disks/{osdid}/remove/cancel" },
   restartOsd: { method: "POST", path: "/1.0/disks/{osdid}/restart" },
   stopOsd: { method: "POST", path: "/1.0/disks/{osdid}/stop" },

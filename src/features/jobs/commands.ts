@@ -4,6 +4,7 @@ import type { CliIo } from "../../cli/io.ts";
 import type { Table } from "../../cli/render/table.ts";
 import { line, moment } from "../../cli/render/words.ts";
 import { type Format, formats, Session } from "../../cli/session.ts";
+import { isMicrocephError } from "../../errors/microceph-error.ts";
 
 /** `microceph jobs …` */
 export function addJobCommands(program: Command, io: CliIo): void {
@@ -26,11 +27,31 @@ export function addJobCommands(program: Command, io: CliIo): void {
     .option("--target <node>", "of another member")
     .action(async (id: string, _options: object, command: Command) => {
       const session = new Session(io, command);
-      const known = await session.client.jobs();
-      const [job, another] = known.filter((one) => one.id.startsWith(id));
-      const found = another === undefined && job !== undefined ? job : await session.client.job({ id });
+      const found = await jobNamed(session, id);
       await session.print(found.state === "running" ? await session.finish(found) : found, jobText);
     });
+
+  jobs
+    .command("cancel")
+    .description(
+      "Stop a removal, an upgrade or restarts in turn at the next safe step, and show how the job ended",
+    )
+    .argument("<id>", "its beginning is enough")
+    .option("--target <node>", "of another member")
+    .action(async (id: string, _options: object, command: Command) => {
+      const session = new Session(io, command);
+      const job = await session.client.cancelJob({ id: (await jobNamed(session, id)).id });
+      await session.finish(job).catch((error: unknown) => {
+        if (io.signal.aborted || !isMicrocephError(error, "CANCELLED")) throw error;
+      });
+      await session.print(await session.client.job({ id: job.id }), jobText);
+    });
+}
+
+/** Throws NOT_FOUND. */
+async function jobNamed({ client }: Session, id: string): Promise<Job> {
+  const [job, another] = (await client.jobs()).filter((one) => one.id.startsWith(id));
+  return another === undefined && job !== undefined ? job : client.job({ id });
 }
 
 function jobTable(jobs: readonly Job[]): Table {

@@ -10,6 +10,11 @@ export const jobs: Feature<typeof jobEndpoints> = {
   handlers: {
     jobs: (_, { daemon }) => daemon.jobs.list().map(shown),
     job: ({ id }, { daemon }) => shown(found(daemon.jobs.get(id), id)),
+    cancelJob: ({ id }, { daemon }) => {
+      const job = found(daemon.jobs.get(id), id);
+      daemon.jobs.cancel(job);
+      return shown(job);
+    },
     waitForJob: async ({ id, timeout }, { daemon }) =>
       shown(found(await daemon.jobs.wait(id, timeout * 1000), id)),
   },

@@ -5,4 +5,5 @@ export const jobRoutes: Routes<typeof jobEndpoints> = {
   jobs: { method: "GET", path: "/1.0/jobs" },
   job: { method: "GET", path: "/1.0/jobs/{id}" },
   waitForJob: { method: "GET", path: "/1.0/jobs/{id}/wait", deadline: "asked" },
+  cancelJob: { method: "POST", path: "/1.0/jobs/{id}/cancel" },
 };

@@ -161,6 +161,7 @@ export const removeMemberJob = defineJob({
   request: removalRequest,
   // One that leaves is none in the end.
   needs: "node",
+  cancellable: true,
   run: removeMember,
 });
 
@@ -213,7 +214,9 @@ async function removeMember(asked: RemovalRequest, tools: NodeWork): Promise<Rem
         await cancelRemoval(daemon, peer, tools.signal);
         throw new MicrocephError("MEMBER_ALIVE", `${name} is back: nothing more of it is removed`);
       }
-      if (leavingNow(cluster)(peer) === null) {
+      const isCancelled = tools.isCancelled?.();
+      if (isCancelled) await cancelRemoval(daemon, peer, tools.signal);
+      if (isCancelled || leavingNow(cluster)(peer) === null) {
         throw new MicrocephError("CANCELLED", `the removal of ${name} was called off`);
       }
       if (!isBinding) isBinding = await bind(cluster, { peer, leaving }, tools.signal);

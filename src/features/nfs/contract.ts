@@ -41,6 +41,10 @@ export const nfsExportRequest = z.strictObject({
   read_only: z.boolean().default(false),
   squash: nfsSquash.default("none"),
   clients: z.array(typedNfsClient).max(64).default([]).describe("`*`, or none: all"),
+  update: z
+    .boolean()
+    .optional()
+    .describe("change who may do what, where the same folder is exported so already"),
 });
 const nfsExportRemoval = z.strictObject({ pseudo_path: pseudo });
 

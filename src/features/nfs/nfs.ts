@@ -143,7 +143,8 @@ export async function createExport(
   const same = there.find((one) => one.pseudo === pseudo);
   const id = same?.id ?? exportId(pseudo, new Set(there.map((one) => one.id)));
   const made: NfsExport = { id, pseudo, fs, path, readOnly, squash, clients: [...clients] };
-  if (same !== undefined && JSON.stringify(rowOf(same)) !== JSON.stringify(rowOf(made))) {
+  const isUpdate = asked.update === true && same?.fs === fs && same.path === path;
+  if (same !== undefined && !isUpdate && JSON.stringify(rowOf(same)) !== JSON.stringify(rowOf(made))) {
     throw new MicrocephError("NAME_TAKEN", `${pseudo} shows ${same.path} of ${same.fs} already`, {
       data: { pseudo_path: pseudo },
     });

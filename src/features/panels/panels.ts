@@ -23,7 +23,7 @@ import { assertPackagesOn } from "../services/service-packages.ts";
 import type { enableDashboardRequest, enablePrometheusRequest, PanelReport } from "./contract.ts";
 
 type Panel = "dashboard" | "prometheus";
-type ManagerModule = Panel | "microceph";
+type ManagerModule = Panel | "microceph" | "nfs";
 
 const callMs = 30_000;
 /** Milliseconds that managers have to load a module and to listen. */
@@ -107,9 +107,10 @@ export async function enableDashboard(
  * it once they were restarted.
  */
 async function enableOrchestrator(ceph: CephCommands, call: CallOptions): Promise<void> {
-  const own = "microceph";
-  if ((await isEnabled(ceph, own, call)) || (await managersWithout(ceph, own, call)).length > 0) return;
-  await ceph.run(["mgr", "module", "enable", own], call);
+  for (const name of ["microceph", "nfs"] as const) {
+    if ((await isEnabled(ceph, name, call)) || (await managersWithout(ceph, name, call)).length > 0) continue;
+    await ceph.run(["mgr", "module", "enable", name], call);
+  }
 }
 
 /** The figures of the manager that is active, for Prometheus. Throws as `enableDashboard`. */

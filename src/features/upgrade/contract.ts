@@ -7,6 +7,9 @@ export const restartParams = z.strictObject({
 });
 /** A monitor has the key that all monitors have. */
 const rekeyParams = z.strictObject({ service: restartParams.shape.service.exclude(["mon"]) });
+export const restartInTurnRequest = z.strictObject({
+  service: z.enum([...restartParams.shape.service.options, "osd"]),
+});
 const restartRequest = z.strictObject({});
 
 /** What a node's disk has now, which its running daemons need not be. */
@@ -102,6 +105,10 @@ export const upgradeEndpoints = {
     summary:
       "Restart them one after the other, while all data stays served; the job's result is an UpgradeReply",
     body: upgradeRequest,
+  },
+  restartInTurn: {
+    summary: "Restart all daemons of a service one after the other, while all data stays served",
+    body: restartInTurnRequest,
   },
   rekeyService: {
     summary:

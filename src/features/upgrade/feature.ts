@@ -7,12 +7,12 @@ import { checkRestart, restartServiceJob } from "../services/service-restart.ts"
 import { upgradeConditions } from "./conditions.ts";
 import { upgradeEndpoints } from "./contract.ts";
 import { checkUpgrade } from "./restart-turn.ts";
-import { planUpgrade, upgradeJob } from "./upgrade.ts";
+import { planUpgrade, restartInTurnJob, upgradeJob } from "./upgrade.ts";
 
 /** Daemons run what is installed, and have keys of its kind. */
 export const upgrade: Feature<typeof upgradeEndpoints> = {
   endpoints: upgradeEndpoints,
-  jobs: [upgradeJob, restartServiceJob],
+  jobs: [upgradeJob, restartInTurnJob, restartServiceJob],
   conditions: upgradeConditions,
   handlers: {
     programs: async (_, { daemon }) => {
@@ -28,6 +28,7 @@ export const upgrade: Feature<typeof upgradeEndpoints> = {
       await checkUpgrade(daemon, signal);
       return start(upgradeJob, request);
     },
+    restartInTurn: (request, { start }) => start(restartInTurnJob, request),
     rekeyService: async ({ service }, { daemon, start }) => {
       await checkRestart(daemon, service);
       return start(restartServiceJob, { service, rekey: true });

@@ -11,6 +11,7 @@ import { runtimeOf } from "../../node/runtime-of.ts";
 /** Kinds of jobs that restart daemons in turn: one job at a time. */
 export const rollingKinds = {
   upgrade: "cluster.upgrade",
+  restart: "cluster.restart",
   config: "config.change",
   networks: "cluster.networks",
 } as const;
@@ -50,6 +51,7 @@ export async function checkUpgrade(daemon: NodeContext, signal: AbortSignal): Pr
 /** Wait until no other job restarts daemons. Of several that wait, the one that was asked for first goes on. */
 export async function untilTurn(daemon: NodeContext, tools: JobTools): Promise<void> {
   for (;;) {
+    if (tools.isCancelled?.()) throw new MicrocephError("CANCELLED", "the restarts were cancelled");
     const jobs = await runningOnes(runtimeOf(daemon), tools.signal);
     const own = jobs.find(({ id }) => id === tools.id);
     if (jobs.every((other) => other === own || (own !== undefined && givesWay(other, own)))) break;

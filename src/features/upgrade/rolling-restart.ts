@@ -55,6 +55,8 @@ export class Rolling {
     const end = performance.now() + (this.#force ? forcedCalmMs : calmMs);
     let neededSince: number | null = null;
     for (;;) {
+      if (this.#tools.isCancelled?.())
+        throw new MicrocephError("CANCELLED", `the restarts stopped before ${before}`);
       const restless = await this.#restless().catch((error: unknown) => {
         if (this.#tools.signal.aborted) throw error;
         return [messageOf(error)];

@@ -7,4 +7,5 @@ export const upgradeRoutes: Routes<typeof upgradeEndpoints> = {
   upgrade: { method: "POST", path: "/1.0/cluster/upgrade", deadline: "ceph" },
   rekeyService: { method: "POST", path: "/1.0/services/{service}/rekey" },
   restartService: { method: "POST", path: "/1.0/services/{service}/restart" },
+  restartInTurn: { method: "POST", path: "/1.0/cluster/restart" },
 };

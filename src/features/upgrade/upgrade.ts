@@ -25,6 +25,7 @@ import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
 import {
   type InstalledPrograms,
   installedPrograms,
+  restartInTurnRequest,
   type UpgradePlan,
   type UpgradeReply,
   upgradeRequest,
@@ -168,7 +169,18 @@ export const upgradeJob = defineJob({
   kind: rollingKinds.upgrade,
   request: upgradeRequest,
   needs: "ceph",
+  cancellable: true,
   run: upgradeCluster,
+});
+
+/** The job of `ceph orch restart`. */
+export const restartInTurnJob = defineJob({
+  kind: rollingKinds.restart,
+  request: restartInTurnRequest,
+  needs: "ceph",
+  cancellable: true,
+  run: ({ service }, tools) =>
+    restartInTurn(tools.daemon, { types: [service], all: true, force: false }, tools),
 });
 
 async function upgradeCluster(

@@ -883,6 +883,19 @@ export class StubOperations implements Handlers {
   async createFolder({ folder }: { readonly folder: string }) {
     return { path: `/volumes/${folder}` };
   }
+  async cancelJob(input: { readonly id: string }) {
+    this.#note("cancelJob", input);
+    return this.job(input);
+  }
+  async restartInTurn() {
+    return this.#newJob("cluster.restart");
+  }
+  async vacateDisk() {
+    return this.#newJob("disk.vacate");
+  }
+  async wipeDisk({ path }: { readonly path: string }) {
+    return { path };
+  }
   async capacity() {
     return { osds: [], pools: [] };
   }

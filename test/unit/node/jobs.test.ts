@@ -250,3 +250,19 @@ describe("Jobs", () => {
     ]);
   });
 });
+
+it("tells a job that it was cancelled, also after a restart, and refuses kinds that cannot stop", async () => {
+  const jobsWith = (run: JobRunner): Jobs =>
+    new Jobs({
+      ...{ store, runners: { stops: run, other: run }, cancellable: ["stops"] },
+      ...{ now: () => now, log: pino({ enabled: false }), onChange: () => undefined },
+    });
+  const first = jobsWith(() => new Promise(() => undefined));
+  const [stops, other] = [first.start("stops", null), first.start("other", null)];
+  first.cancel(stops);
+  expect(() => first.cancel(other)).toThrow("cannot stop half-way");
+  const second = jobsWith(async (_, { isCancelled }) => isCancelled?.() ?? null);
+  second.resume();
+  expect((await second.wait(stops.id, 1000))?.result).toBe(true);
+  expect((await second.wait(other.id, 1000))?.result).toBe(false);
+});

@@ -44,7 +44,7 @@ keyring = /s/conf/$cluster.$name.keyring,/etc/ceph/$cluster.$name.keyring,/etc/c
 [mon]
 mon data = /s/data/mon/$cluster-$id
 keyring = /s/data/mon/$cluster-$id/keyring
-mgr initial modules = iostat microceph
+mgr initial modules = iostat microceph nfs
 
 [mgr]
 mgr data = /s/data/mgr/$cluster-$id

@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { mkdir, mkdtemp, readdir, readlink, rm, stat, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readdir, readlink, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -76,4 +76,14 @@ print(cli._select_orchestrator())
   const env = { PATH: process.env.PATH, PYTHONPATH: modules, PYTHONDONTWRITEBYTECODE: "1" };
   const { stdout } = await promisify(execFile)("python3", ["-c", script], { env });
   expect(stdout).toBe("['cephadm', 'rook', 'microceph'] microceph\nrook\nNone\n");
+});
+
+it("replaces an older version's link to Ceph's module nfs, and writes nothing through it", async () => {
+  await prepare();
+  await mkdir(join(system, "nfs"));
+  await writeFile(join(system, "nfs/module.py"), "");
+  await symlink(join(system, "nfs"), join(modules, "nfs"));
+  await prepare();
+  expect(await readdir(join(system, "nfs"))).toEqual(["module.py"]);
+  expect((await readdir(join(modules, "nfs"))).sort()).toEqual(["__init__.py", "module.py"]);
 });

@@ -1,0 +1,30 @@
+"""Ceph's module nfs, with the gateways and exports of microcephd behind its commands.
+
+Ceph's module keeps exports in objects that our gateways do not read. A manager finds this package instead: it loads
+Ceph's from the folder that module.py links to, and swaps the two parts that keep state while microceph is the
+orchestrator.
+"""
+
+import os
+
+__path__ = [os.path.dirname(os.path.realpath(os.path.join(os.path.dirname(__file__), "module.py")))]
+
+from . import export  # noqa: E402
+from .module import Module  # noqa: E402
+
+
+def _swapped(name: str) -> property:
+    def get(module):
+        if module.remote("orchestrator", "_select_orchestrator") != "microceph":
+            return module.__dict__[name]
+        from microceph import nfs
+
+        return getattr(nfs, name)(module)
+
+    return property(get, lambda module, cephs: module.__dict__.update({name: cephs}))
+
+
+# Before Ceph 18 those parts answer in another form.
+if hasattr(export, "AppliedExportResults"):
+    Module.export_mgr = _swapped("Exports")
+    Module.nfs = _swapped("Clusters")

@@ -1,0 +1,40 @@
+import { readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import type { Browser, Page } from "playwright-core";
+import { checkout } from "../../../scripts/lab/layout.ts";
+import type { PanelReport } from "../../../src/features/panels/contract.ts";
+import { picture, visit } from "./browser.ts";
+import type { LabCluster } from "./cluster.ts";
+
+/** The lab's settings, but with the managers' modules that a real cluster has for the dashboard. @returns their file */
+export async function configWithDashboard(folder: string): Promise<string> {
+  const text = await readFile(join(checkout, "scripts/lab/ceph-extra.conf"), "utf8");
+  const path = join(folder, "ceph.conf");
+  await writeFile(path, text.replace(/\b(dashboard|nfs),|^mgr initial modules.*/gm, ""));
+  return path;
+}
+
+/** Enable Ceph's dashboard and log in. */
+export async function openDashboard(cluster: LabCluster, browser: Browser): Promise<Page> {
+  const { urls, password } = JSON.parse(
+    await cluster.run("n1", "enable", "dashboard", "--format", "json"),
+  ) as PanelReport;
+  const page = await visit(browser, urls[0] ?? "");
+  await page.locator("input[name=username]").fill("admin");
+  await page.locator("input[name=password]").fill(password ?? "");
+  await page.keyboard.press("Enter");
+  await page.waitForURL((url) => !url.hash.includes("login"));
+  return page;
+}
+
+/** The text of the table on one of its pages, once the word is in it. */
+export async function tableOn(page: Page, route: string, word: string): Promise<string> {
+  await page.goto(new URL(`#/${route}`, page.url()).href);
+  // Without it the table of the page before may have the word, too.
+  await page.reload();
+  try {
+    return await page.locator("cd-table").filter({ hasText: word }).first().innerText({ timeout: 60_000 });
+  } finally {
+    await picture(page, `dashboard-${route.replaceAll("/", "-")}`);
+  }
+}
