@@ -73,10 +73,14 @@ for (const release of ["20", "18"] as const) {
       const [disk = ""] = await lab.disk("n1", "2G");
       await lab.run("n1", ["mkfs.ext4", "-q", disk]);
       await ceph(`orch device zap n1 ${disk} --force`);
+      expect(await refusal("orch osd rm 2 --replace --force")).toContain("still holds data");
+      await ceph("osd out 2");
+      await expect.poll(() => json("osd safe-to-destroy 2"), soon).toMatchObject({ safe_to_destroy: [2] });
       await ceph("orch osd rm 2 --replace");
       await done("disk.vacate");
       await ceph(`orch daemon add osd n1:${disk}`);
       await done("disk.replace");
+      await expect.poll(() => json("osd stat"), soon).toMatchObject({ num_in_osds: 4 });
       expect((await lab.cephStatus("n1")).disks).toContainEqual(
         expect.objectContaining({ osd: 2, path: disk }),
       );
@@ -100,6 +104,8 @@ for (const release of ["20", "18"] as const) {
 
     it("makes a volume, an NFS cluster and exports", async () => {
       await ceph("fs volume create files");
+      await lab.api("n1", "POST", "/1.0/file-systems/files/folders", { folder: "open" }, 120_000);
+      expect(await json("fs subvolumegroup info files open")).toMatchObject({ mode: 0o40777 });
       await ceph("nfs cluster create share label:files");
       await ceph("nfs export create cephfs share /a files --readonly --client_addr 192.0.2.0/24");
       expect(await exported()).toMatchObject([

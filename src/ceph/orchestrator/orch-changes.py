@@ -162,6 +162,8 @@ class Changes(Orchestrator):
     def remove_osds(self, *args: Any, **kwargs: Any) -> str:
         # The order of the flags differs between releases of Ceph.
         asked = signature(Orchestrator.remove_osds).bind(self, *args, **kwargs).arguments
+        if asked.get("no_destroy"):
+            raise OrchestratorError("a removed OSD's disk is always erased; ceph orch daemon stop keeps it")
         method, verb = ("POST", "/vacate") if asked.get("replace") else ("DELETE", "")
         body = {"bypass_safety_checks": bool(asked.get("force"))}
         return "\n".join(
@@ -210,6 +212,10 @@ class Changes(Orchestrator):
     @handle_orch_error
     def apply_nfs(self, spec: ServiceSpec) -> str:
         body = {**self._where(spec.placement, usual=1), "cluster_id": spec.service_id}
+        # A count is of all gateways, those of other NFS clusters too.
+        others = {one.service_name() for one in self._daemons() if one.daemon_type == "nfs"} - {spec.service_name()}
+        if others and "targets" in body:
+            del body["count"]
         return self._apply(spec, {**body, "bind_port": spec.port} if spec.port else body)
 
     @handle_orch_error

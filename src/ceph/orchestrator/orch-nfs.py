@@ -14,6 +14,7 @@ from orchestrator import OrchestratorError, raise_if_exception
 
 from .client import Client
 
+_service = "/1.0/services/nfs"
 _exports = "/1.0/nfs/exports"
 # Seconds.
 _placing = 90
@@ -79,6 +80,9 @@ class Clusters(NFSCluster):
             raise ErrorResponse("gateways speak NFS 4 alone")
         if cluster_id in available_clusters(self.mgr):
             return
+        kept = ", ".join(row["pseudo_path"] for row in _ask(self.mgr, "GET", _exports))
+        if kept:
+            raise ErrorResponse(f"a new cluster would serve {kept} too; if that is meant: microceph enable nfs")
         spec = NFSServiceSpec(service_id=cluster_id, placement=PlacementSpec.from_string(placement), port=rest["port"])
         _finish(self.mgr.apply_nfs(spec))
         # The next command is an export, which needs the cluster to be listed.
@@ -89,7 +93,7 @@ class Clusters(NFSCluster):
             time.sleep(1)
 
     def delete_nfs_cluster(self, cluster_id: str) -> None:
-        if cluster_id in available_clusters(self.mgr):
+        if _ask(self.mgr, "GET", _service)["wanted"] is not None:
             self.mgr.export_mgr.delete_all_exports(cluster_id)
             _finish(self.mgr.remove_service(f"nfs.{cluster_id}"))
 

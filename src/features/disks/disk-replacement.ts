@@ -12,14 +12,14 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
 import { DecisionWait } from "../../node/decision-wait.ts";
 import { defineJob, type MemberWork } from "../../node/define-job.ts";
-import type { JobTools } from "../../node/jobs.ts";
+import type { JobRecord, JobTools } from "../../node/jobs.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
 import type { OsdRemoval } from "../../state/document/cluster-document.ts";
 import type { DiskReport } from "./contract.ts";
 import { addDisksJob } from "./disk-jobs.ts";
-import { entryOf, isThere } from "./disk-removal.ts";
+import { cancelDiskRemoval, entryOf, isThere } from "./disk-removal.ts";
 
 const replacementRequest = z.object({
   osd: z.int().min(0),
@@ -113,15 +113,40 @@ async function replaceDisk(asked: DiskReplacementRequest, tools: MemberWork): Pr
   return { osd: asked.osd, path: asked.disk };
 }
 
+/** A second replacement would erase the OSD that the first is making. Throws DISK_IN_USE. */
+export function startReplacement(daemon: NodeContext, asked: DiskReplacementRequest): JobRecord {
+  for (const job of daemon.jobs.list()) {
+    if (job.kind !== replaceDiskJob.kind || job.state !== "running") continue;
+    const { osd, disk } = replacementRequest.parse(job.request);
+    if (osd !== asked.osd) continue;
+    if (disk === asked.disk) return job;
+    throw new MicrocephError(
+      "DISK_IN_USE",
+      `osd.${osd} is moving to ${disk} already: microceph jobs show ${job.id}`,
+    );
+  }
+  return replaceDiskJob.start(daemon, asked);
+}
+
 /** The first half of a replacement, for `ceph orch osd rm --replace`: the OSD's number and weight wait for a disk. */
 export const vacateDiskJob = defineJob({
   kind: "disk.vacate",
   request: replacementRequest.pick({ osd: true, bypass: true }),
   needs: "ceph",
+  cancellable: true,
   run: ({ osd, bypass }, tools) => {
-    const call = { deadlineMs: callMs, signal: tools.signal };
-    const check = async (): Promise<Memory> =>
-      checkLeaving(tools.ceph, await entryOf(tools.ceph, osd, call), bypass, call);
+    const check = async (): Promise<Memory> => {
+      const call = { deadlineMs: callMs, signal: tools.signal };
+      const entry = await entryOf(tools.ceph, osd, call);
+      // With no new disk at hand its copies could be missing for long.
+      if (entry.up && (await tools.ceph.safeToDestroy(entry.id, call)) !== true) {
+        throw new MicrocephError(
+          "OSD_NEEDED",
+          `osd.${osd} still holds data: \`ceph osd out ${osd}\` moves it first; with the new disk in place, use \`microceph disk replace\``,
+        );
+      }
+      return checkLeaving(tools.ceph, entry, bypass, call);
+    };
     return replaceInTurn({ check, ...leavingParts(osd, tools), add: async () => ({ osd }) }, tools);
   },
 });
@@ -212,6 +237,8 @@ async function gone(daemon: NodeContext, osd: number, uuid: string, tools: JobTo
       (await isThere(cluster, uuid, tools.signal))
     ) {
       throw new MicrocephError("CANCELLED", `the replacement of osd.${osd} was called off`);
+    } else if (tools.isCancelled?.() && cluster.document.view().removals[uuid] !== undefined) {
+      await cancelDiskRemoval(daemon, osd);
     } else {
       wait.report(10, `osd.${osd} goes: waiting until all other copies of its data are whole`);
     }

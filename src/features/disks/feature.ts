@@ -12,7 +12,7 @@ import { diskEndpoints } from "./contract.ts";
 import { adoptDisksJob } from "./disk-adoption.ts";
 import { addDisksJob, osdJobs } from "./disk-jobs.ts";
 import { cancelDiskRemoval, removeDiskJob } from "./disk-removal.ts";
-import { replaceDiskJob, vacateDiskJob } from "./disk-replacement.ts";
+import { replaceDiskJob, startReplacement, vacateDiskJob } from "./disk-replacement.ts";
 import { pathsOf } from "./disk-request.ts";
 import { addRequestOf, diskInventory, startOsdJob } from "./disk-requests.ts";
 import { spareConsent } from "./spare-consent.ts";
@@ -48,8 +48,10 @@ export const disks: Feature<typeof diskEndpoints> = {
     cancelDiskRemoval: ({ osdid }, { daemon }) => cancelDiskRemoval(daemon, osdid),
     adoptDisks: ({ dry_run, without_monitors }, { start }) =>
       start(adoptDisksJob, { dryRun: dry_run, withoutMonitors: without_monitors }),
-    replaceDisk: ({ osdid, path, wipe, encrypt, bypass_safety_checks }, { start }) =>
-      start(replaceDiskJob, { osd: osdid, disk: path, wipe, encrypt, bypass: bypass_safety_checks }),
+    replaceDisk: ({ osdid, path, wipe, encrypt, bypass_safety_checks }, { daemon }) =>
+      shown(
+        startReplacement(daemon, { osd: osdid, disk: path, wipe, encrypt, bypass: bypass_safety_checks }),
+      ),
     vacateDisk: ({ osdid, bypass_safety_checks }, { start }) =>
       start(vacateDiskJob, { osd: osdid, bypass: bypass_safety_checks }),
     wipeDisk: async ({ path }, { daemon, cluster }) => {
