@@ -21,6 +21,7 @@ export function daemonPage(): string {
         ["5353/udp", "mDNS, beside avahi-daemon or alone"],
         ["7443/tcp", "the lobby: small requests of anyone on the network (`--lobby-port`)"],
         ["7444/tcp", "the mesh: members only; Raft travels in it (`--mesh-port`)"],
+        ["7445/tcp", "the web page, after `microceph ui`"],
         ["3300, 6789/tcp", "Ceph's monitors"],
         ["6800 to 7300/tcp", "Ceph's other daemons"],
       ],

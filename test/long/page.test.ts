@@ -128,7 +128,7 @@ labSuite("the web page", () => {
     await open("Shares");
     expect(await submit("New NFS share", "documents", `${(await lab.node("n1")).ip}`)).toEqual([]);
     const [, host, path] = /(\S+):(\S+) \/mnt/.exec(await part("Shares").locator("code").innerText()) ?? [];
-    const url = `nfs://${host}${path}/note?version=4`;
+    const url = `nfs://${host}${path}/note?version=4&uid=1000&gid=1000`;
     await lab.waitFor(
       "the share to take a file",
       async (note) => {

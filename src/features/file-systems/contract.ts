@@ -39,7 +39,7 @@ export const fileSystemEndpoints = {
   },
   createFolder: {
     summary:
-      "Make a folder (a subvolume group) in a file system without mounting it; one that exists stays as it is",
+      "Make a folder (a subvolume group, mode 777) in a file system without mounting it; one that exists stays as it is",
     params: fileSystemParams,
     body: z.strictObject({ folder: z.string().regex(folderName.pattern, folderName.rule) }),
     reply: z.object({ path: z.string() }),

@@ -6,7 +6,7 @@ import { whileLoading } from "../../ceph/command/while-refused.ts";
 const callMs = 120_000;
 const groups = z.array(z.object({ name: z.string() }));
 
-/** Throws CEPH_REFUSED. */
+/** Every user may write to it: who has not mounted it cannot give it to one. Throws CEPH_REFUSED. */
 export async function createFolder(
   ceph: Pick<CephCommands, "run">,
   { name, folder }: { readonly name: string; readonly folder: string },
@@ -18,6 +18,6 @@ export async function createFolder(
   );
   // For one that exists, `create` would reset its owner and mode.
   if (!there.some((one) => one.name === folder))
-    await ceph.run(["fs", "subvolumegroup", "create", name, folder], call);
+    await ceph.run(["fs", "subvolumegroup", "create", name, folder, "--mode", "777"], call);
   return { path: `/volumes/${folder}` };
 }

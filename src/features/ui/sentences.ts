@@ -3,6 +3,9 @@ import { cephChecks } from "../doctor/ceph-checks.ts";
 import type { Capacity } from "../pools/contract.ts";
 import type { StatusReport } from "../status/contract.ts";
 
+/** A node that was refused on purpose is no fault of the cluster. */
+const denied = "DENIED_NODE";
+
 export interface Verdict {
   readonly tone: "ok" | "warning" | "error";
   readonly sentence: string;
@@ -43,7 +46,7 @@ function faultsOf({
   conditions,
 }: StatusReport): Record<"errors" | "warnings", string[]> {
   const ours = (severity: string): string[] =>
-    conditions.filter((one) => one.severity === severity).map(({ text }) => text);
+    conditions.filter((one) => one.severity === severity && one.code !== denied).map(({ text }) => text);
   const cephs = (severity: string): string[] =>
     (health?.checks ?? [])
       .filter((one) => one.severity === severity)

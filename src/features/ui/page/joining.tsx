@@ -79,7 +79,10 @@ function Candidate({
           <button
             type="button"
             aria-label={`Deny ${name}`}
-            onClick={() => action.run(() => call("deny", { node: id }))}
+            onClick={() =>
+              confirm(`Deny ${name}? Only the command line takes that back.`) &&
+              action.run(() => call("deny", { node: id }))
+            }
           >
             Deny
           </button>

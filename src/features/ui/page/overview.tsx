@@ -21,7 +21,7 @@ export function Overview({ status }: { readonly status: StatusReport }): VNode {
       <Pending nodes={status.pending} />
       <Nodes status={status} usage={capacity.value?.osds ?? []} />
       <Work status={status} />
-      {health === null || status.disks.length === 0 ? (
+      {status.disks.length === 0 ? (
         <Section title="Next step">
           <p>
             <a href="#disks">Add disks</a>, best one on each of three nodes: then any node may fail.
@@ -29,7 +29,7 @@ export function Overview({ status }: { readonly status: StatusReport }): VNode {
         </Section>
       ) : (
         <div class="cards wide">
-          <Room usage={health.usage} pools={capacity.value?.pools ?? []} />
+          {health && <Room usage={health.usage} pools={capacity.value?.pools ?? []} />}
           <Section title="Copies">
             <Shown answer={capacity}>{({ pools }) => <Copies pools={pools} />}</Shown>
           </Section>

@@ -4,7 +4,7 @@ import { mountCommand } from "../../nfs/mount-command.ts";
 import type { PlacedReport } from "../../services/contract.ts";
 import { call, finish, Refusal } from "./api.ts";
 import { type Tell, useAnswer } from "./hooks.ts";
-import { Field, Form, Section, Shown } from "./parts.tsx";
+import { Field, Form, Section, Shown, Why } from "./parts.tsx";
 import { assertStorage, servingUrls } from "./serving.ts";
 
 /** The file system of which each share made here is a folder, and the NFS service if there is none. */
@@ -38,7 +38,11 @@ export function Shares(): VNode {
                       <small>{`${read_only ? "read only, " : ""}for ${clients.join(", ") || "all"}`}</small>
                     </span>
                     {url === undefined ? (
-                      <span class="warning">no gateway serves it yet</span>
+                      <Why
+                        subject="nfs"
+                        label="No gateway serves it: why?"
+                        title="Where are the NFS gateways?"
+                      />
                     ) : (
                       <code>{mountCommand(url, pseudo_path)}</code>
                     )}
@@ -68,6 +72,8 @@ async function createShare(typed: string, allowed: string, tell: Tell): Promise<
   if (clients.length === 0) throw new Refusal("USAGE", "the share needs allowed clients, or a * for all");
   await assertStorage();
   if ((await call("nfs", {})).wanted === null) {
+    const kept = (await call("exports", {})).map(({ pseudo_path }) => pseudo_path).join(", ");
+    if (kept !== "" && !confirm(`NFS is off. Turning it on also serves ${kept}. Go on?`)) return;
     // Older macOS and libnfs speak no later version than 4.0.
     const service = { cluster_id: home, count: 1, v4_min_version: 0 };
     await finish(await call("enableNfs", service), (step) => tell(`NFS gateway: ${step}`));
