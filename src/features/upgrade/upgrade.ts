@@ -13,7 +13,9 @@ import {
   withoutNewerKeys,
 } from "../../ceph/plan/rolling.ts";
 import { managers } from "../../control/fail-over.ts";
+import { daemonOffBy } from "../../control/placed-daemons.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import type { Handle } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { type CephWork, defineJob } from "../../node/define-job.ts";
 import type { JobTools } from "../../node/jobs.ts";
@@ -253,6 +255,13 @@ async function gather(cluster: MemberContext, signal: AbortSignal): Promise<Gath
       osdsOf(cluster, id).map(({ osd }): [number, string] => [osd, handle]),
     ),
   );
+  // The service map keeps a daemon for a minute after it was taken off (mgr_service_beacon_grace).
+  const isOff = ({ type, host }: RunningDaemon): boolean =>
+    (type === "rgw" || type === "rbd-mirror" || type === "cephfs-mirror") &&
+    members.some(
+      ({ handle }) =>
+        handle === host && daemonOffBy(cluster.journal.entries(), type, handle as Handle) !== null,
+    );
   const mapped = (service: keyof typeof services.services) =>
     Object.values(services.services[service].daemons).flatMap((one) =>
       typeof one === "string"
@@ -282,7 +291,7 @@ async function gather(cluster: MemberContext, signal: AbortSignal): Promise<Gath
     ...named("rbd-mirror", mapped("rbd-mirror"), () => false),
     ...named("cephfs-mirror", mapped("cephfs-mirror"), () => false),
     ...nodes.flatMap(({ handle, programs }) => gatewayOf(handle, programs)),
-  ].filter(({ running }) => running !== "");
+  ].filter((one) => one.running !== "" && !isOff(one));
   const installed = new Map(
     nodes.flatMap(({ handle, programs }): [string, string][] =>
       programs === null || programs.ceph === "" ? [] : [[handle, programs.ceph]],
