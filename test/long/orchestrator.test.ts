@@ -119,7 +119,7 @@ for (const release of ["20", "18"] as const) {
       expect(await refusal("nfs export create cephfs share /k files --sectype krb5")).toContain("sectype");
       await ceph("nfs export rm share /a");
       expect(await json("nfs cluster info share")).toMatchObject({
-        share: { backend: [{ hostname: "n1" }] },
+        share: { backend: [{ hostname: "n1", port: 2049 }] },
       });
     });
 

@@ -118,7 +118,11 @@ class Backend(Changes):
             service = self._name(kind) if kind in _with_names else kind
             if kind == "nfs":
                 service = f"nfs.{row['group_id']}"
-            found.append(self._daemon(kind, handle, host, service, state, why))
+            daemon = self._daemon(kind, handle, host, service, state, why)
+            url = listening.get(kind, {}).get(host)
+            if url is not None:
+                daemon.ip, daemon.ports = url.hostname, [url.port]
+            found.append(daemon)
         for disk in status["disks"]:
             said = disk.get("state", "running")
             state = _osd_states.get(said, DaemonDescriptionStatus.error)
@@ -128,10 +132,11 @@ class Backend(Changes):
             found.append(self._daemon("osd", str(disk["osd"]), disk["location"], "osd", state, why))
         return found
 
-    def _listening(self, kind: str) -> List[str]:
-        """Members where what Ceph does not watch takes a connection."""
+    def _listening(self, kind: str) -> Dict[str, SplitResult]:
+        """Where what Ceph does not watch takes a connection, by member."""
         nodes = self._client.ask("GET", f"/1.0/services/{kind}")["nodes"]
-        return [node["node"] for node in nodes if node["url"] and _connects(urlsplit(node["url"]))]
+        urls = {node["node"]: urlsplit(node["url"]) for node in nodes if node["url"]}
+        return {host: url for host, url in urls.items() if _connects(url)}
 
     def _daemon(self, kind: str, name: str, host: str, service: str, state: Any, why: str) -> DaemonDescription:
         entity = kind if kind in ("mon", "mgr", "mds", "osd") else None
