@@ -83,6 +83,9 @@ export const guestGuards: Guards = {
   resetConfig: noRestart,
   removeDisk: ownOsd,
   replaceDisk: ownOsd,
+  vacateDisk: ownOsd,
+  wipeDisk: later("erasing a disk"),
+  restartInTurn: later("restarting a service"),
   planRemoval: emptyMember,
   removeMember: emptyMember,
   enableCounted: asGuest(async ({ daemon: type, targets }, call) => {
