@@ -63,6 +63,8 @@ describe("a job", () => {
 
 /** As the first release has left them on disk. */
 const begun: Record<string, Json[]> = {
+  "cluster.adopt": [{ fsid: "11111111-2222-3333-4444-555555555555", monHosts: "10.0.0.1", adminKey: "key" }],
+  "cluster.bootstrap-ceph": [{ mon_ip: "10.0.0.1" }],
   "cluster.bootstrap": [{}, { name: "c", microcephIp: "10.0.0.1", publicNetwork: "10.0.0.0/24" }],
   "cluster.join": [{ token: "x".repeat(80), availabilityZone: "a" }],
   "cluster.maintenance": [
@@ -72,6 +74,7 @@ const begun: Record<string, Json[]> = {
     },
   ],
   "cluster.migrate": [{ source: "n1", destination: "n2" }],
+  "cluster.move-in": [{ daemon: "osd.1", back: false, bypass_safety_checks: false }],
   "cluster.networks": [{ clusterNetwork: null, skip_restart: false }],
   "cluster.recover": [{ lost: ["n2", "n3"] }],
   "cluster.remove": [
@@ -84,6 +87,8 @@ const begun: Record<string, Json[]> = {
       prohibitScaledown: false,
     },
   ],
+  "cluster.restart": [{ service: "osd" }],
+  "cluster.take-over": [{}],
   "cluster.upgrade": [{ all: false, force: false }],
   "config.change": [
     { key: "osd_max_backfills", value: "3", section: "osd", wait: true, skip_restart: false },
@@ -101,10 +106,12 @@ const begun: Record<string, Json[]> = {
   "disk.rotate-key": [{ osd: 0 }],
   "disk.start": [{ osd: 0 }],
   "disk.stop": [{ osd: 0 }],
+  "disk.vacate": [{ osd: 1, bypass: false }],
   "failure-domain.plan": [{}, { level: "rack" }],
   "failure-domain.set": [{ level: "auto", confirmDowngrade: false, consent: true }],
   "fs.remove": [{ name: "home", id: 1, pools: [{ pool: "cephfs.home.data", id: 4 }] }],
   "monitors.rebuild": [{ lost: [] }],
+  "placement.follow": [{ waits: [{ service: "mon", peers: [peer], isWanted: true }] }],
   "pool.remove": [{ pool: "data", id: 3 }],
   "pool.replicas": [{ pools: ["*"], size: 3, confirmed: false }],
   "replication.demote": [{ remote: "west", force: false }],
