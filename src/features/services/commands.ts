@@ -110,7 +110,7 @@ export function addServiceCommands(program: Command, io: CliIo): void {
     .description(
       "NFS gateways to file systems: on this node, on others by name, or so many wherever they fit",
     )
-    .requiredOption("--cluster-id <name>", "name of the service, of which there is one")
+    .requiredOption("--cluster-id <name>", "name of the service; a host has the gateway of one")
     .option(
       "--bind-address <address>",
       "where that of the named member, or of this node, listens (on all its addresses, or as before)",
