@@ -22,9 +22,8 @@ import {
 const root = join(import.meta.dirname, "..");
 const tools = join(root, "node_modules");
 
-/** Where a tool runs: `before` its command line. */
+/** Where a tool runs. */
 interface Surroundings {
-  readonly before: readonly string[];
   /** It has a session of its own, and says what it says to this file. */
   readonly apart?: string;
   readonly environment?: NodeJS.ProcessEnv;
@@ -33,16 +32,15 @@ interface Surroundings {
 /** Run a tool of node_modules with this Node; its exit code. */
 function runTool(script: string, args: readonly string[], around?: Surroundings): Promise<number> {
   return new Promise((resolve) => {
-    const [program = "", ...rest] = [
-      ...(around?.before ?? []),
-      process.execPath,
-      join(tools, script),
-      ...args,
-    ];
     const output = around?.apart === undefined ? "inherit" : openSync(around.apart, "w");
     const detached = around?.apart !== undefined;
     const env = { ...process.env, ...around?.environment };
-    const child = spawn(program, rest, { cwd: root, env, stdio: ["inherit", output, output], detached });
+    const child = spawn(process.execPath, [join(tools, script), ...args], {
+      cwd: root,
+      env,
+      stdio: ["inherit", output, output],
+      detached,
+    });
     if (detached) process.once("exit", () => child.exitCode ?? endGroup(child.pid));
     child.once("error", () => resolve(127));
     child.once("close", (code) => resolve(code ?? 1));
@@ -56,17 +54,6 @@ function endGroup(pid: number | undefined): void {
     // It has ended.
   }
 }
-
-/**
- * Only with what nobody else wants of the processor. Where sessions are scheduled as groups, niceness counts within
- * one of them only, and the group has its own (sched(7), autogroup).
- */
-const outOfTheWay = [
-  "sh",
-  "-c",
-  '(echo 19 > /proc/self/autogroup) 2>/dev/null; exec nice -n 19 "$@"',
-  "out-of-the-way",
-];
 
 /** A vitest run: what it came to, its JSON report, and the errors that no test caught. */
 interface Run {
@@ -99,7 +86,7 @@ async function vitest(
     ...args,
   ];
   const environment = { MICROCEPH_STRAY_ERRORS: strayFile };
-  const code = await runTool("vitest/vitest.mjs", options, { before: [], ...around, environment });
+  const code = await runTool("vitest/vitest.mjs", options, { ...around, environment });
   // Without a report the run itself failed.
   const text = readIfThere(file);
   const stray = strayErrors(readIfThere(strayFile));
@@ -178,13 +165,12 @@ if (unknown !== undefined) {
 const folder = mkdtempSync(join(tmpdir(), "microceph-test-"));
 
 /**
- * The simulation lives on virtual time and the lab mostly waits, so of a whole run they go side by side: the
- * simulation's turn is when the lab begins, and it is told of, as one piece, when both have ended.
+ * Simulations run beside the unit tests, and their output follows as one piece. Not beside the lab: on a slow machine
+ * that leaves them too little of the processor for their deadlines.
  */
-const together = projects.includes("sim") && projects.includes("lab");
+const together = projects.includes("sim") && projects.includes("unit");
 const simSays = join(folder, "sim.log");
-const simulation: Step = async (args, into) =>
-  (await vitest("sim", args, into, { before: outOfTheWay, apart: simSays })).counts;
+const simulation: Step = async (args, into) => (await vitest("sim", args, into, { apart: simSays })).counts;
 let beside: Promise<[Counts, number]> | null = null;
 
 async function run(project: string): Promise<[Counts, number]> {
@@ -205,10 +191,10 @@ function note(project: string, [counts, seconds]: readonly [Counts, number]): vo
 
 for (const project of projects) {
   if (project === "sim" && together) continue;
-  console.log(`\n== ${project}${project === "lab" && together ? ", and sim beside it" : ""}`);
-  if (project === "lab" && together) beside = run("sim");
+  console.log(`\n== ${project}${project === "unit" && together ? ", and sim beside it" : ""}`);
+  if (project === "unit" && together) beside = run("sim");
   note(project, await run(project));
-  if (project !== "lab" || beside === null) continue;
+  if (project !== "unit" || beside === null) continue;
   const simulated = await beside;
   console.log(`\n== sim\n${readFileSync(simSays, "utf8")}`);
   note("sim", simulated);
