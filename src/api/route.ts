@@ -2,7 +2,7 @@
 export type Deadline =
   /** As long as the request's `timeout` says. */
   | "asked"
-  /** Commands of Ceph, questions to other members. */
+  /** Commands of Ceph, a look at disks or daemons, questions to other members. */
   | "ceph"
   /** Daemons that end or start anew; every image or bucket, one after the other. */
   | "minutes";
