@@ -57,11 +57,15 @@ export function noOpen(world: CrashWorld): boolean {
   return world.entries().every(({ state }) => state !== "open");
 }
 
-/** A trial for each step, several side by side: most of their time is waiting. */
+/** Every fifth step, from one that CRASH_SEED chooses; every step with CRASH_ALL=1. */
+const stride = process.env.CRASH_ALL === "1" ? 1 : 5;
+const offset = Number(process.env.CRASH_SEED ?? 0) % stride;
+
+/** A trial for each chosen step, several side by side: most of their time is waiting. */
 export async function atEach(steps: number, trial: (step: number) => Promise<unknown>): Promise<void> {
-  let next = 1;
+  const chosen = Array.from({ length: steps }, (_, at) => at + 1).filter((_, at) => at % stride === offset);
   const work = async (): Promise<void> => {
-    for (let step = next++; step <= steps; step = next++) await trial(step);
+    for (let step = chosen.shift(); step !== undefined; step = chosen.shift()) await trial(step);
   };
   await Promise.all(Array.from({ length: 8 }, work));
 }

@@ -60,6 +60,7 @@ export class CrashWorld {
   /** Hosts without power, and addresses other than the first ones. */
   readonly #off = new Set<NodeName>();
   readonly #addresses = new Map<NodeName, string>();
+  readonly #peers: Partial<Record<NodeName, PeerId>> = {};
   #seat: Seat | null = null;
   #over = false;
 
@@ -86,7 +87,8 @@ export class CrashWorld {
   }
 
   peer(name: NodeName): PeerId {
-    return this.voters.voter(name).peer;
+    this.#peers[name] ??= this.voters.voter(name).peer;
+    return this.#peers[name];
   }
 
   /** Ask a node for an OSD, as a person does. */
