@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { RemoteRow, ReplicatedPool } from "../../src/features/replication/contract.ts";
 import type { ReplicatedFileSystem } from "../../src/features/replication/file-contract.ts";
-import { LabCluster, minutes } from "./support/cluster.ts";
-import { Lab } from "./support/lab.ts";
-import { labSuite } from "./support/lab-suite.ts";
+import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
 
 const sites = ["n1", "n2"] as const;
 type Site = (typeof sites)[number];

@@ -7,9 +7,9 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import type { S3User } from "../../src/features/s3/contract.ts";
 import { clientSettings } from "../../src/features/s3/user-text.ts";
 import type { PlacedReport } from "../../src/features/services/contract.ts";
-import { LabCluster, minutes } from "./support/cluster.ts";
-import { Lab } from "./support/lab.ts";
-import { labSuite } from "./support/lab-suite.ts";
+import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
 
 const three = ["n1", "n2", "n3"];
 /** The clients' own: what else is in the environment must not lead them elsewhere. */

@@ -7,9 +7,9 @@ import { checkout } from "../../scripts/lab/layout.ts";
 import { grafanaQueries } from "../../src/features/monitoring/grafana-dashboard.ts";
 import type { PanelReport } from "../../src/features/panels/contract.ts";
 import type { UpgradePlan, UpgradeReply } from "../../src/features/upgrade/contract.ts";
-import { LabCluster, minutes } from "./support/cluster.ts";
-import { Lab } from "./support/lab.ts";
-import { labSuite } from "./support/lab-suite.ts";
+import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
 
 const three = ["n1", "n2", "n3"];
 

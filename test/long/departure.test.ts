@@ -1,9 +1,9 @@
 // Nodes that are lost for a while, are maintained, leave, or are gone for good: real etcd and Ceph, with data on it.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { DiskList } from "../../src/features/disks/disk-lists.ts";
-import { LabCluster, minutes } from "./support/cluster.ts";
-import { Lab } from "./support/lab.ts";
-import { labSuite } from "./support/lab-suite.ts";
+import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
 
 const four = ["n1", "n2", "n3", "n4"];
 

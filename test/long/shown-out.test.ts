@@ -7,9 +7,9 @@ import { type KeyPair, signWithClusterKey } from "../../src/mesh/identity/cluste
 import { expelKind } from "../../src/node/member/expulsions.ts";
 import { entryIdOf } from "../../src/state/journal/numbers.ts";
 import { hashOf, parseRecordText, recordDomain, signedText } from "../../src/state/journal/record.ts";
-import { LabCluster, minutes } from "./support/cluster.ts";
-import { Lab } from "./support/lab.ts";
-import { labSuite } from "./support/lab-suite.ts";
+import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
 
 const four = ["n1", "n2", "n3", "n4"];
 const text = "what must not be lost";

@@ -1,8 +1,8 @@
 // Zones become racks, the failure domain follows or is set, user rules stay, data stays readable. Real Ceph.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { LabCluster, minutes } from "./support/cluster.ts";
-import { Lab } from "./support/lab.ts";
-import { labSuite } from "./support/lab-suite.ts";
+import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
 
 const trio = ["n1", "n2", "n3"];
 
