@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { z } from "zod";
-import { ciphersOf, readCiphers } from "../ceph/command/ciphers.ts";
+import { ciphersOf, keyHolders, readCiphers } from "../ceph/command/ciphers.ts";
 import type { CallOptions, CephCommands } from "../ceph/command/commands.ts";
 import { parseAnswer } from "../ceph/command/schemas.ts";
 import { isRefusal, isUnanswered } from "../ceph/command/words.ts";
@@ -10,7 +10,7 @@ import { makeKeyLike } from "../ceph/daemons/key-kind.ts";
 import { entityOf, type KeyedDaemon, prepareHostedDaemon } from "../ceph/daemons/keyed-daemon.ts";
 import { nfsKey } from "../ceph/daemons/nfs.ts";
 import { waitUntil } from "../ceph/daemons/wait-until.ts";
-import { olderKind } from "../ceph/plan/key-renewal.ts";
+import { isBootstrapKey, olderKind } from "../ceph/plan/key-renewal.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import { writeFileAtomic } from "../files/atomic-file.ts";
 import type { OsdId } from "../ids/ids.ts";
@@ -54,6 +54,13 @@ export async function renewEntity(ceph: CephCommands, entity: string, call: Call
     await ceph.runWithInput(["auth", "import"], renderKeyring([entry]), call);
   }
   return authKey(ceph, entity, call);
+}
+
+/** Whoever has one of these can make a daemon's key; no daemon here needs to be told the new ones. */
+export async function renewBootstrapKeys(ceph: CephCommands, call: CallOptions): Promise<void> {
+  for (const { entity } of await keyHolders(ceph, call)) {
+    if (isBootstrapKey(entity)) await renewEntity(ceph, entity, call);
+  }
 }
 
 /**

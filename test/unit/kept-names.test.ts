@@ -26,6 +26,7 @@ it("jobs keep their kinds: one that was begun is taken up by them, and scripts r
     "cluster.recover",
     "cluster.remove",
     "cluster.restart",
+    "cluster.rotate-keys",
     "cluster.take-over",
     "cluster.upgrade",
     "config.change",

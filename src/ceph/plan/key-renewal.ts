@@ -41,9 +41,10 @@ export type KeyStep =
 export type CipherSetting = "auth_allowed_ciphers" | "auth_preferred_cipher" | "auth_service_cipher";
 
 /** Made by Ceph itself for tools that make daemons; this product uses none of them. */
-const unused = /^client\.bootstrap-/;
+export const isBootstrapKey = (entity: string): boolean => entity.startsWith("client.bootstrap-");
 const service = /^(?:mgr|osd|mds)\./;
-const own: readonly string[] = ["client.admin", "mon."];
+/** Those that several members hold, and that one decision replaces. */
+export const sharedKeys: readonly string[] = ["client.admin", "mon."];
 
 /** Who has a key of the older kind and is not ours to tell another one. */
 export function olderClients({
@@ -53,8 +54,8 @@ export function olderClients({
   readonly older: readonly string[];
   readonly daemons: readonly Pick<KeyedMember, "entity">[];
 }): string[] {
-  const ours = new Set([...own, ...daemons.map(({ entity }) => entity)]);
-  return older.filter((entity) => !service.test(entity) && !unused.test(entity) && !ours.has(entity));
+  const ours = new Set([...sharedKeys, ...daemons.map(({ entity }) => entity)]);
+  return older.filter((entity) => !service.test(entity) && !isBootstrapKey(entity) && !ours.has(entity));
 }
 
 /**
@@ -77,10 +78,10 @@ export function nextKeyStep({ ciphers, older, daemons, olderTickets, shutOut }: 
   const away = older.filter((entity) => service.test(entity) || ours.has(entity));
   if (away.length > 0) return { act: "stop", away, clients };
   if (ciphers.service !== newerKind) return { act: "set", name: "auth_service_cipher", value: newerKind };
-  const free = older.find((entity) => unused.test(entity));
+  const free = older.find(isBootstrapKey);
   if (free !== undefined) return { act: "entity", entity: free };
   if (olderTickets) return { act: "tickets" };
-  if (own.some((entity) => has.has(entity))) return { act: "own" };
+  if (sharedKeys.some((entity) => has.has(entity))) return { act: "own" };
   const [client] = clients;
   if (client !== undefined) {
     return shutOut ? { act: "entity", entity: client } : { act: "stop", away, clients };

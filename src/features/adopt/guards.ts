@@ -68,6 +68,7 @@ const noRestart = asGuest<{ readonly skip_restart: boolean }>(
 /** Requests that count on every daemon being the cluster's own. */
 export const guestGuards: Guards = {
   upgrade: later("an upgrade"),
+  rotateKeys: later("replacing its keys"),
   changeNetworks: later("a change of networks"),
   rebuildMonitors: later("rebuilding the monitors"),
   setFailureDomain: later("a change of the failure domain"),

@@ -135,6 +135,7 @@ function outline(
       ? [
           "Ceph's administrator and monitors get other keys: the monitors restart at once, and Ceph stands still for some seconds",
           "it could see the keys of gateways and encrypted OSDs: those are replaced, too",
+          "open join tokens and approvals are withdrawn",
         ]
       : []),
   ];

@@ -32,7 +32,10 @@ export function addRemovalCommands(cluster: Command, io: CliIo): void {
     .argument("<node>", "name, or PeerId prefix of six or more characters")
     .option("--dead", "it failed and does not come back: the others act without it")
     .option("-f, --force", "as --dead if it has failed")
-    .option("--revoke", "it may be in other hands: replace the keys that it knew")
+    .option(
+      "--revoke",
+      "it may be in other hands: replace the keys that it used; follow with `cluster rotate-keys`",
+    )
     .option("--dry-run", "only say what would be done")
     .option("--cancel", "call a removal off; what has moved stays where it is")
     .option(...downgradeOption)
@@ -82,6 +85,11 @@ async function remove(session: Session, node: string, options: RemoveOptions): P
   session.tell(plan, planText);
   const { result } = await session.finish(await session.client.removeMember(request));
   await session.print(result as unknown as RemovalReply, replyText);
+  if (request.revoke) session.tell(plan, otherKeysText);
+}
+
+function otherKeysText({ name }: RemovalPlan): string {
+  return `${name} could read the keys of all other daemons, and those still open Ceph. Next: microceph cluster rotate-keys\n`;
 }
 
 function replyText({ name, left = [] }: RemovalReply): string {

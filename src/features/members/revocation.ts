@@ -17,9 +17,9 @@ const memberMs = 300_000;
 export const revokeSetting = (handle: string): string => `${revokePrefix}${handle}`;
 
 /**
- * What a member that is gone knew opens nothing any more: `client.admin` and `mon.` by a decision, then those of gateways
+ * Replace the keys that need no whole data for it: `client.admin` and `mon.` by a decision, then those of gateways
  * and of encrypted OSDs, each by its own node: as Ceph's administrator any member could read them. @returns what could
- * not be replaced
+ * not be replaced; all others are for `cluster rotate-keys`
  */
 export async function revoke(
   daemon: NodeContext,

@@ -4,7 +4,7 @@ import { borderedTable } from "../../cli/render/table.ts";
 import { warningLines } from "../../cli/render/words.ts";
 import { Session } from "../../cli/session.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { UpgradePlan, UpgradeReply } from "./contract.ts";
+import type { RotationReply, UpgradePlan, UpgradeReply } from "./contract.ts";
 import { refreshObstacles } from "./refresh-obstacles.ts";
 
 interface UpgradeOptions {
@@ -13,7 +13,7 @@ interface UpgradeOptions {
   readonly yes?: true;
 }
 
-/** `microceph cluster upgrade …` */
+/** `microceph cluster upgrade …` and `cluster rotate-keys` */
 export function addUpgradeCommands(cluster: Command, io: CliIo): void {
   const upgrade = cluster
     .command("upgrade")
@@ -60,6 +60,24 @@ export function addUpgradeCommands(cluster: Command, io: CliIo): void {
       session.tell(reply.warnings, warningLines);
       await session.print(reply, replyText);
     });
+
+  cluster
+    .command("rotate-keys")
+    .description("Replace the Ceph keys of all daemons, which restart in turn, and of client.admin")
+    .option("--force", "go on where a host is away, or data is not served meanwhile, or is not whole")
+    .action(async ({ force = false }: { readonly force?: boolean }, command: Command) => {
+      const session = new Session(io, command);
+      const { result } = await session.finish(await session.client.rotateKeys({ force }));
+      const reply = result as unknown as RotationReply;
+      session.tell(reply.warnings, warningLines);
+      await session.print(reply, rotationText);
+    });
+}
+
+function rotationText({ renewed, left }: RotationReply): string {
+  const kept =
+    left.length === 0 ? "" : `Not replaced: ${left.join(", ")}. For a client: microceph client rekey NAME\n`;
+  return `Other keys for: ${renewed.join(", ")}.\n${kept}`;
 }
 
 function planText({ steps, nodes, release, older_keys = 0, older_clients, warnings }: UpgradePlan): string {

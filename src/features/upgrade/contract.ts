@@ -90,6 +90,15 @@ const upgradeReply = z.object({
 });
 export type UpgradeReply = Shape<typeof upgradeReply>;
 
+export const rotationRequest = upgradeRequest.pick({ force: true });
+/** Result of the job. */
+export interface RotationReply {
+  readonly renewed: readonly string[];
+  /** Who keeps its key: clients outside the cluster, and daemons that `force` left out. */
+  readonly left: readonly string[];
+  readonly warnings: readonly string[];
+}
+
 export const upgradeEndpoints = {
   programs: {
     summary: "What this node has installed now, which its running daemons need not be",
@@ -109,6 +118,11 @@ export const upgradeEndpoints = {
   restartInTurn: {
     summary: "Restart all daemons of a service one after the other, while all data stays served",
     body: restartInTurnRequest,
+  },
+  rotateKeys: {
+    summary:
+      "Replace the Ceph keys of all daemons in turn, then client.admin and mon.; the job's result: {renewed, left, warnings}",
+    body: rotationRequest,
   },
   rekeyService: {
     summary:

@@ -6,13 +6,14 @@ import { missingPackages } from "../services/service-packages.ts";
 import { checkRestart, restartServiceJob } from "../services/service-restart.ts";
 import { upgradeConditions } from "./conditions.ts";
 import { upgradeEndpoints } from "./contract.ts";
+import { rotationJob } from "./key-rotation.ts";
 import { checkUpgrade } from "./restart-turn.ts";
 import { planUpgrade, restartInTurnJob, upgradeJob } from "./upgrade.ts";
 
 /** Daemons run what is installed, and have keys of its kind. */
 export const upgrade: Feature<typeof upgradeEndpoints> = {
   endpoints: upgradeEndpoints,
-  jobs: [upgradeJob, restartInTurnJob, restartServiceJob],
+  jobs: [upgradeJob, restartInTurnJob, rotationJob, restartServiceJob],
   conditions: upgradeConditions,
   handlers: {
     programs: async (_, { daemon }) => {
@@ -29,6 +30,10 @@ export const upgrade: Feature<typeof upgradeEndpoints> = {
       return start(upgradeJob, request);
     },
     restartInTurn: (request, { start }) => start(restartInTurnJob, request),
+    rotateKeys: async (request, { daemon, signal, start }) => {
+      await checkUpgrade(daemon, signal);
+      return start(rotationJob, request);
+    },
     rekeyService: async ({ service }, { daemon, start }) => {
       await checkRestart(daemon, service);
       return start(restartServiceJob, { service, rekey: true });

@@ -12,6 +12,7 @@ import { runtimeOf } from "../../node/runtime-of.ts";
 export const rollingKinds = {
   upgrade: "cluster.upgrade",
   restart: "cluster.restart",
+  keys: "cluster.rotate-keys",
   config: "config.change",
   networks: "cluster.networks",
 } as const;

@@ -5,6 +5,7 @@ export const upgradeRoutes: Routes<typeof upgradeEndpoints> = {
   programs: { method: "GET", path: "/1.0/programs", deadline: "ceph" },
   planUpgrade: { method: "GET", path: "/1.0/cluster/upgrade", deadline: "ceph" },
   upgrade: { method: "POST", path: "/1.0/cluster/upgrade", deadline: "ceph" },
+  rotateKeys: { method: "POST", path: "/1.0/cluster/rotate-keys", deadline: "ceph" },
   rekeyService: { method: "POST", path: "/1.0/services/{service}/rekey", deadline: "ceph" },
   restartService: { method: "POST", path: "/1.0/services/{service}/restart", deadline: "ceph" },
   restartInTurn: { method: "POST", path: "/1.0/cluster/restart" },

@@ -614,6 +614,12 @@ export class StubOperations implements Handlers {
     return this.#newJob("cluster.upgrade");
   }
 
+  async rotateKeys(input: unknown) {
+    this.#note("rotateKeys", input);
+    this.jobResult = { renewed: ["osd.0", "client.admin"], left: ["client.vm"], warnings: [] };
+    return this.#newJob("cluster.rotate-keys");
+  }
+
   async rekeyService(input: unknown) {
     this.#note("rekeyService", input);
     return this.#newJob("service.restart");

@@ -1339,6 +1339,9 @@ describe("members that leave", () => {
     const stolen = await run(api, "cluster remove n2 --dead --revoke");
     expect(stolen.stdout).toBe("Removed n2 from the cluster.\nNot replaced: 3 of n4: it is away\n");
     expect(api.operations.inputOf("removeMember")).toMatchObject({ dead: true, revoke: true });
+    expect([done, stolen].map(({ stderr }) => stderr.includes("cluster rotate-keys"))).toEqual([false, true]);
+    expect((await run(api, "cluster rotate-keys --force")).stdout).toContain("Not replaced: client.vm.");
+    expect(api.operations.inputOf("rotateKeys")).toEqual({ force: true });
     expect((await run(api, "cluster remove n2 --cancel")).stdout).toBe("n2 stays a member.\n");
     expect((await run(api, "cluster remove n2 --cancel --dead")).code).toBe(2);
     expect((await run(api, "cluster leave")).code).toBe(0);

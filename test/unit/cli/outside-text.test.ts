@@ -122,6 +122,7 @@ const lines: Readonly<Record<string, string | { readonly line: string; readonly 
   "cluster token revoke": "n4",
   "cluster maintenance enter": "n2",
   "cluster maintenance exit": "n2",
+  "cluster rotate-keys": "",
   "cluster upgrade plan": "",
   "cluster upgrade check": "",
   "cluster upgrade run": "",

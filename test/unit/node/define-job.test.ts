@@ -88,6 +88,7 @@ const begun: Record<string, Json[]> = {
     },
   ],
   "cluster.restart": [{ service: "osd" }],
+  "cluster.rotate-keys": [{ force: false }],
   "cluster.take-over": [{}],
   "cluster.upgrade": [{ all: false, force: false }],
   "config.change": [
