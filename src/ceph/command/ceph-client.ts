@@ -32,6 +32,7 @@ import { OsdIds } from "./osd-ids.ts";
 import {
   crushRulesSchema,
   crushVersionSchema,
+  groupsOfOsdSchema,
   okToStopSchema,
   osdDfSchema,
   osdDumpSchema,
@@ -147,7 +148,7 @@ export class CephClient implements CephCommands {
 
   async placementGroupsOf(osd: OsdId, options?: CallOptions): Promise<PlacementGroup[]> {
     const words = ["pg", "ls-by-osd", `osd.${osd}`];
-    return parseAnswer("pg ls-by-osd", placementGroupsSchema, await this.#ceph.read(words, options));
+    return parseAnswer("pg ls-by-osd", groupsOfOsdSchema, await this.#ceph.read(words, options));
   }
 
   async placementGroups(options?: CallOptions): Promise<PlacementGroup[]> {

@@ -171,6 +171,10 @@ const placementGroup = z
 export const placementGroupsSchema = z
   .object({ pg_stats: z.array(placementGroup).max(most * 10) })
   .transform(({ pg_stats }) => pg_stats);
+/** `pg ls-by-osd` leaves the list out for an OSD that holds nothing; that counts once the manager has heard of all. */
+export const groupsOfOsdSchema = placementGroupsSchema.or(
+  z.strictObject({ pg_ready: z.literal(true) }).transform((): PlacementGroup[] => []),
+);
 
 const osdNumbers = z.array(z.int().min(0)).max(most);
 const safeToDestroy = z.object({
