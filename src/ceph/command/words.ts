@@ -10,6 +10,7 @@ const flags = new Set([
   "--recover",
   "--key-type=aes",
   "--autoscale_mode=off",
+  "--mode=777",
 ]);
 const numbered = /^--pg_num_min=[0-9]+$/;
 

@@ -18,6 +18,6 @@ export async function createFolder(
   );
   // For one that exists, `create` would reset its owner and mode.
   if (!there.some((one) => one.name === folder))
-    await ceph.run(["fs", "subvolumegroup", "create", name, folder, "--mode", "777"], call);
+    await ceph.run(["fs", "subvolumegroup", "create", name, folder, "--mode=777"], call);
   return { path: `/volumes/${folder}` };
 }
