@@ -177,8 +177,10 @@ describe("requests", () => {
     const [a, b] = await pair();
     await connectAll([a, b]);
     const reasons: string[] = [];
+    const controller = new AbortController();
     b.handle("wait", (_from, body, signal) => {
       signal.addEventListener("abort", () => reasons.push(String(body)));
+      if (body === "cancelled") controller.abort();
       return never();
     });
     const started = performance.now();
@@ -186,9 +188,7 @@ describe("requests", () => {
       code: "DEADLINE_EXCEEDED",
     });
     expect(performance.now() - started).toBeLessThan(1000);
-    const controller = new AbortController();
     const asking = a.request(b.self, "wait", "cancelled", { ...soon, signal: controller.signal });
-    setTimeout(() => controller.abort(), 50);
     await expect(asking).rejects.toMatchObject({ code: "CANCELLED" });
     await vi.waitFor(() => expect(reasons).toEqual(["late", "cancelled"]));
   });
