@@ -64,6 +64,7 @@ function options(list: readonly Option[]): string {
 
 function described(item: Argument | Option): string {
   const choices = item.argChoices ? ` (one of ${item.argChoices.join(", ")})` : "";
-  const fallback = item.defaultValue === undefined ? "" : `; default ${String(item.defaultValue)}`;
+  const value = String(item.defaultValue ?? "");
+  const fallback = value === "" ? "" : `; default ${value}`;
   return `${item.description}${choices}${fallback}`;
 }

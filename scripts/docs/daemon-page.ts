@@ -23,7 +23,7 @@ export function daemonPage(): string {
         ["7444/tcp", "the mesh: members only; Raft travels in it (`--mesh-port`)"],
         ["7445/tcp", "the web page, after `microceph ui`"],
         ["3300, 6789/tcp", "Ceph's monitors"],
-        ["6800 to 7300/tcp", "Ceph's other daemons"],
+        ["6800 to 7568/tcp", "Ceph's other daemons"],
       ],
     ),
     "The control socket is `control.socket` in the state directory: mode 0660, group `microceph` if there is one.",

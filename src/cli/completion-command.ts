@@ -7,7 +7,7 @@ import { Session } from "./session.ts";
 export function addCompletionCommand(program: Command, io: CliIo): void {
   program
     .command("completion")
-    .description("Print what completes commands and names in a shell: . <(microceph completion bash)")
+    .description("Print a shell's completion script: . <(microceph completion bash)")
     .addArgument(new Argument("<shell>", "which").choices(Object.keys(completionScripts)))
     .action(async (shell: Shell, _options: object, command: Command) => {
       const lines = completionScripts[shell].split("\n");

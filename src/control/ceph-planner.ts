@@ -124,7 +124,7 @@ export function cephPlanners(options: PlannerOptions, deps: PlannerDeps): Record
     }
     // They were not asked.
     const reasons = plan.reasons.map((reason) =>
-      isAtRest && reason === monitorsSilent ? `${plan.target} voters and monitors are seated` : reason,
+      isAtRest && reason === monitorsSilent ? `${plan.target} voters and monitors are in place` : reason,
     );
     const { next } = plan;
     deps.explain("seats", [...desired.reasons, ...reasons, ...(next === null ? [] : [next.reason])]);

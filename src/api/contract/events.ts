@@ -56,7 +56,7 @@ export const eventData = {
     })
     .describe("a decision was opened, given a new number, or ended"),
   "voter.seated": subject.describe("it votes from now on"),
-  "voter.lost": subject.describe("the data of its etcd is lost; it is seated anew"),
+  "voter.lost": subject.describe("the data of its etcd is lost; it gets a new vote"),
   "osd.added": osd.describe("the OSD is in Ceph's map"),
   "osd.removed": osd.describe("the OSD is no longer in Ceph's map"),
   "osd.up": osd.describe("it serves"),

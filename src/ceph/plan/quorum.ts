@@ -153,7 +153,7 @@ export function planQuorum(facts: QuorumFacts): QuorumPlan {
     return { ...planned(null), handOver: true };
   }
   if (!voter && facts.monitors && reasons.length === 0)
-    reasons.push(`${target} voters and monitors are seated`);
+    reasons.push(`${target} voters and monitors are in place`);
   return planned(voter);
 }
 
@@ -249,7 +249,7 @@ function comingVoters(seated: Members, free: Members, target: number, reasons: s
   const needed = missing(seated.length, target);
   const chosen = spread(free, seated, needed);
   if (chosen.length === needed) return chosen;
-  reasons.push(`${needed} more voters are needed, ${chosen.length} members without a seat are alive`);
+  reasons.push(`${needed} more voters are needed, ${chosen.length} members without a vote are alive`);
   return [];
 }
 
@@ -386,7 +386,7 @@ function tooMany(
     leaving !== null
       ? `${handle} leaves the cluster`
       : last.seats === "away"
-        ? `${handle} gives its seats to others`
+        ? `${handle} hands its vote and monitor to others`
         : `${target} ${kind}s are needed, there are ${kept.length}`;
   return { kind: `${kind}-out`, peer, handle, reason: why };
 }

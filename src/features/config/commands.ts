@@ -14,7 +14,7 @@ interface ChangeOptions {
 }
 
 const sectionOption = ["--section <who>", "section: global, osd, osd.3, client.rgw, … (global)"] as const;
-const waitOption = ["--wait", "wait until daemons that have to be restarted are"] as const;
+const waitOption = ["--wait", "wait until the restarts have finished"] as const;
 const skipOption = [
   "--skip-restart",
   "restart nothing; what is read only at the start waits for it",
@@ -22,11 +22,11 @@ const skipOption = [
 
 /** `microceph cluster config …` */
 export function addConfigCommands(cluster: Command, io: CliIo): void {
-  const config = cluster.command("config").description("Options of Ceph, every one of them");
+  const config = cluster.command("config").description("Get and set any Ceph option");
 
   config
     .command("list")
-    .description("List what is set")
+    .description("List the options that are set")
     .action(async (_options: object, command: Command) => {
       const session = new Session(io, command, { lists: true });
       await session.print(await session.client.config(), configTable);
@@ -142,7 +142,7 @@ export function addClientCommands(program: Command, io: CliIo): void {
 
   config
     .command("list")
-    .description("List what is set")
+    .description("List the options that are set")
     .option(...hostOption)
     .action(async ({ target }: HostOptions, command: Command) => {
       const session = new Session(io, command, { lists: true });
@@ -180,7 +180,7 @@ export function addClientCommands(program: Command, io: CliIo): void {
     .argument("<key>")
     .option(...hostOption)
     .option("--wait [bool]", "as in MicroCeph; it is written at once")
-    .option("--yes-i-really-mean-it", "it is meant")
+    .option("--yes-i-really-mean-it", "confirm it")
     .action(async (key: ClientOption, options: HostOptions, command: Command) => {
       const session = new Session(io, command);
       if (!options.yesIReallyMeanIt) {
@@ -215,7 +215,7 @@ export function addLogCommands(program: Command, io: CliIo): void {
 
   log
     .command("set-level")
-    .description("From now on, also after its next start")
+    .description("Set the daemon's log level; it lasts over restarts")
     .argument("<level>", "0 to 6, or panic, fatal, error, warning, info, debug, trace")
     .action(async (level: string, _options: object, command: Command) => {
       const session = new Session(io, command);
@@ -224,7 +224,7 @@ export function addLogCommands(program: Command, io: CliIo): void {
 
   log
     .command("get-level")
-    .description("Show it: 0 (panic) to 6 (trace)")
+    .description("Show the daemon's log level: 0 (panic) to 6 (trace)")
     .action(async (_options: object, command: Command) => {
       const session = new Session(io, command);
       await session.print(await session.client.logLevel(), ({ level }) => `${level}\n`);

@@ -6,7 +6,7 @@ export const cephChecks: Readonly<Record<string, { readonly text: string; readon
   },
   MON_DOWN: {
     text: "a monitor is out of quorum; the next one that fails may stop the cluster",
-    remedy: "microceph explain seats",
+    remedy: "microceph explain mon",
   },
   MON_CLOCK_SKEW: {
     text: "the monitors' clocks differ, so that they may not agree",
@@ -47,7 +47,7 @@ export const cephChecks: Readonly<Record<string, { readonly text: string; readon
     remedy: "microceph pool set-rf --size 3 POOL, with OSDs for three copies",
   },
   TOO_FEW_OSDS: {
-    text: "there are fewer OSDs than copies are wanted",
+    text: "there are fewer OSDs than copies of the data",
     remedy: "microceph disk add, on other hosts",
   },
   PG_AVAILABILITY: {

@@ -32,7 +32,7 @@ export function addEventCommands(program: Command, io: CliIo): void {
 
   program
     .command("metrics")
-    .description("Show the figures of this node's daemon in Prometheus' text format")
+    .description("Show the metrics of this node's daemon in Prometheus' text format")
     .option("--alerts", "instead: a file of alert rules for Prometheus, about Ceph and the mesh")
     .addOption(new Option("--grafana", "instead: a dashboard to import into Grafana").conflicts("alerts"))
     .action(async ({ alerts, grafana }: { alerts?: true; grafana?: true }, command: Command) => {

@@ -20,7 +20,7 @@ const levels: readonly Level[] = ["auto", "osd", "host", "rack"];
 export function addFailureDomainCommands(cluster: Command, io: CliIo): void {
   const domain = cluster
     .command("failure-domain")
-    .description("Over what the copies of data are spread: disks, hosts or racks");
+    .description("Spread the copies of data over disks, hosts or racks");
 
   domain
     .command("show")
@@ -48,10 +48,10 @@ export function addFailureDomainCommands(cluster: Command, io: CliIo): void {
     .command("set")
     .description("Set the failure domain, or let it grow by itself again")
     .addArgument(new Argument("<level>", "auto, osd, host or rack").choices(levels))
-    .option("--yes", "let move what the plan says, however much it is")
+    .option("--yes", "accept the planned data movement, however large")
     .option(
       "--confirm-failure-domain-downgrade",
-      "a narrower one is meant: copies may share what they do not share now",
+      "confirm a narrower domain: copies may then share a host or rack",
     )
     .action(async (level: Level, options: SetOptions, command: Command) => {
       const session = new Session(io, command);
@@ -63,7 +63,7 @@ export function addFailureDomainCommands(cluster: Command, io: CliIo): void {
       await session.print(await report(session, job), domainText);
     });
 
-  const zone = cluster.command("zone").description("Where members stand: racks, rooms or power feeds");
+  const zone = cluster.command("zone").description("Zones of the members: racks, rooms or power feeds");
 
   zone
     .command("list")
@@ -75,19 +75,19 @@ export function addFailureDomainCommands(cluster: Command, io: CliIo): void {
 
   zone
     .command("set")
-    .description("Say in which zone a member stands; its host moves below the zone's rack in Ceph")
+    .description("Set a member's zone; its host moves below the zone's rack in Ceph")
     .argument("<node>", "name, or PeerId prefix of six or more characters")
     .argument("<zone>", "letters, digits, '.', '_' and '-'")
-    .option("--yes", "let move what that moves, however much it is")
+    .option("--yes", "accept the data movement, however large")
     .action(async (node: string, name: string, options: { readonly yes?: boolean }, command: Command) => {
       await setZone(new Session(io, command), node, name, options.yes ?? false);
     });
 
   zone
     .command("unset")
-    .description("Say that a member stands in no zone")
+    .description("Remove a member from its zone")
     .argument("<node>", "name, or PeerId prefix of six or more characters")
-    .option("--yes", "let move what that moves, however much it is")
+    .option("--yes", "accept the data movement, however large")
     .action(async (node: string, options: { readonly yes?: boolean }, command: Command) => {
       await setZone(new Session(io, command), node, null, options.yes ?? false);
     });

@@ -66,7 +66,7 @@ export const failureDomainEndpoints = {
     reply: z.array(zone),
   },
   setZone: {
-    summary: "Say in which zone a member stands; null: in none",
+    summary: "Set a member's zone; null: in none",
     body: zoneRequest,
   },
 } as const satisfies Record<string, Endpoint>;

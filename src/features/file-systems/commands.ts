@@ -27,7 +27,7 @@ export function addFileSystemCommands(program: Command, io: CliIo): void {
     .description("Make a file system, with the two pools it is kept in")
     .argument("<name>", "letters, digits, '.', '_' and '-'")
     .option("--size <n>", "copies (what new pools get)", numberFromOne)
-    .option(confirmOption, "a single copy is meant")
+    .option(confirmOption, "confirm a single copy")
     .action(async (name: string, options: CreateOptions, command: Command) => {
       const session = new Session(io, command);
       const { size, yesIReallyMeanIt: confirmed = false } = options;
@@ -38,7 +38,7 @@ export function addFileSystemCommands(program: Command, io: CliIo): void {
   fs.command("remove")
     .description("Remove a file system, its pools and all files")
     .argument("<name>")
-    .option(confirmOption, "all files go")
+    .option(confirmOption, "confirm that all files are deleted")
     .action(async (name: string, options: { readonly yesIReallyMeanIt?: true }, command: Command) => {
       const session = new Session(io, command);
       const { yesIReallyMeanIt: confirmed = false } = options;

@@ -19,12 +19,12 @@ export type FileSystemRow = Shape<typeof fileSystemRow>;
 export const fileSystemRequest = z.strictObject({
   name: newPoolName.max(48),
   size: z.int().min(1).max(10).optional().describe("copies; default: what new pools get"),
-  confirmed: z.boolean().default(false).describe("a single copy is meant"),
+  confirmed: z.boolean().default(false).describe("confirm a single copy"),
 });
 
 const fileSystemParams = z.strictObject({ name: fileSystemName });
 const fileSystemRemoval = z.strictObject({
-  confirmed: z.boolean().default(false).describe("all files go"),
+  confirmed: z.boolean().default(false).describe("confirm that all files are deleted"),
 });
 
 export const fileSystemEndpoints = {

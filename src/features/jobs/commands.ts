@@ -8,7 +8,7 @@ import { isMicrocephError } from "../../errors/microceph-error.ts";
 
 /** `microceph jobs …` */
 export function addJobCommands(program: Command, io: CliIo): void {
-  const jobs = program.command("jobs").description("What this node was asked for and takes, or took, long");
+  const jobs = program.command("jobs").description("Long operations of this node");
 
   jobs
     .command("list")

@@ -20,7 +20,7 @@ export interface BootstrapOptions {
 export function addClusterCommands(program: Command, io: CliIo): void {
   const cluster = program
     .command("cluster")
-    .description("Found the cluster, list its members, say where they stand");
+    .description("Found, configure, upgrade and recover the cluster; manage its members");
 
   cluster
     .command("bootstrap")
@@ -58,7 +58,7 @@ export function addClusterCommands(program: Command, io: CliIo): void {
 
   cluster
     .command("rename")
-    .description("Give a member another name; Ceph goes on to know it by its handle")
+    .description("Rename a member; Ceph keeps the old name")
     .argument("<node>", "name, or PeerId prefix of six or more characters")
     .argument("<name>", "letters, digits, '.', '_' and '-'")
     .action(async (node: string, name: string, _options: object, command: Command) => {
@@ -71,7 +71,7 @@ export function addClusterCommands(program: Command, io: CliIo): void {
 
   cluster
     .command("migrate")
-    .description("Have one member's vote, monitor, manager and metadata server go to another")
+    .description("Move one member's vote, monitor, manager and metadata server to another")
     .argument("<source>", "name, or PeerId prefix of six or more characters")
     .argument("<destination>", "name, or PeerId prefix of six or more characters")
     .action(async (source: string, destination: string, _options: object, command: Command) => {

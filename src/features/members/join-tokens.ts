@@ -150,7 +150,7 @@ export function listTokens(document: Tokens): ShownToken[] {
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Take a token back that was not used. Throws NOT_FOUND. */
+/** Revoke an unused token. Throws NOT_FOUND. */
 export function revokeToken(cluster: MemberContext, name: string, now: number): void {
   const found = openTokens(cluster.document, now).filter(([, token]) => token.name === name);
   if (found.length === 0) throw new MicrocephError("NOT_FOUND", `there is no token for ${name} to revoke`);

@@ -18,7 +18,7 @@ export type MigrationReply = Shape<typeof migrationReply>;
 export const migrationEndpoints = {
   migrate: {
     summary:
-      "Have one member's vote, monitor, manager and metadata server go to another; the job's result is a MigrationReply",
+      "Move one member's vote, monitor, manager and metadata server to another; the job's result is a MigrationReply",
     body: migrationRequest,
   },
 } as const satisfies Record<string, Endpoint>;

@@ -42,7 +42,10 @@ export function checkMigration(daemon: NodeContext, asked: Shape<typeof migratio
   for (const member of [from, to]) {
     const { id, name } = member;
     if (leaving(id) !== null) {
-      throw new MicrocephError("USAGE", `${name} leaves the cluster: its seats move by themselves`);
+      throw new MicrocephError(
+        "USAGE",
+        `${name} leaves the cluster: its vote and daemons move automatically`,
+      );
     }
     const state = presenceOf(cluster, id);
     if (state !== "alive") {
@@ -159,7 +162,7 @@ async function migrate(asked: Shape<typeof migrationRequest>, tools: MemberWork)
       if (daemon.now() > until) {
         throw new MicrocephError(
           "DEADLINE_EXCEEDED",
-          `${named(from).name} still carries ${[...left, ...doubled].join(", ")}: microceph mesh explain seats`,
+          `${named(from).name} still carries ${[...left, ...doubled].join(", ")}: microceph explain mon`,
         );
       }
       tools.report(

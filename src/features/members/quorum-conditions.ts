@@ -29,7 +29,7 @@ function fewMonitors(
   const dead = members.find(({ name, presence }) => presence === "failed" && missing.includes(name));
   const help =
     dead === undefined
-      ? "why, and what is tried: microceph mesh explain seats"
+      ? "why, and what is tried: microceph explain mon"
       : `if ${dead.name} is gone for good: microceph cluster remove ${shellWord(dead.name)} --dead`;
   return `${inQuorum} of ${wanted} monitors are in quorum${names}, ${spare > 0 ? spare : "none"} may fail; ${help}`;
 }

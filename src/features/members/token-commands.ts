@@ -33,7 +33,7 @@ export function addTokenCommands(cluster: Command, io: CliIo): void {
 
   cluster
     .command("join")
-    .description("Join the cluster that a token is of")
+    .description("Join a cluster with a token")
     .argument("<token>", "as `microceph cluster add` has printed it on a member")
     .option("--microceph-ip <address>", "an address of this node; Ceph uses the one in the cluster's network")
     .option("--availability-zone <zone>", "zone of this node: voters and monitors are spread over zones")
@@ -71,7 +71,7 @@ export function addTokenCommands(cluster: Command, io: CliIo): void {
 
   tokens
     .command("revoke")
-    .description("Take a token back that was not used")
+    .description("Revoke an unused token")
     .argument("<name>", "name that it was made for")
     .action(async (name: string, _options: object, command: Command) => {
       const session = new Session(io, command);

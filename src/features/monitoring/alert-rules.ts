@@ -39,7 +39,7 @@ const ofCeph: readonly Rule[] = [
     ...{ alert: "CephMonitorOutOfQuorum", severity: "warning", lasts: "5m" },
     expr: "ceph_mon_quorum_status == 0",
     summary: "{{ $labels.ceph_daemon }} is out of quorum",
-    description: "Fewer hosts may fail than usual. On any member: microceph explain seats",
+    description: "Fewer hosts may fail than usual. On any member: microceph explain mon",
   },
   {
     ...{ alert: "CephOsdDown", severity: "warning", lasts: "5m" },
@@ -52,7 +52,7 @@ const ofCeph: readonly Rule[] = [
     expr: "ceph_cluster_total_used_raw_bytes / ceph_cluster_total_bytes > 0.75",
     summary: "Ceph is {{ $value | humanizePercentage }} full",
     description:
-      "Add disks (microceph disk add) or delete data: once an OSD is 95 % full, Ceph takes no more writes",
+      "Add disks (microceph disk add) or delete data: once an OSD is 95 % full, Ceph refuses writes",
   },
 ];
 

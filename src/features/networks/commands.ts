@@ -13,7 +13,7 @@ interface SetOptions {
 
 /** `microceph cluster network …` */
 export function addNetworkCommands(cluster: Command, io: CliIo): void {
-  const network = cluster.command("network").description("Subnets in which Ceph's daemons are");
+  const network = cluster.command("network").description("Ceph's public and cluster networks");
 
   network
     .command("show")
@@ -26,7 +26,7 @@ export function addNetworkCommands(cluster: Command, io: CliIo): void {
   network
     .command("set")
     .description(
-      "Change them: ceph.conf is updated on all members, and OSDs restart in turn where they have to",
+      "Change Ceph's networks: ceph.conf is updated on all members, and OSDs restart in turn where they have to",
     )
     .option("--public <subnets>", "subnets (CIDR, comma list) of monitors, OSDs and clients")
     .option("--cluster <subnets>", "subnets for the OSDs among themselves; none: the public ones")

@@ -46,7 +46,7 @@ export type NetworksReply = Shape<typeof networksReply>;
 
 export const networkEndpoints = {
   networks: {
-    summary: "Subnets in which Ceph's daemons are, and each member's address in them",
+    summary: "Ceph's public and cluster networks, and each member's address in them",
     reply: networksShown,
   },
   changeNetworks: {

@@ -31,7 +31,7 @@ export function addNfsCommands(program: Command, io: CliIo): void {
     .option("--path <path>", "the folder of it that they see; it must be there", "/")
     .option("--read-only", "they may not write")
     .addOption(
-      new Option("--squash <whose>", "whose requests are made as nobody's")
+      new Option("--squash <whose>", "which users are mapped to nobody")
         .choices(["none", "root", "all"])
         .default("none"),
     )

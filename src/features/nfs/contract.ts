@@ -29,7 +29,7 @@ const nfsExportRow = z.object({
   fs: z.string(),
   path: nfsPath.describe("the folder of the file system that they see"),
   read_only: z.boolean(),
-  squash: nfsSquash.describe("whose requests are made as nobody's: none's, root's, or all"),
+  squash: nfsSquash.describe("which users are mapped to nobody: none's, root's, or all"),
   clients: z.array(nfsClient).describe("addresses and networks that may mount it; none: all"),
 });
 export type NfsExportRow = Shape<typeof nfsExportRow>;
@@ -54,7 +54,7 @@ export const nfsEndpoints = {
     reply: placedReport,
   },
   enableNfs: {
-    summary: "Want NFS gateways; the job ends when they serve, with a PlacedReport",
+    summary: "Enable NFS gateways; the job ends when they serve, with a PlacedReport",
     body: enableNfsRequest,
   },
   disableNfs: {

@@ -41,7 +41,7 @@ export function enablePanels(enable: Command, io: CliIo): void {
 
   enable
     .command("prometheus")
-    .description("Ceph's figures for Prometheus, on whichever manager is active")
+    .description("Ceph's metrics for Prometheus, on whichever manager is active")
     .option(
       "--port <port>",
       "where managers listen (9283, or as before); the ingress: the next one",
@@ -65,7 +65,9 @@ export function disablePanels(disable: Command, io: CliIo): void {
     disable
       .command(panel)
       .description(
-        panel === "dashboard" ? "Its users and settings stay" : "Managers stop showing Ceph's figures",
+        panel === "dashboard"
+          ? "Stop Ceph's dashboard; its users and settings stay"
+          : "Stop serving Ceph's metrics",
       )
       .action(async (_options: object, command: Command) => {
         const session = new Session(io, command);

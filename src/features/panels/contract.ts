@@ -46,16 +46,16 @@ export const panelEndpoints = {
     reply: panelReport,
   },
   prometheus: {
-    summary: "Ceph's figures for Prometheus: whether they are enabled, and where they are",
+    summary: "Ceph's metrics for Prometheus: whether they are enabled, and where they are",
     reply: panelReport,
   },
   enablePrometheus: {
-    summary: "Have the managers show Ceph's figures for Prometheus",
+    summary: "Have the managers show Ceph's metrics for Prometheus",
     body: enablePrometheusRequest,
     reply: panelReport,
   },
   disablePrometheus: {
-    summary: "Stop showing Ceph's figures for Prometheus",
+    summary: "Stop showing Ceph's metrics for Prometheus",
     body: disablePanelRequest,
     reply: panelReport,
   },

@@ -39,7 +39,7 @@ export function addPoolCommands(program: Command, io: CliIo): void {
     .option("--size <n>", "copies (what new pools get)", numberFromOne)
     .option("--pg-num <n>", "placement groups (Ceph chooses)", numberFromOne)
     .option("--application <name>", "what it is for: rbd, cephfs, rgw or another word (rbd)")
-    .option(confirmOption, "a single copy is meant")
+    .option(confirmOption, "confirm a single copy")
     .action(async (name: string, options: CreateOptions, command: Command) => {
       const session = new Session(io, command);
       const { size, pgNum, application, yesIReallyMeanIt: confirmed = false } = options;
@@ -56,7 +56,7 @@ export function addPoolCommands(program: Command, io: CliIo): void {
     .command("remove")
     .description("Remove a pool with all that is in it")
     .argument("<name>")
-    .option(confirmOption, "all that is in it goes")
+    .option(confirmOption, "confirm that all its data is deleted")
     .action(async (name: string, options: { readonly yesIReallyMeanIt?: true }, command: Command) => {
       const session = new Session(io, command);
       const { yesIReallyMeanIt: confirmed = false } = options;
@@ -66,11 +66,11 @@ export function addPoolCommands(program: Command, io: CliIo): void {
 
   pool
     .command("set-rf")
-    .description("Have pools keep another number of copies")
+    .description("Set the number of copies that pools keep")
     .argument("[pool...]", '"*": every pool and what new ones get; "" or none: only what new ones get')
     .requiredOption("--size <n>", "copies", numberFromOne)
     .option("--dry-run", "only say what it means")
-    .option(confirmOption, "a single copy of what is there is meant")
+    .option(confirmOption, "confirm a single copy of existing data")
     .action(async (pools: readonly string[], options: ReplicasOptions, command: Command) => {
       const session = new Session(io, command);
       const { size, dryRun, yesIReallyMeanIt: confirmed = false } = options;

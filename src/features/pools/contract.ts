@@ -35,12 +35,12 @@ export const poolRequest = z.strictObject({
     .regex(/^[a-z][a-z0-9_-]{0,63}$/, "it takes small letters, digits, '_' and '-', a letter first: rbd")
     .default("rbd")
     .describe("what it is for: rbd, cephfs, rgw or another word"),
-  confirmed: z.boolean().default(false).describe("a single copy is meant"),
+  confirmed: z.boolean().default(false).describe("confirm a single copy"),
 });
 
 const poolParams = z.strictObject({ pool: poolName });
 const poolRemoval = z.strictObject({
-  confirmed: z.boolean().default(false).describe("all that is in it goes"),
+  confirmed: z.boolean().default(false).describe("confirm that all its data is deleted"),
 });
 
 export const replicasRequest = z.strictObject({
@@ -49,7 +49,7 @@ export const replicasRequest = z.strictObject({
     .max(1000)
     .describe('names; "*": every pool and what new ones get; "" or none: only what new ones get'),
   size: copies,
-  confirmed: z.boolean().default(false).describe("a single copy of what is there is meant"),
+  confirmed: z.boolean().default(false).describe("confirm a single copy of existing data"),
 });
 
 export const replicasPlan = z.object({

@@ -34,12 +34,10 @@ export function addRecoveryCommands(cluster: Command, io: CliIo): void {
 
   cluster
     .command("recover")
-    .description(
-      "Decide again although the majority of the voters is gone for good; run it on one that is left",
-    )
+    .description("Recover from the permanent loss of most voters; run it on a remaining voter")
     .option("--lost <node>", "a voter that is gone for good; name each of them", collect, [])
     .option("--dry-run", "only show what each member last knew, and what would be done")
-    .option("--monitors-from-osds", "all of Ceph's monitors are lost: make one of what the OSDs have")
+    .option("--monitors-from-osds", "all of Ceph's monitors are lost: rebuild one from the OSDs")
     .option("--yes-i-really-mean-it", "with --monitors-from-osds: do it")
     .action(async (options: RecoverOptions, command: Command) => {
       const session = new Session(io, command);

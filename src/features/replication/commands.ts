@@ -16,7 +16,7 @@ interface Confirmed {
 export function addExportCommand(cluster: Command, io: CliIo): void {
   cluster
     .command("export <remote>")
-    .description("A token with which another site, called so here, mirrors images and files with this one")
+    .description("Print a token with which the named site mirrors images and files with this one")
     .option("--json", "what is in the token")
     .action(async (remote: string, { json }: { readonly json?: true }, command: Command) => {
       const session = new Session(io, command);
@@ -31,7 +31,7 @@ export function addReplicationCommands(program: Command, io: CliIo): void {
   const remote = program.command("remote").description("Other sites that images and files are mirrored with");
   remote
     .command("import <name> <token>")
-    .description("Know another site by the token that `cluster export` made there")
+    .description("Add another site by the token that `cluster export` made there")
     .requiredOption("--local-name <name>", "what this site is called there")
     .action(
       async (name: string, token: string, options: { readonly localName: string }, command: Command) => {
@@ -95,7 +95,7 @@ export function addReplicationCommands(program: Command, io: CliIo): void {
     );
   verb("disable", "Stop mirroring a pool or one image", disableFiles)
     .argument("<resource>", "POOL or POOL/IMAGE")
-    .option("--force", "that the copies at the other site go is meant")
+    .option("--force", "confirm that the other site deletes its copies")
     .action(async (resource: string, options: { readonly force?: true }, command: Command) => {
       const session = new Session(io, command);
       const reply = await session.client.disableReplication({
@@ -155,10 +155,14 @@ export function addReplicationCommands(program: Command, io: CliIo): void {
   for (const [name, description, confirmation] of [
     [
       "promote",
-      "Write here from now on whatever is mirrored with that site",
+      "Make this site primary for all images mirrored with the remote",
       "also where it has not handed over: what it did not send is lost",
     ],
-    ["demote", "Leave it to that site to write whatever is mirrored with it", "as it is done in any case"],
+    [
+      "demote",
+      "Make this site non-primary for all images mirrored with the remote",
+      "has no effect; accepted for MicroCeph's scripts",
+    ],
   ] as const) {
     // MicroCeph has no `rbd` here: it is a whole site that is handed over.
     verb(name, description, undefined, true)

@@ -54,7 +54,7 @@ export const enableReplicationRequest = z.strictObject({
 });
 export const disableReplicationRequest = z.strictObject({
   ...resource,
-  confirmed: z.boolean().default(false).describe("that the copies at the other site go is meant"),
+  confirmed: z.boolean().default(false).describe("confirm that the other site deletes its copies"),
 });
 export const configureReplicationRequest = z.strictObject({ pool: poolName, image: imageName, schedule });
 export const resyncRequest = z.strictObject({
@@ -107,7 +107,7 @@ export const replicationEndpoints = {
     reply: z.array(remoteRow),
   },
   importRemote: {
-    summary: "Know another site by its token",
+    summary: "Add another site by its token",
     params: remoteParams,
     body: importRequest,
     reply: remoteRow,

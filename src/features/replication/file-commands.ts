@@ -52,7 +52,7 @@ export const enableFiles: FileVerb = (command, io) => {
 export const disableFiles: FileVerb = (command, io) => {
   named(command)
     .description("Stop mirroring a folder, or without one a whole file system; the copies stay")
-    .option("--force", "a file system of which folders are mirrored is meant")
+    .option("--force", "also if folders of the file system are still mirrored")
     .action(async (options: What & { readonly force?: true }, self: Command) => {
       const session = new Session(io, self);
       const request = { ...whatOf(options), force: options.force ?? false };

@@ -56,10 +56,10 @@ export function addServiceCommands(program: Command, io: CliIo): void {
   const enable = program.command("enable").description("Enable services, and choose where they run");
   enable
     .command("rgw")
-    .description("S3 and Swift gateways: on this node, on others by name, or so many wherever they fit")
+    .description("S3 and Swift gateways: on this node, on others by name, or by count")
     .option("--target <node>", "member that runs one; may be given again (this node)", collect, [])
-    .option("--count <n>", "so many in all; another member takes over when one is away for long", wholeNumber)
-    .option("--zone <zone>", "those that are not named only there; '*': anywhere (as before)")
+    .option("--count <n>", "total number; another member takes over when one is away for long", wholeNumber)
+    .option("--zone <zone>", "zone for those that --count places; '*': anywhere (as before)")
     .option("--port <port>", "where they listen (80, or as before; with a certificate: only TLS)", portNumber)
     .option("--ssl-port <port>", "where they speak TLS (443, or as before)", portNumber)
     .option(...certificateOption)
@@ -75,14 +75,14 @@ export function addServiceCommands(program: Command, io: CliIo): void {
 
   enable
     .command("ingress")
-    .description("One address before gateways: haproxy and keepalived on at least two members")
+    .description("One address in front of the gateways: haproxy and keepalived on at least two members")
     .requiredOption(
       "--vip <address>",
       "the common address: 192.0.2.10, or with the bits of its network: 192.0.2.10/24",
     )
     .option("--target <node>", "member that serves it; may be given again", collect, [])
     .option("--count <n>", "number of members that serve it (2)", wholeNumber)
-    .option("--zone <zone>", "those that are not named only there; '*': anywhere (as before)")
+    .option("--zone <zone>", "zone for those that --count places; '*': anywhere (as before)")
     .option("--port <port>", "where it listens (80, or as before)", portNumber)
     .option("--ssl-port <port>", "where it speaks TLS for the gateways (443, or as before)", portNumber)
     .option("--nfs-port <port>", "where it is the address of NFS gateways (2049, or as before)", portNumber)
@@ -107,9 +107,7 @@ export function addServiceCommands(program: Command, io: CliIo): void {
 
   enable
     .command("nfs")
-    .description(
-      "NFS gateways to file systems: on this node, on others by name, or so many wherever they fit",
-    )
+    .description("NFS gateways to file systems: on this node, on others by name, or by count")
     .requiredOption("--cluster-id <name>", "name of the service; a host has the gateway of one")
     .option(
       "--bind-address <address>",
@@ -122,8 +120,8 @@ export function addServiceCommands(program: Command, io: CliIo): void {
       minorVersion,
     )
     .option("--target <node>", "member that runs one; may be given again (this node)", collect, [])
-    .option("--count <n>", "so many in all; another member takes over when one is away for long", wholeNumber)
-    .option("--zone <zone>", "those that are not named only there; '*': anywhere (as before)")
+    .option("--count <n>", "total number; another member takes over when one is away for long", wholeNumber)
+    .option("--zone <zone>", "zone for those that --count places; '*': anywhere (as before)")
     .option("--wait [bool]", "wait until they serve", truth, true)
     .action(async (options: EnableOptions & NfsOptions, command: Command) => {
       const session = new Session(io, command);
@@ -139,14 +137,10 @@ export function addServiceCommands(program: Command, io: CliIo): void {
   ] as const) {
     enable
       .command(service)
-      .description(`${what}: on this node, on others, or so many wherever they fit`)
+      .description(`${what}: on this node, on others, or by count`)
       .option("--target <node>", "member that runs one; may be given again (this node)", collect, [])
-      .option(
-        "--count <n>",
-        "so many in all; another member takes over when one is away for long",
-        wholeNumber,
-      )
-      .option("--zone <zone>", "those that are not named only there; '*': anywhere (as before)")
+      .option("--count <n>", "total number; another member takes over when one is away for long", wholeNumber)
+      .option("--zone <zone>", "zone for those that --count places; '*': anywhere (as before)")
       .option("--wait [bool]", "wait until they run", truth, true)
       .action(async (options: EnableOptions, command: Command) => {
         const session = new Session(io, command);
@@ -162,12 +156,9 @@ export function addServiceCommands(program: Command, io: CliIo): void {
   }
 
   for (const [daemon, what] of [
-    ["mon", "A monitor on this node, or on others by name, instead of one of those that nobody named"],
-    ["mgr", "A manager on this node, or on others by name; up to three are placed without being asked for"],
-    [
-      "mds",
-      "A metadata server on this node, or on others by name; up to three are placed without being asked for",
-    ],
+    ["mon", "A monitor on this node, or on others by name, in place of an automatically placed one"],
+    ["mgr", "A manager on this node, or on others by name; up to three are placed automatically"],
+    ["mds", "A metadata server on this node, or on others by name; up to three are placed automatically"],
   ] as const) {
     enable
       .command(daemon)
@@ -192,7 +183,7 @@ export function addServiceCommands(program: Command, io: CliIo): void {
     .requiredOption(...certificateOption)
     .requiredOption(...keyOption)
     .option("--target <node>", "as in MicroCeph; all gateways have the same certificate")
-    .option("--restart", "as it is done in any case")
+    .option("--restart", "has no effect; accepted for MicroCeph's scripts")
     .action(async (_service: string, options: CertificateOptions, command: Command) => {
       const session = new Session(io, command);
       const client = session.client.withoutTarget();
@@ -208,11 +199,11 @@ export function addServiceCommands(program: Command, io: CliIo): void {
       .command(daemon)
       .description(
         daemon === "mon"
-          ? "None on this node, or on others by name; another member has one first, or it is refused"
-          : "None on this node, or on others by name; another member runs one instead, if there is one",
+          ? "Remove the monitor from this node, or from others by name, once another member has one"
+          : "Remove the daemon from this node, or from others by name; another member runs one instead, if there is one",
       )
-      .option("--target <node>", "member that is to run none; may be given again (this node)", collect, [])
-      .option("--wait [bool]", "wait until it is taken off", truth, true)
+      .option("--target <node>", "member to remove it from; may be given again (this node)", collect, [])
+      .option("--wait [bool]", "wait until it is removed", truth, true)
       .action(async (options: DisableOptions, command: Command) => {
         const session = new Session(io, command);
         const client = session.client.withoutTarget();
@@ -227,8 +218,8 @@ export function addServiceCommands(program: Command, io: CliIo): void {
     command
       .description(
         {
-          rgw: "No S3 gateway on this node, on others by name, or anywhere; users and buckets stay",
-          nfs: "No NFS gateway on this node, on others by name, or anywhere; exports stay written down",
+          rgw: "Stop S3 gateways on this node, on others by name, or everywhere; users and buckets stay",
+          nfs: "Stop NFS gateways on this node, on others by name, or everywhere; exports stay",
           ingress: "Stop serving the common address on this node, on others by name, or everywhere",
           "rbd-mirror": "Stop rbd-mirror on this node, on others by name, or everywhere",
           "cephfs-mirror": "Stop cephfs-mirror on this node, on others by name, or everywhere",
@@ -236,7 +227,7 @@ export function addServiceCommands(program: Command, io: CliIo): void {
       )
       .option("--target <node>", "member that has one; may be given again (this node)", collect, [])
       .option("--all", "everywhere")
-      .option("--wait [bool]", "wait until they are taken off", truth, true)
+      .option("--wait [bool]", "wait until they are removed", truth, true)
       .action(async (options: DisableOptions, command: Command) => {
         if (options.all && options.target.length > 0) {
           throw new MicrocephError("USAGE", "--all goes without --target");

@@ -87,7 +87,7 @@ export const serviceEndpoints = {
     reply: placedReport,
   },
   enableGateway: {
-    summary: "Want S3 gateways; the job ends when they serve, with a PlacedReport",
+    summary: "Enable S3 gateways; the job ends when they serve, with a PlacedReport",
     body: enableGatewayRequest,
   },
   disableGateway: {
@@ -104,7 +104,8 @@ export const serviceEndpoints = {
     reply: placedReport,
   },
   enableMirror: {
-    summary: "Want daemons that copy images of other sites; the job ends when they run, with a PlacedReport",
+    summary:
+      "Enable daemons that copy images of other sites; the job ends when they run, with a PlacedReport",
     body: enableMirrorRequest,
   },
   disableMirror: {
@@ -116,7 +117,8 @@ export const serviceEndpoints = {
     reply: placedReport,
   },
   enableFileMirror: {
-    summary: "Want daemons that copy folders to other sites; the job ends when they run, with a PlacedReport",
+    summary:
+      "Enable daemons that copy folders to other sites; the job ends when they run, with a PlacedReport",
     body: enableMirrorRequest,
   },
   disableFileMirror: {
@@ -131,12 +133,12 @@ export const serviceEndpoints = {
   },
   enableCounted: {
     summary:
-      "Want a monitor, manager or metadata server on those members; others are placed by number as before. The job ends when they run, with a PlacedReport",
+      "Enable a monitor, manager or metadata server on those members; others are placed by number as before. The job ends when they run, with a PlacedReport",
     params: countedParams,
     body: countedRequest,
   },
   disableCounted: {
-    summary: "Want none on those members; the job ends when they are taken off, with a PlacedReport",
+    summary: "Disable the daemon on those members; the job ends when they are removed, with a PlacedReport",
     params: countedParams,
     body: countedRequest,
   },
@@ -145,7 +147,8 @@ export const serviceEndpoints = {
     reply: placedReport,
   },
   enableIngress: {
-    summary: "Want one address before the S3 gateways; the job ends when it is served, with a PlacedReport",
+    summary:
+      "Enable one address in front of the S3 gateways; the job ends when it is served, with a PlacedReport",
     body: enableIngressRequest,
   },
   disableIngress: {

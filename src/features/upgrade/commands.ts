@@ -17,7 +17,7 @@ interface UpgradeOptions {
 export function addUpgradeCommands(cluster: Command, io: CliIo): void {
   const upgrade = cluster
     .command("upgrade")
-    .description("Have Ceph's daemons run what is installed, one after the other");
+    .description("Restart Ceph's daemons with the installed version, one at a time");
 
   upgrade
     .command("plan")
@@ -44,7 +44,7 @@ export function addUpgradeCommands(cluster: Command, io: CliIo): void {
 
   upgrade
     .command("run")
-    .description("Restart them one after the other, each only while all data is whole and stays served")
+    .description("Restart outdated daemons one at a time, while all data stays available")
     .option("--all", "restart every daemon, also those that run what is installed")
     .option("--force", "go on where data is not served meanwhile, or is not whole")
     .option(

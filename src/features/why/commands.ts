@@ -23,7 +23,7 @@ export function addWhyCommands(program: Command, io: CliIo): void {
     .command("history")
     .description("List what was decided, when, why and by whom")
     .argument("[name]", "only about a member, osd.3 or mon.n1")
-    .option("--limit <n>", "so many of the newest (50)", numberFromOne)
+    .option("--limit <n>", "number of decisions, the newest (50)", numberFromOne)
     .addOption(new Option("-f <format>", "short for --format").choices(formats))
     .action(
       async (
@@ -43,7 +43,7 @@ export function addExplainCommand(to: Command, io: CliIo): void {
     .description("Say why something is where and as it is, or is not there yet")
     .argument(
       "<name>",
-      "a member, osd.3, mon.n1, a pool or its rule, or what is planned: rgw, seats, departures …",
+      "a member, osd.3, mon.n1, a pool or its rule, or what is planned: mon, rgw, departures …",
     )
     .action(async (subject: string, _options: object, command: Command) => {
       const session = new Session(io, command);
@@ -63,7 +63,7 @@ function planText({ holder, open, planned }: ClusterPlan): string {
     ),
   );
   const plans = planned.flatMap(({ subject, reasons }) =>
-    reasons.map((reason) => line(`  ${subject}: ${reason}`)),
+    reasons.map((reason) => line(`  ${subject === "seats" ? "mon" : subject}: ${reason}`)),
   );
   return [
     line(`${holder} decides.`),

@@ -32,6 +32,10 @@ export async function explain(
   subject: string,
   signal: AbortSignal,
 ): Promise<Explanation> {
+  // Before the pools: people ask this while the monitors do not answer.
+  if (subject === "mon" && memberNamed(subject, namedMembers(cluster)) === undefined) {
+    return { ...(await plannedReasons(cluster, holder, "seats", signal)), subject };
+  }
   const reasons = isPlanned(subject)
     ? null
     : (osdReasons(cluster, subject) ??

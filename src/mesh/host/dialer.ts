@@ -167,7 +167,7 @@ export class Dialer {
 
   #halt(target: Target): void {
     clearTimeout(target.timer);
-    target.dialing?.abort(new Error("no longer wanted"));
+    target.dialing?.abort(new Error("no longer needed"));
   }
 
   /** One try of all addresses; ends with a connection or with the next round scheduled. */

@@ -304,7 +304,7 @@ export class Voter {
       .then(() => this.#stopParts())
       .then(() => this.#giveUp(reason))
       .catch((error) =>
-        this.#runtime.deps.log.error({ error: messageOf(error) }, "the seat was not given up"),
+        this.#runtime.deps.log.error({ error: messageOf(error) }, "could not give up the vote"),
       );
   }
 

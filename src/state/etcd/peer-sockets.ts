@@ -70,7 +70,7 @@ export class PeerSockets {
     const path = join(this.#options.dir, peerSocketName(this.#options.self));
     return new Promise((resolve, reject) => {
       if (!this.#deps.isVoter(from)) {
-        throw new MicrocephError("USAGE", "the journal here names no seat of this member among the voters");
+        throw new MicrocephError("USAGE", "the journal here does not list this member among the voters");
       }
       const socket = new RaftSocket().connect(path);
       socket.once("connect", () => {

@@ -297,7 +297,7 @@ describe("seats", () => {
     entries.push(entry(kinds.monitor, monitorOf("n1")), entry(kinds.monitor, monitorOf("n2")));
     expect(await plan("seats")).toEqual([]);
     expect(asked).toEqual([]);
-    expect(reasons.get("seats")).toEqual(["3 voters and monitors are seated"]);
+    expect(reasons.get("seats")).toEqual(["3 voters and monitors are in place"]);
   });
 
   it("asks again when one of those that have seats is to give them to another", async () => {
@@ -307,7 +307,7 @@ describe("seats", () => {
     entries.push(...[1, 2, 3].map((n) => entry(kinds.monitor, monitorOf(`n${n}`))));
     seatSpecs = new Map([[1, "away"]]);
     expect(await plan("seats")).toMatchObject([
-      { kind: kinds.monitorOut, body: { handle: "n1" }, reason: "n1 gives its seats to others" },
+      { kind: kinds.monitorOut, body: { handle: "n1" }, reason: "n1 hands its vote and monitor to others" },
     ]);
   });
 

@@ -411,7 +411,7 @@ describe("a member whose seats are to go to another", () => {
     expect(planQuorum(five({ self: peer(2), voters, monitors })).next).toMatchObject({
       kind: "monitor-out",
       peer: peer(1),
-      reason: "n1 gives its seats to others",
+      reason: "n1 hands its vote and monitor to others",
     });
     expect(planQuorum(five({ self: peer(2), voters, monitors: monitors.slice(1) })).next).toMatchObject({
       kind: "voter-out",

@@ -41,7 +41,7 @@ describe("conditions of seats", () => {
     expect(quorumConditions(status, monitorStartMs)).toEqual([
       {
         ...{ code: "MONITORS_FEW", severity: "warning" },
-        text: "1 of 3 monitors are in quorum (n1 missing), none may fail; why, and what is tried: microceph mesh explain seats",
+        text: "1 of 3 monitors are in quorum (n1 missing), none may fail; why, and what is tried: microceph explain mon",
       },
     ]);
     expect(codes(mesh({ ...one, total: 3, inQuorum: 3 }, member("n1")), monitorStartMs)).toEqual([]);

@@ -106,6 +106,13 @@ describe("why something is as it is", () => {
     await expect(why("nothing")).rejects.toThrow(/nothing is called nothing: .*what is planned \(rgw\)/);
   });
 
+  it("the monitors: under the subject that older holders know, too", async () => {
+    planned.set("seats", ["waiting for n2"]);
+    expect(await why("mon")).toEqual(["waiting for n2"]);
+    await why("mon", n2);
+    expect(asked).toEqual(["n2 /1.0/mesh/explain/seats"]);
+  });
+
   it("a pool and its rule", () => {
     const pool = { name: "data", size: 3, minSize: 2, crushRule: 4, erasure: false } as Pool;
     const rule: CrushRule = { id: 4, name: "by-host", failureDomain: "host" };
