@@ -11,7 +11,17 @@ export async function healthyTrio(
 ): Promise<{ lab: Lab; cluster: LabCluster }> {
   const lab = await Lab.up(purpose, { ...options, nodes: 3 });
   const cluster = new LabCluster(lab);
-  await cluster.formedWithDisks(trio, options.devices === true ? (node) => lab.disk(node, "1G") : undefined);
+  await makeHealthy(cluster, options.devices === true ? (node) => lab.disk(node, "1G") : undefined);
+  return { lab, cluster };
+}
+
+/** The same of three hosts that are up already. */
+export async function makeHealthy(
+  cluster: LabCluster,
+  disksOf?: (node: string) => Promise<readonly string[]>,
+): Promise<void> {
+  const { lab } = cluster;
+  await cluster.formedWithDisks(trio, disksOf);
   await cluster.settled("n1");
   await lab.waitFor(
     "copies on three hosts",
@@ -27,5 +37,4 @@ export async function healthyTrio(
   await cluster.ceph("n1", "osd", "pool", "application", "enable", "data", "test");
   await cluster.put("n1", "data", "before", "written when all was well");
   await cluster.healthy("n1");
-  return { lab, cluster };
 }

@@ -18,7 +18,7 @@ export function labSuite(name: string, tests: () => void): void {
 }
 
 /** A test of something that only root of the whole machine has; rootless it is skipped and its name says why. */
-export function rootTest(name: string, needed: string, test: () => Promise<void>): void {
+export function rootTest(name: string, needed: string, test: () => Promise<void>, timeoutMs?: number): void {
   const rootless = isRootless();
-  it.skipIf(rootless)(rootless ? `${name} (skipped: ${needed} need root)` : name, test);
+  it.skipIf(rootless)(rootless ? `${name} (skipped: ${needed} need root)` : name, test, timeoutMs);
 }

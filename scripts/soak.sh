@@ -1,0 +1,6 @@
+#!/bin/sh
+# npm run soak -- [--minutes M] [--seed S] [--faults A,B]: see test/soak/main.ts
+set -eu
+here=$(cd "$(dirname "$0")" && pwd)
+sh "$here/setup.sh" --quiet --without-packages >&2
+exec sh "$here/lab/in-tree.sh" sh "$here/run.sh" "$here/../test/soak/main.ts" "$@"

@@ -1,0 +1,26 @@
+// Ten minutes of `npm run soak`. Real Ceph.
+import { randomInt } from "node:crypto";
+import { expect } from "vitest";
+import { labSuite, rootTest } from "../lab/support/lab-suite.ts";
+import { faultNames } from "../soak/faults.ts";
+import { renderReport } from "../soak/report.ts";
+import { soak } from "../soak/soak.ts";
+
+const seed = Number(process.env.SOAK_SEED ?? randomInt(2 ** 31));
+const minutes = Number(process.env.SOAK_MINUTES ?? 10);
+const say = (line: string): void => void process.stdout.write(`${line}\n`);
+
+labSuite("RADOS, RBD, CephFS and S3 clients under random faults", () => {
+  rootTest(
+    "read back all that was acknowledged",
+    "block devices",
+    async () => {
+      const report = await soak({ minutes, seed, faults: faultNames, say });
+      say(renderReport(report));
+      expect(report.violations, `repeat with SOAK_SEED=${seed}`).toEqual([]);
+      expect(report.outages).not.toEqual([]);
+      for (const { kind, counts } of report.clients) expect(counts.read, kind).toBeGreaterThan(10);
+    },
+    (minutes + 20) * 60_000,
+  );
+});

@@ -1,0 +1,154 @@
+import { setTimeout as delay } from "node:timers/promises";
+import { nodeStateDir } from "../../scripts/lab/layout.ts";
+import { messageOf } from "../../src/errors/microceph-error.ts";
+import type { S3User } from "../../src/features/s3/contract.ts";
+import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { makeHealthy, trio } from "../lab/support/healthy-trio.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { Random } from "../support/virtual-time.ts";
+import { CheckingClient, type ClientKind, clientKinds, mostBlocks } from "./checking-client.ts";
+import { drawFaults, type Fault, type FaultName, inflict } from "./faults.ts";
+import { blockBytes, longestGap } from "./ledger.ts";
+
+/** No member, and no fault meets it. */
+const clientHost = "n4";
+
+export interface SoakOptions {
+  /** After so many no further fault begins. */
+  readonly minutes: number;
+  readonly seed: number;
+  readonly faults: readonly FaultName[];
+  readonly say: (line: string) => void;
+  /** No further fault begins. */
+  readonly signal?: AbortSignal;
+}
+
+export interface Outage {
+  readonly fault: Fault;
+  readonly client: ClientKind;
+  /** The longest time without an acknowledged write, from the fault until the cluster was whole again. */
+  readonly seconds: number;
+}
+
+export interface SoakReport {
+  readonly clients: readonly Pick<CheckingClient, "kind" | "counts">[];
+  readonly outages: readonly Outage[];
+  readonly violations: readonly string[];
+}
+
+/** Three members meet one fault after the other while four clients check what they wrote. */
+export async function soak(options: SoakOptions): Promise<SoakReport> {
+  const lab = await Lab.up("soak", { nodes: 3, stateBytes: 2 ** 30 });
+  const stop = new AbortController();
+  try {
+    const cluster = new LabCluster(lab);
+    const { vip, args } = await prepare(cluster);
+    const { holder } = lab.hosts.node(clientHost);
+    const clients = clientKinds.map(
+      (kind, index) =>
+        new CheckingClient({ kind, holder, args, random: new Random(options.seed + 1 + index) }),
+    );
+    const working = Promise.all(clients.map((client) => client.work(stop.signal)));
+    const outages: Outage[] = [];
+    const stuck: string[] = [];
+    try {
+      await whole(cluster, clients);
+      for await (const found of troubles(cluster, clients, vip, options)) outages.push(...found);
+      stop.abort();
+      await working;
+      await Promise.all(clients.map((client) => client.readAll()));
+    } catch (error) {
+      stuck.push(messageOf(error));
+    }
+    return { clients, outages, violations: [...clients.flatMap((client) => client.violations), ...stuck] };
+  } finally {
+    stop.abort();
+    await lab.down();
+  }
+}
+
+async function* troubles(
+  cluster: LabCluster,
+  clients: readonly CheckingClient[],
+  vip: string,
+  options: SoakOptions,
+): AsyncGenerator<Outage[]> {
+  const end = performance.now() + options.minutes * 60_000;
+  for (const fault of drawFaults(new Random(options.seed), options.faults)) {
+    const from = performance.now();
+    if (from >= end || options.signal?.aborted) return;
+    options.say(`${fault.name}${fault.name === "all-off" ? "" : ` on ${fault.host}`} for ${fault.seconds} s`);
+    const mend = await inflict(cluster.lab, fault, vip);
+    await delay(fault.seconds * 1000);
+    await mend();
+    await whole(cluster, clients);
+    const to = performance.now();
+    const found = clients.map(({ kind, served }) => ({
+      fault,
+      client: kind,
+      seconds: longestGap(served, from, to) / 1000,
+    }));
+    options.say(
+      `  no writes for: ${found.map(({ client, seconds }) => `${client} ${seconds.toFixed(1)} s`).join(", ")}`,
+    );
+    yield found;
+  }
+}
+
+/** An image, a file system, gateways behind one address, and a host for the clients. */
+async function prepare(cluster: LabCluster): Promise<{ vip: string; args: string[] }> {
+  const { lab } = cluster;
+  await makeHealthy(cluster, (node) => lab.disk(node, "4G"));
+  const address = lab.hosts.node("n1").record.address.replace(/\.\d+\/\d+$/, ".100");
+  const vip = `${address}/24`;
+  const size = `${(mostBlocks * blockBytes) / 2 ** 20}M`;
+  await Promise.all([
+    // Small objects, so that the blocks lie in many placement groups.
+    lab.run("n2", ["rbd", "create", "data/soak", "--size", size, "--object-size", "64K"]),
+    cluster.run("n3", "fs", "create", "soak"),
+    cluster.run("n1", "enable", "rgw", "--count", "2", "--port", "8080"),
+    lab.add(clientHost, { bare: true }),
+  ]);
+  await cluster.run("n1", "enable", "ingress", "--vip", vip);
+  const user = JSON.parse(
+    await cluster.run("n1", "s3", "user", "create", "soak", "--format", "json"),
+  ) as S3User;
+  const key = await cluster.ceph("n1", "auth", "get-key", "client.admin");
+  const input = `${await cluster.ceph("n1", "config", "generate-minimal-conf")}\n[client]\nkey = ${key}\n`;
+  await lab.run(clientHost, ["sh", "-c", `mkdir -p ${nodeStateDir}/conf && cat >"$CEPH_CONF"`], { input });
+  await cluster.settled("n1");
+  return { vip, args: [address, ...user.keys.flatMap((one) => [one.access_key, one.secret_key])] };
+}
+
+/** With nobody's help all members, voters, monitors, OSDs and copies are back, and each client writes. */
+async function whole(cluster: LabCluster, clients: readonly CheckingClient[]): Promise<void> {
+  const wait = minutes(4);
+  await cluster.formed(trio, wait);
+  await cluster.seated("n1", 3, wait);
+  // Not HEALTH_OK: Ceph warns for long of slow pings, and of a monitor that ended on a full disk.
+  await cluster.lab.waitFor(
+    "three OSDs, and all placement groups active+clean",
+    async (note) => {
+      const { osdmap, pgmap } = await cluster.cephJson<CephStatus>(clientHost, "status");
+      note({ osdmap, groups: pgmap.pgs_by_state });
+      const clean = pgmap.pgs_by_state.every(({ state_name }) => state_name.startsWith("active+clean"));
+      return clean && osdmap.num_up_osds === 3 && osdmap.num_in_osds === 3;
+    },
+    { ...wait, everyMs: 2000 },
+  );
+  const since = performance.now();
+  await cluster.lab.waitFor(
+    "a write of every client",
+    async (note) => {
+      const waiting = clients.filter(({ served }) => (served.at(-1) ?? 0) < since);
+      note(waiting.map(({ kind, lastError }) => [kind, lastError]));
+      return waiting.length === 0;
+    },
+    wait,
+  );
+}
+
+interface CephStatus {
+  readonly osdmap: { readonly num_up_osds: number; readonly num_in_osds: number };
+  readonly pgmap: { readonly pgs_by_state: readonly { readonly state_name: string }[] };
+}

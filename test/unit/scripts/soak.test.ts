@@ -1,0 +1,50 @@
+import { describe, expect, it } from "vitest";
+import { drawFaults, faultNames } from "../../soak/faults.ts";
+import { contentOf, Ledger, longestGap } from "../../soak/ledger.ts";
+import { Random } from "../../support/virtual-time.ts";
+
+describe("the soak's ledger", () => {
+  /** Versions 1 and 2 of block 0 were acknowledged; 3 got no answer. */
+  function written(): Ledger {
+    const ledger = new Ledger();
+    ledger.begin(0).acknowledged();
+    ledger.begin(0).acknowledged();
+    ledger.begin(0);
+    return ledger;
+  }
+
+  it.each([2, 3])("takes version %i", (version) => {
+    expect(written().judge(0, contentOf(0, version))).toBeNull();
+  });
+
+  it.each([
+    ["a lost block", Buffer.alloc(0), "is gone"],
+    ["a lost write", contentOf(0, 1), "has 1 again"],
+    ["another block's content", contentOf(1, 2), "nobody wrote"],
+    ["a torn write", contentOf(0, 2).fill(0, 2048), "nobody wrote"],
+    ["a short block", contentOf(0, 2).subarray(0, 512), "nobody wrote"],
+  ])("finds %s", (_name, read, said) => {
+    expect(written().judge(0, read)).toContain(said);
+  });
+
+  it("holds Ceph to an unanswered write once it was read", () => {
+    const ledger = written();
+    ledger.judge(0, contentOf(0, 3));
+    expect(ledger.judge(0, contentOf(0, 2))).toContain("has 2 again");
+  });
+});
+
+it.each([
+  [[1, 11, 12, 18, 30], 6],
+  [[11], 9],
+  [[], 10],
+])("writes at %j leave %i without service between 10 and 20", (moments, gap) => {
+  expect(longestGap(moments, 10, 20)).toBe(gap);
+});
+
+it("a seed gives the same faults again, and each kind before any comes twice", () => {
+  const round = (seed: number) => drawFaults(new Random(seed), faultNames).take(faultNames.length).toArray();
+  expect(round(1)).toEqual(round(1));
+  expect(round(1)).not.toEqual(round(2));
+  expect(new Set(round(1).map(({ name }) => name))).toEqual(new Set(faultNames));
+});
