@@ -13,6 +13,7 @@ const benches: Readonly<Record<string, () => Promise<{ readonly bench: Bench }>>
   disks: () => import("./disks.ts"),
   events: () => import("./events.ts"),
   formation: () => import("./formation.ts"),
+  growth: () => import("./growth.ts"),
   join: () => import("./join.ts"),
   lease: () => import("./lease.ts"),
   memory: () => import("./memory.ts"),
