@@ -1,5 +1,4 @@
 // The guards of a real member (n1), tried from other hosts of its lab: a member (n2) and a stranger (n3).
-import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
 import { defaultGateLimits } from "../../src/discovery/packet-gate.ts";
 import type { Json } from "../../src/ids/json.ts";
@@ -8,13 +7,13 @@ import { rpcProtocol } from "../../src/mesh/host/rpc.ts";
 import { tunnelProtocol } from "../../src/mesh/host/tunnel.ts";
 import { defaultLobbyLimits, lobbyProtocol } from "../../src/mesh/lobby/lobby-host.ts";
 import { entryIdOf } from "../../src/state/journal/numbers.ts";
-import type { Errand, Visit } from "../lab/fixtures/visitor.ts";
+import type { Errand } from "../lab/fixtures/visitor.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { type DaemonCost, daemonCost } from "../lab/support/daemon-cost.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
+import { meshRequest, visitHost } from "../lab/support/visit.ts";
 
-const visitor = join(import.meta.dirname, "..", "lab", "fixtures", "visitor.ts");
 const lobby = { port: 7443, protocol: lobbyProtocol };
 const meshDoors = [
   rpcProtocol,
@@ -26,11 +25,7 @@ const meshDoors = [
 ].map((protocol) => ({ port: 7444, protocol }));
 const atLobby = (request: Record<string, Json>): Errand => ({ ...lobby, ask: { v: 1, ...request } });
 const hello = atLobby({ kind: "hello" });
-const ping = {
-  port: 7444,
-  protocol: rpcProtocol,
-  ask: { v: 1, method: "presence.ping", deadlineMs: 5000, body: { incarnation: 1 } },
-};
+const ping = meshRequest("presence.ping", { incarnation: 1 });
 /** Half a length; an endless one; an empty frame; one cut short; no JSON; `null` behind each kind of length. */
 const malformed = [
   "00",
@@ -51,19 +46,8 @@ labSuite("a member whose cluster asks before it takes a node", () => {
   let before: DaemonCost;
   let epoch: number;
 
-  async function visit(from: string, errands: readonly Errand[], to = "n1") {
-    const given: Visit = {
-      address: (await lab.node(to)).ip,
-      own: (await lab.node(from)).ip,
-      asHost: from === "n2",
-      errands,
-    };
-    const options = { ...minutes(2), input: JSON.stringify(given) };
-    return (await lab.json(from, [process.execPath, visitor], options)) as {
-      outcomes: Json[];
-      seconds: number;
-    };
-  }
+  const visit = (from: string, errands: readonly Errand[], to = "n1") =>
+    visitHost(lab, { from, to, asHost: from === "n2" }, errands);
   const members = async (): Promise<string[]> => (await lab.mesh("n1")).members.map(({ id }) => id).sort();
   const pending = async (node: string): Promise<void> => {
     const { id } = (await lab.mesh(node)).self;
