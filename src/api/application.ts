@@ -17,7 +17,7 @@ import type { EventStreams } from "./event-stream.ts";
 import type { ForwardRequest, RequestContext, Served } from "./handlers.ts";
 import { bodyLimitBytes, type ConnectionLimits, connectionLimits } from "./limits.ts";
 import { ownFields } from "./microceph-fields.ts";
-import { outcomeReply } from "./microceph-replies.ts";
+import { outcomeReply, wantsSteps } from "./microceph-replies.ts";
 import { addMicrocluster } from "./microcluster.ts";
 import { describeRoutes } from "./openapi.ts";
 import { callerOf, lookSeconds, outcome, ownOutcome, wantsOutcome } from "./outcome.ts";
@@ -94,9 +94,10 @@ function addRoute(
     const deadlineMs = (options.deadlineMs ?? defaultDeadlineMs) + waitingMs(route, timeout);
     return withDeadline(deadlineMs, callerOf(answer), (signal) => work({ signal, deadlineMs }));
   };
-  const sendOutcome = (answer: FastifyReply, ended: object): FastifyReply => {
-    const { status, body } = outcomeReply(name, answer.request, ended);
-    return sendRaw(answer, status, body as unknown as Json);
+  const readingSteps = new WeakSet<FastifyRequest>();
+  const sendOutcome = (answer: FastifyReply, ended: Job): FastifyReply => {
+    const { status, body } = outcomeReply(ended, readingSteps.has(answer.request));
+    return sendRaw(answer.header("location", body.operation), status, body as unknown as Json);
   };
   for (const [index, path] of [route.path, ...(route.aliases ?? [])].entries()) {
     app.route({
@@ -105,6 +106,7 @@ function addRoute(
       schema: index === 0 ? schema : { ...schema, hide: true },
       // Before validation: the other member may know fields that this one does not.
       preValidation: async (request, answer) => {
+        if (wantsSteps(name, request)) readingSteps.add(request);
         const target = takeTarget(request);
         if (target === undefined) return;
         const forwarded = await run(request, answer, (context) =>

@@ -2,25 +2,38 @@ import type { FastifyRequest } from "fastify";
 import type { MaintenanceReport } from "../features/maintenance/contract.ts";
 import type { RouteName } from "../features/routes.ts";
 import type { Envelope } from "./contract/envelope.ts";
-import { syncReply } from "./envelopes.ts";
+import { asyncReply, syncReply } from "./envelopes.ts";
 
 /** How the charm's HTTP library and microcluster's name themselves. */
 const microcephClient = /^(?:python-requests|Go-http-client)\//;
+/** They send these whether or not they are set. */
+const alwaysSent = ["dry_run", "check_only", "ignore_check"];
 
 /**
- * The answer to a caller that waited for a job. One object serves MicroCeph's clients and ours, except for maintenance:
- * they read a list of steps there, and take status 200 for leave to switch the host off.
+ * One object serves MicroCeph's clients and ours, except for maintenance: they read a list of steps there. Whether this
+ * is such a request as they make it; asked before validation fills in defaults.
  */
-export function outcomeReply(
+export function wantsSteps(
   route: RouteName,
-  { headers }: Pick<FastifyRequest, "headers">,
-  outcome: object,
+  { headers, body }: Pick<FastifyRequest, "headers" | "body">,
+): boolean {
+  return (
+    route === "maintenance" &&
+    microcephClient.test(headers["user-agent"] ?? "") &&
+    alwaysSent.every((key) => Object.hasOwn(body ?? {}, key))
+  );
+}
+
+/** The answer to a caller that waited for a job. It names the job, too, for programs that follow `operation`. */
+export function outcomeReply(
+  outcome: { readonly id: string },
+  asSteps: boolean,
 ): { readonly status: number; readonly body: Envelope } {
-  if (route !== "maintenance" || !microcephClient.test(headers["user-agent"] ?? "")) {
-    return { status: 200, body: syncReply(outcome) };
-  }
-  const { done, steps } = outcome as MaintenanceReport;
-  const body = syncReply(steps.map((step) => ({ ...step, action: step.name })));
+  const { operation } = asyncReply(outcome);
+  if (!asSteps) return { status: 200, body: { ...syncReply(outcome), operation } };
+  const { done, steps } = outcome as typeof outcome & MaintenanceReport;
+  const body = { ...syncReply(steps.map((step) => ({ ...step, action: step.name }))), operation };
+  // They take status 200 for leave to switch the host off.
   if (done) return { status: 200, body };
   const errors = steps.flatMap(({ error }) => (error === "" ? [] : [`(${error})`]));
   const error = `maintenance operations failed: [${errors.join(" ")}]`;

@@ -17,7 +17,7 @@ export function wantsOutcome({ headers }: Pick<FastifyRequest, "headers">, forwa
 }
 
 /** The job once it has ended, with what it made beside its own fields. Throws its error when it failed. */
-export async function outcome(started: Job, wait: (id: string) => Promise<Job>): Promise<object> {
+export async function outcome(started: Job, wait: (id: string) => Promise<Job>): Promise<Job> {
   let job = started;
   while (job.state === "running") job = await wait(job.id);
   if (job.state === "failure") throw jobError(job);
@@ -30,7 +30,7 @@ export function ownOutcome(
   started: Job,
   handlers: Pick<Handlers, "waitForJob">,
   context: RequestContext,
-): Promise<object> {
+): Promise<Job> {
   return outcome(started, async (id) => {
     context.signal.throwIfAborted();
     return handlers.waitForJob({ id, timeout: lookSeconds }, context);

@@ -61,8 +61,8 @@ test("a disk's removal keeps MicroCeph's two consents apart", async () => {
 test("refused maintenance is an error with its steps for the charm, and the job for others", async () => {
   await using api = await runServer();
   api.operations.maintenanceError = "not safe";
-  const enter = (agent: string) =>
-    send(api, "PUT /1.0/ops/maintenance/n2", '{"status":"maintenance"}', agent);
+  const enter = (agent: string, flags: object = { dry_run: false, check_only: false, ignore_check: false }) =>
+    send(api, "PUT /1.0/ops/maintenance/n2", JSON.stringify({ status: "maintenance", ...flags }), agent);
   expect(await enter("python-requests/2.32.3")).toMatchObject({
     status: 400,
     body: {
@@ -70,10 +70,16 @@ test("refused maintenance is an error with its steps for the charm, and the job 
       metadata: [{ action: expect.stringContaining("ok-to-stop"), error: "not safe" }],
     },
   });
-  expect((await enter("curl/8.5.0")).body.metadata).toMatchObject({
-    kind: "cluster.maintenance",
-    done: false,
-  });
+  const job = { kind: "cluster.maintenance", done: false };
+  expect((await enter("curl/8.5.0")).body.metadata).toMatchObject(job);
+  expect((await enter("python-requests/2.32.3", { force: false })).body.metadata).toMatchObject(job);
+});
+
+test("a program that follows `operation` finds the job that it has waited for", async () => {
+  await using api = await runServer();
+  const { body } = await send(api, "POST /1.0/disks", '{"path":["/dev/sdb"]}');
+  const followed = await send(api, `GET ${body.operation}/wait`);
+  expect(followed.body.metadata).toMatchObject({ id: body.metadata.id, state: "success" });
 });
 
 describe("cluster sql", () => {
