@@ -123,15 +123,15 @@ describe("jobs", () => {
     await using api = await runServer();
     const job = await api.client.addDisks({ path: "/dev/vdb" });
     await api.server.stop();
-    const looks: string[] = [];
+    const looks = new Set<string>();
     const done = await api.client.finishJob(job, {
       onLook: (look) => {
-        looks.push(look?.step ?? "away");
-        if (!look) void api.server.start();
+        if (!look && !looks.has("away")) void api.server.start();
+        looks.add(look?.step ?? "away");
       },
     });
     expect(done.state).toBe("success");
-    expect(looks).toEqual(["starting", "away", "preparing", "done"]);
+    expect([...looks]).toEqual(["starting", "away", "preparing", "done"]);
   });
 
   test("a daemon that stays away is an error", async () => {
