@@ -2,7 +2,7 @@ import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest }
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
 import type { Logger } from "pino";
 import { z } from "zod";
-import { MicrocephError } from "../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
 import { type RouteName, routes } from "../features/routes.ts";
 import type { Json } from "../ids/json.ts";
 import { limitConnections } from "./connections.ts";
@@ -20,7 +20,7 @@ import { ownFields } from "./microceph-fields.ts";
 import { outcomeReply, wantsSteps } from "./microceph-replies.ts";
 import { addMicrocluster } from "./microcluster.ts";
 import { describeRoutes } from "./openapi.ts";
-import { callerOf, lookSeconds, outcome, ownOutcome, wantsOutcome } from "./outcome.ts";
+import { callerOf, lookSeconds, outcome, ownOutcome, patienceMs, wantsOutcome } from "./outcome.ts";
 import { type Route, waitingMs } from "./route.ts";
 
 /** Marks a request that another member handed over: it is answered here and nowhere else. */
@@ -89,9 +89,13 @@ function addRoute(
     request: FastifyRequest,
     answer: FastifyReply,
     work: (context: RequestContext) => Promise<T>,
+    leastMs = 0,
   ): Promise<T> => {
     const { timeout } = request.query as { readonly timeout?: unknown };
-    const deadlineMs = (options.deadlineMs ?? defaultDeadlineMs) + waitingMs(route, timeout);
+    const deadlineMs = Math.max(
+      leastMs,
+      (options.deadlineMs ?? defaultDeadlineMs) + waitingMs(route, timeout),
+    );
     return withDeadline(deadlineMs, callerOf(answer), (signal) => work({ signal, deadlineMs }));
   };
   const readingSteps = new WeakSet<FastifyRequest>();
@@ -109,9 +113,16 @@ function addRoute(
         if (wantsSteps(name, request)) readingSteps.add(request);
         const target = takeTarget(request);
         if (target === undefined) return;
-        const forwarded = await run(request, answer, (context) =>
-          forward(target, forwardRequest(route, endpoint, request), context),
-        );
+        const forwarded = await run(
+          request,
+          answer,
+          (context) => forward(target, forwardRequest(route, endpoint, request), context),
+          patienceMs(request, forwardedHeader),
+        ).catch((error: unknown) => {
+          if (route.method === "GET" || !isMicrocephError(error, "DEADLINE_EXCEEDED")) throw error;
+          const message = `${target} did not answer in time, and may have begun it: see microceph jobs list --target ${target}`;
+          throw new MicrocephError("DEADLINE_EXCEEDED", message, { cause: error });
+        });
         if (forwarded === undefined) return;
         if (forwarded.status !== 202 || !wantsOutcome(request, forwardedHeader)) {
           return sendRaw(answer, forwarded.status, forwarded.body);

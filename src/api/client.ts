@@ -9,7 +9,7 @@ import type { Job } from "./contract/jobs.ts";
 import { errorFromEnvelope } from "./envelopes.ts";
 import { bodyLimitBytes, bodyTooLarge } from "./limits.ts";
 import { readLines } from "./read-lines.ts";
-import { type Route, waitingMs } from "./route.ts";
+import { busyMemberSeconds, type Route, waitingMs } from "./route.ts";
 
 /** Spares Node's agent the question whether the host name is an address, which costs 7 ms of start-up. */
 const noServerName: object = { servername: "" };
@@ -198,10 +198,12 @@ export class ApiClient extends (Object as unknown as new () => Calls) {
           path: target === undefined ? path : `${path}${mark}target=${encodeURIComponent(target)}`,
           agent: false,
           ...noServerName,
-          headers:
-            payload === undefined
+          headers: {
+            ...(target === undefined || method === "GET" ? {} : { prefer: `wait=${busyMemberSeconds}` }),
+            ...(payload === undefined
               ? {}
-              : { "content-type": "application/json", "content-length": Buffer.byteLength(payload) },
+              : { "content-type": "application/json", "content-length": Buffer.byteLength(payload) }),
+          },
           ...(signal ? { signal } : {}),
         },
         resolve,

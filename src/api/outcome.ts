@@ -2,6 +2,7 @@ import type { FastifyReply, FastifyRequest } from "fastify";
 import { jobError } from "./client.ts";
 import type { Job } from "./contract/jobs.ts";
 import type { Handlers, RequestContext } from "./handlers.ts";
+import { busyMemberSeconds, longestWaitSeconds } from "./route.ts";
 
 /** Seconds of one look at a job whose end is waited for. */
 export const lookSeconds = 25;
@@ -14,6 +15,19 @@ export const lookSeconds = 25;
 export function wantsOutcome({ headers }: Pick<FastifyRequest, "headers">, forwardedHeader: string): boolean {
   if (headers["user-agent"] === undefined || headers[forwardedHeader] !== undefined) return false;
   return !/\brespond-async\b/i.test(String(headers.prefer ?? ""));
+}
+
+/**
+ * Milliseconds that the caller gives another member: as `Prefer: wait` says (RFC 7240), or some seconds where it waits for
+ * the outcome of a change anyway. Who gives up early cannot know whether the change was begun.
+ */
+export function patienceMs(
+  request: Pick<FastifyRequest, "headers" | "method">,
+  forwardedHeader: string,
+): number {
+  const [, said] = /\bwait=(\d+)/i.exec(String(request.headers.prefer ?? "")) ?? [];
+  const usual = request.method !== "GET" && wantsOutcome(request, forwardedHeader) ? busyMemberSeconds : 0;
+  return Math.min(Number(said ?? usual), longestWaitSeconds) * 1000;
 }
 
 /** The job once it has ended, with what it made beside its own fields. Throws its error when it failed. */

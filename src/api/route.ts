@@ -35,3 +35,6 @@ export function waitingMs({ deadline }: Route, timeout: unknown): number {
   const seconds = Number(timeout ?? 30);
   return Number.isFinite(seconds) ? Math.min(Math.max(seconds, 0), longestWaitSeconds) * 1000 : 0;
 }
+
+/** Seconds that the CLI and MicroCeph's clients give another member to take a change on, below the CLI's own ten. */
+export const busyMemberSeconds = 9;

@@ -185,6 +185,23 @@ describe("faults of operations", () => {
     ]);
   });
 
+  test("a busy member has longer for a change of the CLI's; others hear that it may have begun", async () => {
+    await using api = await runServer({ deadlineMs: 50 });
+    const job = await raw(api.socketPath, "POST", "/1.0/disks", '{"path":["/dev/vdb"]}');
+    const [asked, answered] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    api.operations.forward = async () => {
+      asked.resolve();
+      await answered.promise;
+      return { status: 202, body: job.body };
+    };
+    const patient = api.client.withTarget("n2").addDisks({ path: "/dev/vdb" });
+    await asked.promise;
+    const hasty = await raw(api.socketPath, "POST", "/1.0/disks?target=n2", "{}");
+    expect([hasty.status, hasty.body.error]).toEqual([504, expect.stringContaining("may have begun it")]);
+    answered.resolve();
+    expect(await patient).toEqual(job.body.metadata);
+  });
+
   test("a caller that leaves aborts its operation", async () => {
     await using api = await runServer();
     const aborted = new Promise((resolve) => {
