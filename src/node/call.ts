@@ -24,8 +24,11 @@ export class Call implements RequestContext {
     return runtimeOf(this.daemon);
   }
 
-  /** Begin a job of this node. */
-  readonly start = <Asked>(job: JobKind<Asked>, asked: Asked): Job => shown(job.start(this.daemon, asked));
+  /** Begin a job of this node, unless the caller has been told meanwhile that its request failed. */
+  readonly start = <Asked>(job: JobKind<Asked>, asked: Asked): Job => {
+    this.signal.throwIfAborted();
+    return shown(job.start(this.daemon, asked));
+  };
 }
 
 /** Handlers of some endpoints of the contract. Throw a MicrocephError for a coded refusal. */
