@@ -81,7 +81,8 @@ export function crushExecutors({ ceph, callMs }: CrushExecutorDeps): Record<stri
 
   const chooseTries: Executor = async (entry, signal) => {
     const { tries } = chooseTriesBody.parse(entry.body);
-    const call = callOf(signal);
+    // Ceph fences this one by the map's version, so it may outlast the lease: a busy host needs long for its three programs.
+    const call = { deadlineMs: 60_000, signal };
     if ((await ceph().chooseTries(call)) < tries) await ceph().setChooseTries(tries, call);
     return done(`CRUSH looks up to ${tries} times for a place of each copy`);
   };
