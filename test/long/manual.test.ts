@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { ConfiguredDisk } from "../../src/features/disks/contract.ts";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
+import { trio } from "../lab/support/healthy-trio.ts";
 import type { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 import { shownLines, typeLines } from "../lab/support/manual.ts";
@@ -70,12 +71,10 @@ labSuite("one machine, and others that it admits: docs/cluster.md", () => {
   });
 });
 
-labSuite("a cluster of four: the pages on disks, storage, gateways and operation", () => {
+labSuite("a cluster of three: the page on disks", () => {
   let made: ManualLab | undefined;
   let lab: Lab;
   let cluster: LabCluster;
-  let folder: string;
-  const four = ["n1", "n2", "n3", "n4"];
   /** An empty disk of its own for the line that names one. */
   const disk = async (node: string, size = "2G"): Promise<string> => (await lab.disk(node, size))[0] ?? "";
   const osdOf = async (node: string): Promise<number> =>
@@ -83,9 +82,9 @@ labSuite("a cluster of four: the pages on disks, storage, gateways and operation
       ?.osd ?? -1;
 
   beforeAll(async () => {
-    made = await manualLab("manual-four", { nodes: 4, expect: 4 });
-    ({ lab, cluster, folder } = made);
-    await cluster.formedWithDisks(four, async () => ["loop,2G,1"]);
+    made = await manualLab("manual-disks", { nodes: 3 });
+    ({ lab, cluster } = made);
+    await cluster.formedWithDisks(trio, async () => ["loop,2G,1"]);
     await cluster.healthy("n1");
   });
   afterAll(() => made?.end());
@@ -94,7 +93,7 @@ labSuite("a cluster of four: the pages on disks, storage, gateways and operation
     const encrypted = "needs the kernel's dm_crypt: test/vm";
     const faults = await typeLines(lab, shownLines("disks.md"), {
       "microceph disk add /dev/disk/by-id/…": { as: async () => `microceph disk add ${await disk("n1")}` },
-      "microceph disk add --all-available": { first: () => lab.disk("n1", "2G", 2) },
+      "microceph disk add --all-available": { first: () => disk("n1") },
       "microceph disk add --target n2 /dev/sdb": {
         as: async () => `microceph disk add --target n2 ${await disk("n2")}`,
       },
@@ -123,6 +122,22 @@ labSuite("a cluster of four: the pages on disks, storage, gateways and operation
     });
     expect(faults).toEqual([]);
   });
+});
+
+labSuite("a cluster of four: the pages on storage, gateways and operation", () => {
+  let made: ManualLab | undefined;
+  let lab: Lab;
+  let cluster: LabCluster;
+  let folder: string;
+  const four = ["n1", "n2", "n3", "n4"];
+
+  beforeAll(async () => {
+    made = await manualLab("manual-four", { nodes: 4, expect: 4 });
+    ({ lab, cluster, folder } = made);
+    await cluster.formedWithDisks(four, async () => ["loop,2G,1"]);
+    await cluster.healthy("n1");
+  });
+  afterAll(() => made?.end());
 
   it("types docs/storage.md, as far as it is about one site", async () => {
     const lines = shownLines("storage.md");
