@@ -93,6 +93,7 @@ export class Daemon implements NodeContext {
           interfaces: () => this.#interfaces(),
           inject: async (request) => ({ ...(await api.inject(request)) }),
           upkeep: [...features.flatMap(({ upkeep = [] }) => upkeep), this.#residents.upkeep],
+          decisions: features.flatMap(({ decisions = [] }) => decisions),
         };
       },
       lookForPrograms: async () => {

@@ -4,6 +4,7 @@ import type { Endpoints } from "../features/routes.ts";
 import type { Condition } from "../features/status/contract.ts";
 import type { Call, HandlersOf } from "./call.ts";
 import type { JobKind } from "./define-job.ts";
+import type { Decisions } from "./member/member-context.ts";
 import type { Upkeep } from "./member/upkeep-task.ts";
 import type { NodeContext, ResidentKind } from "./node-context.ts";
 
@@ -24,6 +25,8 @@ export interface AnyFeature {
   readonly resident?: ResidentKind;
   /** What it sees to on a member. */
   readonly upkeep?: Upkeep;
+  /** What it decides while this member holds the lease. */
+  readonly decisions?: Decisions;
   /** What a person should know of, each with a stable code. */
   readonly conditions?: (node: NodeContext, mesh: MeshStatus) => readonly Condition[];
 }

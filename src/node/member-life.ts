@@ -30,7 +30,7 @@ interface LifeDeps {
   readonly node: NodeContext;
   readonly cephNode: (handle: Handle) => CephNode;
   /** What a member has of the daemon beside the node's context. */
-  readonly cluster: () => Pick<ClusterDeps, "sights" | "interfaces" | "inject" | "upkeep">;
+  readonly cluster: () => Pick<ClusterDeps, "sights" | "interfaces" | "inject" | "upkeep" | "decisions">;
   readonly lookForPrograms: () => Promise<void>;
   readonly announce: () => void;
 }

@@ -9,6 +9,7 @@ import { runProgram } from "../../process/run-program.ts";
 import { cleanOsds } from "./clean-osds.ts";
 import { osdConditions } from "./conditions.ts";
 import { diskEndpoints } from "./contract.ts";
+import { diskDecisions } from "./decisions.ts";
 import { adoptDisksJob } from "./disk-adoption.ts";
 import { addDisksJob, osdJobs } from "./disk-jobs.ts";
 import { cancelDiskRemoval, removeDiskJob } from "./disk-removal.ts";
@@ -23,6 +24,7 @@ export const disks: Feature<typeof diskEndpoints> = {
   jobs: [addDisksJob, adoptDisksJob, removeDiskJob, replaceDiskJob, vacateDiskJob, ...Object.values(osdJobs)],
   conditions: osdConditions,
   upkeep: cleanOsds,
+  decisions: diskDecisions,
   handlers: {
     disks: (_, { cluster }) => configuredDisks(cluster),
     availableDisks: (_, { daemon }) => daemon.availableDisks(),

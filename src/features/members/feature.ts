@@ -9,6 +9,7 @@ import { spareConsent } from "../disks/spare-consent.ts";
 import { bootstrapJob, checkBootstrap } from "./bootstrap.ts";
 import { memberConditions } from "./conditions.ts";
 import { type ClusterMember, clusterEndpoints } from "./contract.ts";
+import { memberDecisions } from "./decisions.ts";
 import { issueToken, listTokens, revokeToken } from "./join-tokens.ts";
 import { cancelRemoval, planRemoval, removeMemberJob } from "./member-removal.ts";
 import { checkMigration, migrateJob } from "./migration.ts";
@@ -25,6 +26,7 @@ export const members: Feature<typeof endpoints> = {
   endpoints,
   jobs: [bootstrapJob, tokenJoinJob, removeMemberJob, migrateJob],
   conditions: memberConditions,
+  decisions: memberDecisions,
   handlers: {
     bootstrap: (request, { daemon, start }) => {
       checkBootstrap(daemon, request);

@@ -10,10 +10,10 @@ import { addressIn } from "../../node/interface-facts.ts";
 import { networksOf } from "../../node/member/cluster-facts.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
-import { networksFor, requestNetworks } from "../../node/member/networks.ts";
 import { rollingKinds } from "../upgrade/restart-turn.ts";
 import { restartInTurn } from "../upgrade/upgrade.ts";
 import { type NetworksReply, type NetworksShown, networksChange } from "./contract.ts";
+import { networksFor, requestNetworks } from "./planner.ts";
 
 type Change = Shape<typeof networksChange>;
 type Networks = Pick<NetworksShown, "publicNetwork" | "clusterNetwork">;

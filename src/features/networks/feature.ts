@@ -1,8 +1,10 @@
+import { unlessGuest } from "../../control/origin.ts";
 import type { Feature } from "../../node/feature.ts";
 import { checkNetworksChange, networksJob, showNetworks } from "./ceph-networks.ts";
 import { networkConditions } from "./conditions.ts";
 import { networkEndpoints } from "./contract.ts";
 import { followMove } from "./follow-move.ts";
+import { networksPlanner } from "./planner.ts";
 
 /** Ceph's networks. */
 export const networks: Feature<typeof networkEndpoints> = {
@@ -10,6 +12,7 @@ export const networks: Feature<typeof networkEndpoints> = {
   jobs: [networksJob],
   conditions: networkConditions,
   upkeep: followMove,
+  decisions: (member) => ({ planners: { networks: unlessGuest(member.journal, networksPlanner(member)) } }),
   handlers: {
     networks: (_, { cluster }) => showNetworks(cluster),
     changeNetworks: (request, { cluster, start }) => {

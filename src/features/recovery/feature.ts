@@ -1,6 +1,8 @@
+import { unlessGuest } from "../../control/origin.ts";
 import type { Feature } from "../../node/feature.ts";
 import { recoveryEndpoints } from "./contract.ts";
 import { monitorRebuildEndpoints } from "./monitor-contract.ts";
+import { monitorRebuildPlanner } from "./monitor-rebuild.ts";
 import { checkMonitorRebuild, planMonitorRebuild, rebuildJob } from "./monitor-recovery.ts";
 import { checkRecovery, planRecovery, recoverJob } from "./recovery.ts";
 import { resetEndpoints } from "./reset-contract.ts";
@@ -13,6 +15,9 @@ export const recovery: Feature<typeof endpoints> = {
   endpoints,
   jobs: [recoverJob, rebuildJob],
   upkeep: tellKeys,
+  decisions: (member) => ({
+    planners: { monitorRebuild: unlessGuest(member.journal, monitorRebuildPlanner(member)) },
+  }),
   handlers: {
     reset: async ({ keep_disks }, { daemon }) => {
       await daemon.reset({ keepDisks: keep_disks });

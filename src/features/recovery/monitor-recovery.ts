@@ -6,17 +6,11 @@ import { defineJob, type MemberWork } from "../../node/define-job.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import { isAlive, namedMembers, presenceOf } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
-import {
-  osdHosts,
-  rebuildFor,
-  rebuildRefusal,
-  rebuildRequestOf,
-  requestRebuild,
-} from "../../node/member/monitor-rebuild.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import { runtimeOf } from "../../node/runtime-of.ts";
 import type { RebuildPlan, RebuildReply } from "./monitor-contract.ts";
+import { osdHosts, rebuildFor, rebuildRefusal, rebuildRequestOf, requestRebuild } from "./monitor-rebuild.ts";
 
 /** Milliseconds for which the journal may come here later than the document. */
 const lagMs = 20_000;

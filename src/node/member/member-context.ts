@@ -3,6 +3,7 @@ import type { Front } from "../../ceph/daemons/ingress-config.ts";
 import type { NfsExport } from "../../ceph/daemons/nfs-config.ts";
 import type { Agent } from "../../control/agent.ts";
 import type { CephNode } from "../../control/ceph-node.ts";
+import type { Executor, Planner } from "../../control/controller.ts";
 import type { CephAccess } from "../../control/decisions.ts";
 import type { ClusterId, EntryId, Fsid, Handle, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
@@ -70,6 +71,8 @@ export interface ClusterDeps {
   readonly steadyNow: () => number;
   /** What the daemon's features see to on a member. */
   readonly upkeep: readonly Upkeep[];
+  /** What they decide while it holds the lease. */
+  readonly decisions: readonly Decisions[];
   readonly log: Logger;
 }
 
@@ -172,3 +175,25 @@ export interface UpkeepContext {
   /** The same, and resolves once it is said. */
   settleFacts(): Promise<void>;
 }
+
+/** What planners and executors have of the voter that holds the lease. */
+export interface HolderContext {
+  /** Handles of etcd's members by a linearizable read, learners too. */
+  readonly etcd: () => Promise<readonly string[]>;
+  readonly key: () => ClusterKey;
+  /** Say why a subject is planned as it is, for `microceph explain`. */
+  readonly explain: (subject: string, reasons: readonly string[]) => void;
+  /** Plan again after so many milliseconds. */
+  readonly later: (ms: number) => void;
+  /** Milliseconds that a command of Ceph may take now, to end within the lease. */
+  readonly callMs: () => number;
+}
+
+/** A feature's planners by name, and its executors by the kind of decision. */
+export type Decisions = (
+  member: MemberContext,
+  holder: HolderContext,
+) => {
+  readonly planners: Readonly<Record<string, Planner>>;
+  readonly executors?: Readonly<Record<string, Executor>>;
+};

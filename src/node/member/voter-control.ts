@@ -9,8 +9,7 @@ import { estimateMoves } from "../../control/crush-estimate.ts";
 import { type CephAccess, kinds, lanes, laneWithout } from "../../control/decisions.ts";
 import type { CephSecrets } from "../../control/executor-deps.ts";
 import { cephExecutors } from "../../control/executors.ts";
-import { isGuest, originOf, unlessGuest } from "../../control/origin.ts";
-import { removalPlanner } from "../../control/osd-removal.ts";
+import { isGuest, originOf } from "../../control/origin.ts";
 import { keyMaker } from "../../control/renew-key.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { type EntryId, type Handle, isHandle, type PeerId } from "../../ids/ids.ts";
@@ -21,7 +20,6 @@ import type { EtcdMember } from "../../state/etcd/etcd-api.ts";
 import type { EtcdClient } from "../../state/etcd/etcd-client.ts";
 import { addLearner, handleOf, promoteLearner, removeMember } from "../../state/etcd/voters.ts";
 import type { Decider } from "../../state/journal/decider.ts";
-import { removeKind } from "../../state/journal/members.ts";
 import { replaceKeyKind } from "../../state/journal/seals.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import type { LeaseKeeper } from "../../state/lease/lease-keeper.ts";
@@ -29,20 +27,16 @@ import { addressIn } from "../interface-facts.ts";
 import { admissionControl } from "./admission-planner.ts";
 import { fsidOf, isGoneForGood, lostForGood, networksOf, recoveredKind } from "./cluster-facts.ts";
 import { ClusterKeys } from "./cluster-keys.ts";
-import { Departures } from "./departures.ts";
 import { electorateKind, votersNamed, votersSetting } from "./electorate.ts";
 import { expelKind, expelledBy, judgementExecutor, spareKind, standDownPlanner } from "./expulsions.ts";
 import { bootstrapPlanner, cephSecret, genesisPlanner } from "./genesis.ts";
 import { keyReplacementExecutor, keyReplacementPlanner } from "./key-replacement.ts";
 import { isMaintained } from "./maintained.ts";
-import type { MemberContext } from "./member-context.ts";
+import type { HolderContext, MemberContext } from "./member-context.ts";
 import { methods } from "./member-rpc.ts";
-import { monitorRebuildPlanner } from "./monitor-rebuild.ts";
-import { networksPlanner } from "./networks.ts";
-import { ownerOf, plannedMembers, zonesOf } from "./planned-members.ts";
+import { plannedMembers, zonesOf } from "./planned-members.ts";
 import { recoveryExecutor, recoveryPlanner } from "./recovery.ts";
 import { wantedRemovals } from "./returned-members.ts";
-import { revocationPlanner } from "./revocations.ts";
 import { SoonestTimer } from "./soonest-timer.ts";
 
 export interface VoterControlDeps {
@@ -200,22 +194,14 @@ export class VoterControl {
       isConnected: (peer) => peer === runtime.self || mesh.connectionCount(peer) > 0,
       callMs,
     });
-    const removals = removalPlanner({
-      ceph: () => (fsidOf(journal.entries()) === null ? null : deps.cephNode.commands),
-      specs: () => wantedRemovals(runtime),
-      entries: () => journal.entries(),
-      ownerOf: (uuid) => ownerOf(runtime, uuid),
-      forget: (uuid) => runtime.document.setRemoval(uuid, null),
-      explain: (subject, reasons) => this.#explain(subject, reasons),
-      later,
-    });
-    const departures = new Departures(runtime, {
-      members: () => plannedMembers(runtime),
+    const holder: HolderContext = {
       etcd: async () => (await client.memberList()).flatMap((member) => handleOf(member) ?? []),
       explain: (subject, reasons) => this.#explain(subject, reasons),
       key: () => this.keys.key(),
+      later,
       callMs,
-    });
+    };
+    const features = deps.decisions.map((decisions) => decisions(runtime, holder));
     const controller: Controller = new Controller(
       {
         idleMs: 5_000,
@@ -240,19 +226,15 @@ export class VoterControl {
           },
           bootstrap: bootstrapPlanner(runtime),
           recovery: recoveryPlanner(runtime),
-          monitorRebuild: unlessGuest(journal, monitorRebuildPlanner(runtime)),
-          networks: unlessGuest(journal, networksPlanner(runtime)),
           lostVotes: () => this.#planLostVotes(),
-          departures: departures.planner,
-          revocations: unlessGuest(journal, revocationPlanner(runtime)),
           keyReplacement: keyReplacementPlanner(runtime),
           standDown: standDownPlanner(runtime, () => lease.resign()),
-          removals,
+          ...Object.fromEntries(features.flatMap(({ planners }) => Object.entries(planners))),
           ...planners,
         },
         executors: {
           ...executors,
-          [removeKind]: departures.executor,
+          ...Object.fromEntries(features.flatMap(({ executors = {} }) => Object.entries(executors))),
           [recoveredKind]: recoveryExecutor,
           [kinds.takeOver]: judgementExecutor,
           [expelKind]: judgementExecutor,

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { type DepartureDeps, Departures } from "../../../../src/features/members/departures.ts";
 import {
   issueToken,
   listTokens,
@@ -11,7 +12,6 @@ import type { PeerId } from "../../../../src/ids/ids.ts";
 import { generateIdentity, type NodeIdentity } from "../../../../src/mesh/identity/node-identity.ts";
 import { hashOfToken, proveToken, tokenIdOf } from "../../../../src/mesh/identity/token-proof.ts";
 import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
-import { type DepartureDeps, Departures } from "../../../../src/node/member/departures.ts";
 import { takeJudgement } from "../../../../src/node/member/expulsions.ts";
 import { honourToken, tokenVerdicts } from "../../../../src/node/member/token-use.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";

@@ -2,11 +2,11 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { kinds } from "../../../../src/control/decisions.ts";
 import { changedNetworks } from "../../../../src/control/networks.ts";
 import { checkNetworksChange, showNetworks } from "../../../../src/features/networks/ceph-networks.ts";
+import { networksPlanner, requestNetworks } from "../../../../src/features/networks/planner.ts";
 import { entryId, type PeerId, peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import { foundKind, networksOf } from "../../../../src/node/member/cluster-facts.ts";
 import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
-import { networksPlanner, requestNetworks } from "../../../../src/node/member/networks.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
 
 const peer = (name: string): PeerId => peerId(`12D3KooW${name.repeat(44)}`);

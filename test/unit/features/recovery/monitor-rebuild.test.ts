@@ -1,11 +1,11 @@
 import { describe, expect, it } from "vitest";
-import { peerId } from "../../../../src/ids/ids.ts";
 import {
   type OsdHost,
   rebuildFor,
   rebuildRefusal,
   rebuildRequestOf,
-} from "../../../../src/node/member/monitor-rebuild.ts";
+} from "../../../../src/features/recovery/monitor-rebuild.ts";
+import { peerId } from "../../../../src/ids/ids.ts";
 
 const one = peerId("12D3KooWA1bCdEfGhJkLmNpQrStUvWxYz123456789ABCDEFGHJK");
 const two = peerId("12D3KooWB1bCdEfGhJkLmNpQrStUvWxYz123456789ABCDEFGHJK");

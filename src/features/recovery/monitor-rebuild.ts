@@ -4,10 +4,10 @@ import type { Planner, Proposal } from "../../control/controller.ts";
 import { kinds, lanes, type RebuildBody, rebuildBody } from "../../control/decisions.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
+import { fsidOf, networksOf } from "../../node/member/cluster-facts.ts";
+import { isAlive } from "../../node/member/cluster-report.ts";
+import type { MemberContext } from "../../node/member/member-context.ts";
 import type { Entry } from "../../state/journal/types.ts";
-import { fsidOf, networksOf } from "./cluster-facts.ts";
-import { isAlive } from "./cluster-report.ts";
-import type { MemberContext } from "./member-context.ts";
 
 /** Setting that holds the request until the journal has it. */
 const specKey = "monitors.rebuild";

@@ -2,9 +2,9 @@ import { randomBytes } from "node:crypto";
 import { expect, it } from "vitest";
 import { kinds } from "../../../../src/control/decisions.ts";
 import { nobody, renewSetting, revokePrefix } from "../../../../src/control/rekey.ts";
+import { revocationPlanner } from "../../../../src/features/members/revocation-planner.ts";
 import { entryId, isPeerId, type PeerId } from "../../../../src/ids/ids.ts";
 import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
-import { revocationPlanner } from "../../../../src/node/member/revocations.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
 
 const number = { generation: 1, revision: 5 };

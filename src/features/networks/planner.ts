@@ -2,9 +2,9 @@ import { z } from "zod";
 import type { Planner, Proposal } from "../../control/controller.ts";
 import { kinds, lanes, networksBody } from "../../control/decisions.ts";
 import type { Json } from "../../ids/json.ts";
+import { fsidOf } from "../../node/member/cluster-facts.ts";
+import type { MemberContext } from "../../node/member/member-context.ts";
 import type { Entry } from "../../state/journal/types.ts";
-import { fsidOf } from "./cluster-facts.ts";
-import type { MemberContext } from "./member-context.ts";
 
 /** Setting that holds the request until the journal has it. */
 const specKey = "ceph.networks";

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
+import { Departures } from "../../../../src/features/members/departures.ts";
 import { handle, type PeerId } from "../../../../src/ids/ids.ts";
 import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
-import { Departures } from "../../../../src/node/member/departures.ts";
 
 const [former, anew, third] = ["former", "anew", "third"] as [PeerId, PeerId, PeerId];
 

@@ -2,9 +2,9 @@ import type { Planner, Proposal } from "../../control/controller.ts";
 import { kinds, lanes } from "../../control/decisions.ts";
 import { rekeyedFor, renewSetting, revokePrefix } from "../../control/rekey.ts";
 import { isPeerId } from "../../ids/ids.ts";
-import { fsidOf } from "./cluster-facts.ts";
-import { expelledBy } from "./expulsions.ts";
-import type { MemberContext } from "./member-context.ts";
+import { fsidOf } from "../../node/member/cluster-facts.ts";
+import { expelledBy } from "../../node/member/expulsions.ts";
+import type { MemberContext } from "../../node/member/member-context.ts";
 
 /** What a member that is gone knew, or what is of an older kind, is replaced where that was asked for; the request goes then. */
 export function revocationPlanner(runtime: MemberContext): Planner {

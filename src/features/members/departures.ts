@@ -13,14 +13,13 @@ import { type Handle, isHandle, isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { nfsUser } from "../../ids/nfs.ts";
 import { signTombstone } from "../../mesh/identity/certificate.ts";
-import type { ClusterKey } from "../../mesh/identity/cluster-key.ts";
+import { fsidOf } from "../../node/member/cluster-facts.ts";
+import { osdHosts } from "../../node/member/cluster-report.ts";
+import { withdrawInvitations } from "../../node/member/invitations.ts";
+import type { HolderContext, MemberContext } from "../../node/member/member-context.ts";
+import { callOffRemoval, returnedMembers } from "../../node/member/returned-members.ts";
 import type { ClusterDocument } from "../../state/document/cluster-document.ts";
 import { removeKind } from "../../state/journal/members.ts";
-import { fsidOf } from "./cluster-facts.ts";
-import { osdHosts } from "./cluster-report.ts";
-import { withdrawInvitations } from "./invitations.ts";
-import type { MemberContext } from "./member-context.ts";
-import { callOffRemoval, returnedMembers } from "./returned-members.ts";
 
 const removeBody = z.object({
   peer: z.custom<PeerId>(isPeerId),
@@ -28,13 +27,8 @@ const removeBody = z.object({
   reason: z.string().max(256).optional(),
 });
 
-export interface DepartureDeps {
+export interface DepartureDeps extends Omit<HolderContext, "later"> {
   readonly members: () => readonly QuorumMember[];
-  /** Handles of etcd's members by a linearizable read, learners too. */
-  readonly etcd: () => Promise<readonly string[]>;
-  readonly explain: (subject: string, reasons: readonly string[]) => void;
-  readonly key: () => ClusterKey;
-  readonly callMs: () => number;
 }
 
 /** An OSD of a member that leaves, and how it is to go. */
