@@ -4,6 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { checkout } from "../../scripts/lab/layout.ts";
+import { run } from "../../scripts/lab/run.ts";
 import type { Job } from "../../src/api/contract/jobs.ts";
 import { browserOn, picture } from "../lab/support/browser.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
@@ -33,6 +35,7 @@ for (const release of ["20", "18"] as const) {
     const exported = (): Promise<unknown> => lab.get("n1", "/1.0/nfs/exports");
 
     beforeAll(async () => {
+      await run("sh", [join(checkout, "scripts/lab/tree.sh"), "--with-clients", release], minutes(8));
       folder = await mkdtemp(join(tmpdir(), "microceph-orchestrator-"));
       process.env.MICROCEPH_LAB_CEPH_CONFIG = await configWithDashboard(folder);
       lab = await Lab.up(`orch${release}`, { nodes: 1, ceph: release });
@@ -99,9 +102,6 @@ for (const release of ["20", "18"] as const) {
       ).toContain("stopped before osd.");
     });
 
-    // Only the newest tree of the lab has an NFS gateway and the dashboard.
-    if (release !== "20") return;
-
     it("makes a volume, an NFS cluster and exports", async () => {
       await ceph("fs volume create files");
       await lab.api("n1", "POST", "/1.0/file-systems/files/folders", { folder: "open" }, 120_000);
@@ -132,17 +132,27 @@ for (const release of ["20", "18"] as const) {
       expect(await tableOn(page, "rgw/bucket", "photos")).toContain("alice");
     });
 
-    it("shows the NFS cluster on the dashboard, and takes its exports with it", async () => {
-      expect(await tableOn(page, "cephfs/nfs", "share")).toContain("n1");
-      const made = await page.evaluate(`fetch("/api/nfs-ganesha/export", {
-        method: "POST",
-        headers: { accept: "application/vnd.ceph.api.v2.0+json", "content-type": "application/json" },
-        body: JSON.stringify({
-          cluster_id: "share", pseudo: "/third", path: "/", access_type: "RW", squash: "no_root_squash", clients: [],
-          security_label: false, protocols: [4], transports: ["TCP"], fsal: { name: "CEPH", fs_name: "files" },
-        }),
-      }).then((answer) => answer.ok || answer.text())`);
-      expect(made).toBe(true);
+    it("shows hosts and services on the dashboard", async () => {
+      expect(await tableOn(page, "hosts", "n1")).toContain("_admin");
+      expect(await tableOn(page, "services", "nfs.share")).toContain("rgw.");
+    });
+
+    it("makes an export by the dashboard's form, and removes all with their NFS cluster", async () => {
+      const route = release === "18" ? "nfs" : "cephfs/nfs";
+      await tableOn(page, route, "share");
+      await page.goto(new URL(`#/${route}/create`, page.url()).href);
+      page.setDefaultTimeout(30_000);
+      try {
+        await page.locator("select#cluster_id").selectOption("share");
+        await page.locator("select#fs_name").selectOption("files");
+        await page.locator("select#subvolume_group").selectOption("open");
+        await expect.poll(() => page.locator("input#path").inputValue(), soon).toContain("/volumes/open");
+        await page.locator("input#pseudo").fill("/third");
+        await page.getByRole("button", { name: "Create NFS export" }).click();
+        await page.waitForURL((url) => !url.hash.includes("create"));
+      } finally {
+        await picture(page, "dashboard-nfs-create");
+      }
       await expect
         .poll(exported, soon)
         .toMatchObject([{ pseudo_path: "/second" }, { pseudo_path: "/third" }]);
