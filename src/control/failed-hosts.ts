@@ -14,11 +14,12 @@ import type { PlannedMember, PlannerDeps } from "./planner-deps.ts";
 
 const callMs = 10_000;
 const lookMs = 1_000;
-/**
- * Milliseconds between two looks at one host that is away: each starts processes, and it may be away for days. An OSD that
- * is marked down and lives comes back, but gives up after five times within ten minutes (osd_max_markdown_count).
- */
+/** Milliseconds between two looks at one host that stays away: each starts processes, and it may be away for days. */
 const pauseMs = 300_000;
+/** An OSD that is marked down and lives comes back, but gives up after five times within this (osd_max_markdown_period). */
+const markdownMs = 600_000;
+/** Of those five; the others are left to Ceph. */
+const mostMarkdowns = 3;
 
 const addresses = z
   .object({ addrvec: z.array(z.object({ addr: z.string().max(64) })).max(8) })
@@ -68,6 +69,8 @@ export interface FailedHostsDeps
 export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
   /** When a host is looked at again. */
   const next = new Map<Handle, number>();
+  /** When its OSDs were marked down lately. */
+  const marked = new Map<Handle, readonly number[]>();
   /** What Ceph was told, until the host is back. */
   const told = new Map<Handle, string>();
 
@@ -108,8 +111,12 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
     const { handle } = host;
     if (deps.now() < (next.get(handle) ?? 0)) return;
     // First what writes wait for.
-    const osds = await lostOsds(host, ceph, call);
-    if (osds.length > 0) await soonest(ceph, ["osd", "down", ...osds.map(String)], call);
+    const lately = (marked.get(handle) ?? []).filter((at) => deps.now() - at < markdownMs);
+    const osds = lately.length < mostMarkdowns ? await lostOsds(host, ceph, call) : [];
+    if (osds.length > 0) {
+      await soonest(ceph, ["osd", "down", ...osds.map(String)], call);
+      marked.set(handle, [...lately, deps.now()]);
+    }
     const apart = { ...call, apart: true };
     const servers = await lostServers(host, ceph, apart);
     for (const type of servers) await failOver(ceph, type, handle, apart);
@@ -123,9 +130,11 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
   return async (signal) => {
     const ceph = deps.ceph();
     const away = deps.members().filter(({ peer }) => deps.isAway(peer));
-    const back = [...told.keys()].filter((host) => away.every(({ handle }) => handle !== host));
-    for (const host of back) told.delete(host);
-    if (back.length > 0) deps.explain("hosts", [...told.values()]);
+    const back = [...next.keys()].filter((host) => away.every(({ handle }) => handle !== host));
+    for (const host of back) {
+      next.delete(host);
+      if (told.delete(host)) deps.explain("hosts", [...told.values()]);
+    }
     if (away.length === 0 || ceph === null) return [];
     const call = { deadlineMs: callMs, signal };
     for (const host of away) await tell(host, ceph, call);

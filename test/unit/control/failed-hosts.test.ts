@@ -117,7 +117,20 @@ describe("a host that has failed", () => {
     expect(commands).toEqual(["mds stat", "mds fail n1"]);
   });
 
-  it("is told of once in five minutes, as OSDs that live give up after five times", async () => {
+  it("is told of each time that it fails, but thrice in ten minutes: OSDs give up after five times", async () => {
+    const made = planner();
+    const markedDown: number[] = [];
+    for (let minute = 0; minute <= 10; minute += 1, now += 60_000) {
+      [away, up] = [[], new Set([0, 3])];
+      await plan(made);
+      away = ["n1"];
+      await plan(made);
+      if (up.size === 0) markedDown.push(minute);
+    }
+    expect(markedDown).toEqual([0, 1, 2, 10]);
+  });
+
+  it("is looked at once in five minutes while it stays away", async () => {
     const made = planner();
     await plan(made);
     up = new Set([0, 3]);
