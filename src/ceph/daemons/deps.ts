@@ -41,6 +41,8 @@ export function daemonSpec(
 ): UnitSpec {
   return {
     argv: [`ceph-${type}`, "-f", "-i", String(id), "-c", paths.cephConf, ...extra],
+    // An OSD whose disk measured outside mClock's thresholds measures it again at each start, writing 400 MiB.
+    ...(type === "osd" ? { afterOutage: ["--default-osd-mclock-skip-benchmark=true"] } : {}),
     env: { ...daemonEnvironment(), ...env },
     cwd: "/",
     stopSeconds: type === "osd" || type === "mon" ? 60 : 20,

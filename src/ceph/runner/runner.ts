@@ -2,6 +2,8 @@
 export interface UnitSpec {
   /** Program (found through PATH of `env`) and its arguments. */
   readonly argv: readonly [string, ...string[]];
+  /** Further arguments for a start that follows a crash or a reboot. A spec with others is still the same. */
+  readonly afterOutage?: readonly string[];
   /** The whole environment of the program; nothing is inherited. Default: PATH and LANG. */
   readonly env?: Readonly<Record<string, string>>;
   /** Working directory; default `/`. */

@@ -11,6 +11,7 @@ import type { UnitSpec } from "./runner.ts";
 
 const specSchema = z.object({
   argv: z.tuple([z.string().min(1)], z.string()),
+  afterOutage: z.array(z.string()).optional(),
   env: z.record(z.string(), z.string()).optional(),
   cwd: z.string().optional(),
   stopSeconds: z.number().optional(),
@@ -32,6 +33,9 @@ const statusSchema = z.object({
 export type WrittenStatus = z.infer<typeof statusSchema>;
 
 export const defaultStopSeconds = 20;
+
+/** The program has run since the unit was last stopped on purpose. */
+const ranMarker = "ran";
 
 const unitPattern = /^[a-z][a-z0-9-]{0,30}(\.[A-Za-z0-9][A-Za-z0-9_-]{0,99})?$/;
 
@@ -66,7 +70,7 @@ export function renderRunScript(spec: UnitSpec): string {
     }
     return quoteForShell(`${name}=${value}`);
   });
-  const words = ["exec", "env", "-i", ...environment, ...spec.argv.map(quoteForShell)];
+  const words = ["exec", "env", "-i", ...environment, ...spec.argv.map(quoteForShell), '"$@"'];
   if (spec.argv[0].includes("=")) throw new MicrocephError("USAGE", "a program's name must not hold '='");
   return `#!/bin/sh
 # Written by microcephd; spec.json says the same in JSON.
@@ -76,6 +80,8 @@ read -r line <"/proc/$$/stat" || exit 71
 set -- \${line##*) }
 read -r boot </proc/sys/kernel/random/boot_id
 printf '%s %s %s %s\\n' $$ "\${20}" "$boot" ${specHash(spec)} >.child.new || exit 71
+set --
+if [ -e ${ranMarker} ]; then set -- ${(spec.afterOutage ?? []).map(quoteForShell).join(" ")}; else true >${ranMarker}; fi
 mv -f .child.new child || exit 71
 cd ${quoteForShell(spec.cwd ?? "/")} || exit 71
 ${words.join(" ")}
@@ -101,9 +107,10 @@ export class UnitFolder {
   async spec(): Promise<UnitSpec | undefined> {
     const parsed = parseJson(await readFileIfPresent(join(this.path, "spec.json")), specSchema);
     if (!parsed) return undefined;
-    const { argv, env, cwd, stopSeconds } = parsed;
+    const { argv, afterOutage, env, cwd, stopSeconds } = parsed;
     return {
       argv,
+      ...(afterOutage === undefined ? {} : { afterOutage }),
       ...(env === undefined ? {} : { env }),
       ...(cwd === undefined ? {} : { cwd }),
       ...(stopSeconds === undefined ? {} : { stopSeconds }),
@@ -132,6 +139,7 @@ export class UnitFolder {
   /** While this stands, no supervisor starts the program, whoever started the supervisor. */
   async forbid(): Promise<void> {
     await writeFileAtomic(join(this.path, "stop"), "");
+    await rm(join(this.path, ranMarker), { force: true });
   }
 
   async forbidden(): Promise<boolean> {

@@ -74,6 +74,19 @@ describe("the process runner", () => {
     expect((await runner.list()).map(({ unit }) => unit)).toEqual(["osd.1"]);
   });
 
+  it("adds arguments after a crash, but not at the first start or after a stop", async () => {
+    const file = join(folder, "starts");
+    const starts = () => expect.poll(() => readFile(file, "utf8"), { timeout: 20_000 });
+    const plain: UnitSpec = { argv: ["sh", "-c", `echo "[$*]" >>${file}; exec sleep 1000`, "sh"] };
+    await runner.ensure("osd.1", { ...plain, afterOutage: ["in haste"] });
+    await starts().toBe("[]\n");
+    expect((await runner.ensure("osd.1", plain)).action).toBe("unchanged");
+    await runner.restart("osd.1");
+    await starts().toBe("[]\n[]\n");
+    process.kill((await running("osd.1")).pid as number, "SIGKILL");
+    await starts().toBe("[]\n[]\n[in haste]\n");
+  });
+
   it("runs the program in a session of its own, without our streams, with exactly its environment", async () => {
     const file = join(folder, "out");
     const script = `ps -o sid= -p $$ >${file}; env >>${file}; exec sleep 1000`;
