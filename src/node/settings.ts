@@ -1,6 +1,7 @@
 import { hostname } from "node:os";
 import { parseArgs } from "node:util";
-import { MicrocephError } from "../errors/microceph-error.ts";
+import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
+import { readSettingsFile, wordsOf } from "./settings-file.ts";
 import { parsePeer, type StaticPeer } from "./static-peers.ts";
 
 export type RunnerKind = "process" | "systemd";
@@ -58,6 +59,7 @@ const flags = {
   "log-level": { type: "string" },
   runner: { type: "string" },
   peer: { type: "string", multiple: true },
+  settings: { type: "string" },
   version: { type: "boolean" },
   help: { type: "boolean", short: "h" },
 } as const;
@@ -84,6 +86,7 @@ The daemon of MicroCeph Mesh: finds its peers, joins or founds a cluster and run
   --runner KIND            process, or systemd: Ceph's daemons are services of systemd, one each
                            (process; MICROCEPH_RUNNER)
   --log-level LEVEL        error, warn, info or debug (info; MICROCEPH_LOG_LEVEL)
+  --settings FILE          read these variables, and further options as MICROCEPH_OPTIONS, from FILE
   --version, --help
 `;
 
@@ -132,16 +135,13 @@ function admissionMode(text: string | undefined): AdmissionMode | undefined {
 /** Parse the command line; `"version"` or `"help"` when only that was asked for. */
 export function parseSettings(
   args: readonly string[],
-  environment: Readonly<Record<string, string | undefined>>,
+  inherited: Readonly<Record<string, string | undefined>>,
 ): DaemonSettings | "version" | "help" {
-  let values: ReturnType<typeof parse>;
-  try {
-    values = parse(args);
-  } catch (error) {
-    throw new MicrocephError("USAGE", error instanceof Error ? error.message : String(error), {
-      cause: error,
-    });
-  }
+  const file = parse(args).settings;
+  const environment = file === undefined ? inherited : { ...inherited, ...readSettingsFile(file) };
+  const values = parse(
+    file === undefined ? args : [...args, ...wordsOf(environment.MICROCEPH_OPTIONS ?? "")],
+  );
   if (values.help) return "help";
   if (values.version) return "version";
   const stateDir = values["state-dir"] ?? environment.MICROCEPH_STATE_DIR ?? defaultStateDir;
@@ -159,9 +159,9 @@ export function parseSettings(
   return {
     stateDir,
     name: values.name === undefined ? hostName() : shownName(values.name.split(".")[0] ?? "", "--name"),
-    admission: admissionMode(values.admission ?? environment.MICROCEPH_ADMISSION),
+    admission: admissionMode(values.admission ?? environment.MICROCEPH_ADMISSION?.toLowerCase()),
     expect: wholeNumber(values.expect ?? environment.MICROCEPH_EXPECT, "--expect", 3, 2, 1000),
-    windowShut: values["window-shut"] ?? environment.MICROCEPH_WINDOW === "shut",
+    windowShut: values["window-shut"] ?? /^(?:shut|closed)$/i.test(environment.MICROCEPH_WINDOW ?? ""),
     extraCephConfig: values["extra-ceph-config"],
     leaseTtlSeconds: wholeNumber(values["lease-ttl"], "--lease-ttl", 10, 2, 60),
     lobbyPort,
@@ -177,5 +177,9 @@ export function parseSettings(
 }
 
 function parse(args: readonly string[]) {
-  return parseArgs({ args: [...args], options: flags, strict: true, allowPositionals: false }).values;
+  try {
+    return parseArgs({ args: [...args], options: flags, strict: true, allowPositionals: false }).values;
+  } catch (error) {
+    throw new MicrocephError("USAGE", messageOf(error), { cause: error });
+  }
 }

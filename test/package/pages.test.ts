@@ -52,7 +52,10 @@ it("types what docs/install.md says of the installed package", async () => {
   const before = { left: "scripts/package/trial.sh has typed it" };
   const snap = { left: "test/snap/machine.test.ts" };
   const confined = { left: "needs a kernel with AppArmor: test/package/machine.test.ts" };
-  const setting = (line: string): Typed => ({ as: `echo '${line}' >>/etc/default/microcephd` });
+  // With a comment, as the page has it, and with the line ends of Windows.
+  const setting = (line: string): Typed => ({
+    as: `printf '%s # why\\r\\n' '${line}' >>/etc/default/microcephd`,
+  });
   const faults = await typed("install.md", {
     ...Object.fromEntries(
       shownLines("install.md").flatMap(({ text }) => {
