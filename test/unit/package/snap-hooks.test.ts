@@ -119,6 +119,10 @@ describe("the hook install", () => {
     writeFileSync(preset, "# an office\n\nadmission=approve\noptions=--peer a=b\n");
     const expected = ["snapctl set admission=approve", "snapctl set options=--peer a=b", "metadata "];
     expect(hook("install")).toMatchObject({ code: 0, calls: expected });
+    for (const encoding of ["utf8", "utf16le"] as const) {
+      writeFileSync(preset, "\ufeffadmission = approve # an office\r\noptions=--peer a=b", encoding);
+      expect(hook("install"), encoding).toMatchObject({ code: 0, calls: expected });
+    }
     writeFileSync(preset, "admision=approve\n");
     expect(hook("install")).toMatchObject({
       code: 1,
