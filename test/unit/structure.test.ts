@@ -126,7 +126,15 @@ describe("the structure of src", () => {
           .map((name) => name.split("/")[0] ?? "")
           .filter((room) => room !== ".."),
       );
-    expect([...of("cli/main.ts")].sort()).toEqual(["api", "cli", "errors", "features", "ids", "version"]);
+    expect([...of("cli/main.ts")].sort()).toEqual([
+      "api",
+      "cli",
+      "errors",
+      "features",
+      "files",
+      "ids",
+      "version",
+    ]);
     expect(of("node/main.ts").has("cli")).toBe(false);
   });
 

@@ -3,7 +3,8 @@ import { resolve } from "node:path";
 import type { Command } from "commander";
 import type { CliIo } from "../../cli/io.ts";
 import { Session } from "../../cli/session.ts";
-import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import { savedText } from "../../files/saved-text.ts";
 import type { BackupReply, RestoreReply } from "./contract.ts";
 
 interface PassphraseOptions {
@@ -24,7 +25,7 @@ export function addBackupCommands(cluster: Command, io: CliIo): void {
     .option(...passphraseOption)
     .action(async (file: string, options: PassphraseOptions, command: Command) => {
       const session = new Session(io, command);
-      const passphrase = await passphraseOf(io, options);
+      const [passphrase] = await passphraseOf(io, options);
       const reply = await session.client.backup({ path: resolve(file), passphrase });
       await session.print(reply, writtenText);
     });
@@ -34,24 +35,31 @@ export function addBackupCommands(cluster: Command, io: CliIo): void {
     .option(...passphraseOption)
     .action(async (file: string, options: PassphraseOptions, command: Command) => {
       const session = new Session(io, command);
-      const passphrase = await passphraseOf(io, options);
-      const reply = await session.client.restore({ path: resolve(file), passphrase });
+      const [meant, undecoded = meant] = await passphraseOf(io, options);
+      const restore = (passphrase: string) => session.client.restore({ path: resolve(file), passphrase });
+      const reply = await restore(meant).catch((error: unknown) => {
+        if (undecoded === meant || !isMicrocephError(error, "BACKUP_REFUSED")) throw error;
+        return restore(undecoded);
+      });
       await session.print(reply, restoredText);
     });
 }
 
-/** Never an argument: those are seen by every user of the host. Throws USAGE. */
-async function passphraseOf(io: CliIo, options: PassphraseOptions): Promise<string> {
+/**
+ * Never an argument: those are seen by every user of the host. Of a file also its bytes taken for UTF-8, byte-order mark
+ * included: earlier versions sealed backups with that. Throws USAGE.
+ */
+async function passphraseOf(io: CliIo, options: PassphraseOptions): Promise<[string, string?]> {
   const { passphraseFile: file } = options;
-  if (file === "-") return (await io.ask("")) ?? "";
+  if (file === "-") return [(await io.ask("")) ?? ""];
   if (file !== undefined) {
-    const text = await readFile(file, "utf8").catch((error: unknown) => {
+    const bytes = await readFile(file).catch((error: unknown) => {
       throw new MicrocephError("USAGE", `the passphrase cannot be read: ${messageOf(error)}`);
     });
-    return firstLine(text);
+    return [firstLine(savedText(bytes)), firstLine(bytes.toString())];
   }
   const set = io.env[variable];
-  if (set !== undefined && set !== "") return firstLine(set);
+  if (set !== undefined && set !== "") return [firstLine(set)];
   throw new MicrocephError("USAGE", `a passphrase is needed: --passphrase-file FILE, or $${variable}`);
 }
 
