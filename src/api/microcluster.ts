@@ -19,8 +19,21 @@ const control = z.object({
   config: z.record(z.string().max(64), z.string().max(4096)).nullish(),
 });
 
-const { fsid, monHosts, adminKey } = adoptRequest.shape;
-const adoption = z.object({ AdoptFSID: fsid, AdoptMonHosts: monHosts, AdoptAdminKey: adminKey });
+const { shape } = adoptRequest;
+/** Under MicroCeph's names, so that a refusal names what the client sent. */
+const adoption = z
+  .object({
+    AdoptFSID: shape.fsid,
+    AdoptMonHosts: shape.monHosts,
+    AdoptAdminKey: shape.adminKey,
+    ...adoptRequest.omit({ fsid: true, monHosts: true, adminKey: true }).shape,
+  })
+  .transform(({ AdoptFSID: fsid, AdoptMonHosts: monHosts, AdoptAdminKey: adminKey, ...settings }) => ({
+    ...settings,
+    fsid,
+    monHosts,
+    adminKey,
+  }));
 
 const token = tokenRequest.extend({
   /** Nanoseconds, as Go has them; so few that they can only be seconds are those. */
@@ -88,12 +101,7 @@ export function addMicrocluster(app: FastifyInstance, handlers: Handlers): void 
     }
     const settings = bootstrapOf(asked);
     if (asked.bootstrap && asked.config?.AdoptFSID) {
-      const {
-        AdoptFSID: fsid,
-        AdoptMonHosts: monHosts,
-        AdoptAdminKey: adminKey,
-      } = read(adoption, asked.config);
-      const request = read(adoptRequest.strip(), { ...settings, fsid, monHosts, adminKey });
+      const request = read(adoption, { ...asked.config, ...settings });
       await ended(await handlers.adoptCluster(request, context), context);
       return {};
     }

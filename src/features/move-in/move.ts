@@ -15,7 +15,10 @@ import { fenceOsd, handOver, mirrorOsd, refusal, returnOsd, shareStore, unfenceO
 import { findMovers, type Mover, monitorEndpoint, obstacleOf, runsThere } from "./plan.ts";
 
 const patience = { deadlineMs: 300_000, intervalMs: 250 };
-/** No decision has placed a monitor that moved in: any later one counts. */
+/**
+ * A node records which decision made its monitor, and obeys only later decisions to remove it. No decision made one that
+ * moved in, so it gets the lowest number.
+ */
 const undecided = { generation: 1, revision: 1 };
 
 /** The job of `cluster move-in`, one at a time on a node. It keeps no memory: the folders say how far it is. */

@@ -1,7 +1,6 @@
-import { cephAccess, kinds } from "../../control/decisions.ts";
-import { originOf } from "../../control/origin.ts";
+import { cephAccess } from "../../control/decisions.ts";
 import { lastRekey } from "../../control/rekey.ts";
-import { networksOf } from "./cluster-facts.ts";
+import { fsidOf, networksOf } from "./cluster-facts.ts";
 import { methods } from "./member-rpc.ts";
 import type { Upkeep } from "./upkeep-task.ts";
 
@@ -32,9 +31,7 @@ export const fetchAccess: Upkeep = (member) => {
         const isOutdated = rekey !== null && store.get(rekeyKey) !== rekey;
         const isSilent = isOutdated || steadyNow() - silentSince > silentMs;
         if (cephNode.access !== null && !isSilent) return;
-        const isFounded =
-          originOf(entries).adopted !== undefined ||
-          entries.some(({ kind, state }) => kind === kinds.bootstrap && state === "done");
+        const isFounded = fsidOf(entries) !== null;
         const voter = member.voters().find((peer) => mesh.connected().includes(peer));
         // An only voter has the secrets itself, also of a Ceph that it did not bootstrap.
         if (!isFounded || (voter === undefined && (cephNode.access !== null || !member.voter.votes))) return;

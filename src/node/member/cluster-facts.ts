@@ -11,8 +11,6 @@ import { replaceKeyKind } from "../../state/journal/seals.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import type { MemberContext } from "./member-context.ts";
 
-export { foundKind };
-
 export interface FoundBody {
   readonly founder: PeerId;
   readonly name: string;

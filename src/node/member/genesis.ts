@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import { z } from "zod";
 import type { Planner, Proposal } from "../../control/controller.ts";
 import { bootstrapBody, bootstrapPayload, kinds, lanes } from "../../control/decisions.ts";
-import { bootstrapOf, cephOrigin, originOf } from "../../control/origin.ts";
+import { bootstrapOf, cephOrigin, foundKind, originOf } from "../../control/origin.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { certificateMs, signCertificate } from "../../mesh/identity/certificate.ts";
@@ -10,7 +10,7 @@ import type { ClusterKey } from "../../mesh/identity/cluster-key.ts";
 import { foundingAdmission } from "../../state/document/admission-policy.ts";
 import type { Decider } from "../../state/journal/decider.ts";
 import { admitKind } from "./admission-control.ts";
-import { type FoundBody, foundingOf, foundKind } from "./cluster-facts.ts";
+import { type FoundBody, foundingOf } from "./cluster-facts.ts";
 import { contactsOf } from "./lobby-answers.ts";
 import type { MemberContext } from "./member-context.ts";
 

@@ -8,6 +8,7 @@ import { kinds, laneWithout } from "../../../src/control/decisions.ts";
 import { done } from "../../../src/control/done.ts";
 import type { CephSecrets } from "../../../src/control/executor-deps.ts";
 import { cephExecutors } from "../../../src/control/executors.ts";
+import { foundKind } from "../../../src/control/origin.ts";
 import { removalPlanner } from "../../../src/control/osd-removal.ts";
 import type { PlannedMember } from "../../../src/control/planner-deps.ts";
 import { MicrocephError } from "../../../src/errors/microceph-error.ts";
@@ -17,7 +18,7 @@ import { monitorRebuildPlanner } from "../../../src/features/recovery/monitor-re
 import type { EntryId, PeerId } from "../../../src/ids/ids.ts";
 import { signWithClusterKey } from "../../../src/mesh/identity/cluster-key.ts";
 import { addressIn } from "../../../src/node/interface-facts.ts";
-import { foundKind, isGoneForGood, networksOf } from "../../../src/node/member/cluster-facts.ts";
+import { isGoneForGood, networksOf } from "../../../src/node/member/cluster-facts.ts";
 import type { ClusterRuntime } from "../../../src/node/member/cluster-runtime.ts";
 import { Decider } from "../../../src/state/journal/decider.ts";
 import { removeKind } from "../../../src/state/journal/members.ts";

@@ -1,11 +1,12 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { kinds } from "../../../../src/control/decisions.ts";
 import { changedNetworks } from "../../../../src/control/networks.ts";
+import { foundKind } from "../../../../src/control/origin.ts";
 import { checkNetworksChange, showNetworks } from "../../../../src/features/networks/ceph-networks.ts";
 import { networksPlanner, requestNetworks } from "../../../../src/features/networks/planner.ts";
 import { entryId, type PeerId, peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
-import { foundKind, networksOf } from "../../../../src/node/member/cluster-facts.ts";
+import { networksOf } from "../../../../src/node/member/cluster-facts.ts";
 import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
 

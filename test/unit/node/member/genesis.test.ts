@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { kinds } from "../../../../src/control/decisions.ts";
+import { foundKind } from "../../../../src/control/origin.ts";
 import { entryId, handle, type PeerId, peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import { type MemberCertificate, verifyCertificate } from "../../../../src/mesh/identity/certificate.ts";
 import { type ClusterKey, generateClusterKey } from "../../../../src/mesh/identity/cluster-key.ts";
-import { foundKind } from "../../../../src/node/member/cluster-facts.ts";
 import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
 import {
   bootstrapPlanner,

@@ -28,6 +28,18 @@ let moves: (string | null)[];
 let clients: Record<string, string>[];
 let reconnected: string[];
 
+const bootstrapped = {
+  kind: "ceph.bootstrap",
+  state: "done",
+  body: {
+    fsid: "00000000-1111-2222-3333-444444444444",
+    handle: "n1",
+    address: "10.0.0.1",
+    publicNetwork: "10.0.0.0/24",
+    clusterNetwork: null,
+  },
+};
+
 function runtime(): ClusterRuntime {
   const cephNode = {
     gateway: { drop: async (by: { revision: number }) => dropped("rgw", by.revision) },
@@ -182,7 +194,7 @@ describe("what a member sees to", () => {
   it.each<[string, () => void, number]>([
     ["not before Ceph is there", () => undefined, 0],
     ["not while it is being made", () => entries.push({ kind: "ceph.bootstrap", state: "open" }), 0],
-    ["once it is", () => entries.push({ kind: "ceph.bootstrap", state: "done" }), 1],
+    ["once it is", () => entries.push(bootstrapped), 1],
   ])("asks a voter how to reach Ceph: %s", async (_what, arrange, times) => {
     arrange();
     upkeep.start();
@@ -196,7 +208,7 @@ describe("what a member sees to", () => {
   });
 
   it("asks nobody while no voter is connected, and again after an answer that is none", async () => {
-    entries.push({ kind: "ceph.bootstrap", state: "done" });
+    entries.push(bootstrapped);
     connected = [];
     upkeep.start();
     await settle();
@@ -213,7 +225,7 @@ describe("what a member sees to", () => {
   });
 
   it("asks another member where the monitors are when they do not answer for long", async () => {
-    entries.push({ kind: "ceph.bootstrap", state: "done" });
+    entries.push(bootstrapped);
     configured.push(access);
     hasCommands = true;
     upkeep.start();
@@ -236,7 +248,7 @@ describe("what a member sees to", () => {
   it("takes no network from a member that knows less of the decisions than this one", async () => {
     const body = { publicNetwork: "10.9.0.0/24", clusterNetwork: "10.8.0.0/24", monitors: [] };
     const monitors = [{ name: "n1", peer: voter, addresses: [] }];
-    entries.push({ kind: "ceph.bootstrap", state: "done" });
+    entries.push(bootstrapped);
     entries.push({
       ...{ id: "8-a", body: { ...body, monitors } },
       kind: "ceph.renumber",
