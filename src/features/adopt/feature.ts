@@ -1,5 +1,6 @@
 import { isGuest } from "../../control/origin.ts";
 import type { Feature } from "../../node/feature.ts";
+import { olderMembers } from "../../node/member/older-members.ts";
 import { checkFresh } from "../members/bootstrap.ts";
 import { adminKeyIn, adoptJob } from "./adoption.ts";
 import { adoptEndpoints } from "./contract.ts";
@@ -14,10 +15,19 @@ export const adopt: Feature<typeof adoptEndpoints> = {
   endpoints: adoptEndpoints,
   jobs: [adoptJob, takeOverJob],
   guards: guestGuards,
-  conditions: ({ cluster }) =>
-    isGuest(cluster?.journal.entries() ?? [])
-      ? [{ code: "CEPH_ADOPTED", severity: "info", text: guestText }]
-      : [],
+  conditions: ({ cluster }) => {
+    if (cluster === null) return [];
+    const { nodes } = cluster.document.view();
+    // A newcomer without facts is not known to be old.
+    const older = olderMembers(cluster).flatMap((peer) => nodes[peer]?.name ?? []);
+    const text = `upgrade microceph on ${older.join(", ")}: an older release may bootstrap a second Ceph, and gets no new vote`;
+    return [
+      ...(isGuest(cluster.journal.entries())
+        ? [{ code: "CEPH_ADOPTED", severity: "info", text: guestText } as const]
+        : []),
+      ...(older.length > 0 ? [{ code: "MEMBER_TOO_OLD", severity: "warning", text } as const] : []),
+    ];
+  },
   handlers: {
     adoptCluster: (request, { daemon, start }) => {
       checkFresh(daemon);

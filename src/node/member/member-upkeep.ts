@@ -204,6 +204,7 @@ export class MemberUpkeep {
       })),
       services: await cephNode.services(),
       namesMemory: true,
+      knowsOrigin: true,
     };
     this.#runtime.document.setFacts(fitFacts(facts));
   }

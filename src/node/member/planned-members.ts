@@ -5,6 +5,7 @@ import { electorateOf } from "./electorate.ts";
 import { isMaintained } from "./maintained.ts";
 import type { MemberContext } from "./member-context.ts";
 import { leavingNow, quorumSpecOf } from "./member-labels.ts";
+import { olderMembers } from "./older-members.ts";
 import { isCondemned } from "./returned-members.ts";
 
 /** All members, as planners see them. */
@@ -15,6 +16,9 @@ export function plannedMembers(member: MemberContext): PlannedMember[] {
   const declared = lostForGood(journal.entries());
   const leaving = leavingNow(member);
   const electorate = electorateOf(journal.entries());
+  // A voter keeps its vote: an upgrade host by host must not move monitors.
+  const tooOld = new Set(olderMembers(member).filter((peer) => !member.voters().includes(peer)));
+  const mayVote = (peer: PeerId): boolean => (electorate?.has(peer) ?? true) && !tooOld.has(peer);
   return [...journal.members()].map(([peer, { handle, certificate }]) => {
     // One that is being maintained is away on purpose, and comes back.
     const isExpected = isMaintained(member, handle);
@@ -25,7 +29,7 @@ export function plannedMembers(member: MemberContext): PlannedMember[] {
       alive: peer === self || (states.get(peer)?.state === "alive" && !isCondemned(member, peer)),
       admitted: certificate.decision,
       leaving: leaving(peer),
-      seats: electorate === null || electorate.has(peer) ? quorumSpecOf(labels[peer]?.seats) : "away",
+      seats: mayVote(peer) ? quorumSpecOf(labels[peer]?.seats) : "away",
       lost: losses.isLost(peer, "monitor") && !isExpected,
       servicesLost:
         (losses.isLost(peer, "service") && !isExpected) ||

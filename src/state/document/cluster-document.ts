@@ -30,6 +30,8 @@ export interface NodeFacts {
    * upgrade. Absent from nodes of an earlier version.
    */
   readonly namesMemory?: boolean | undefined;
+  /** It bootstraps no Ceph where one is adopted or deferred. Absent from nodes of an earlier version. */
+  readonly knowsOrigin?: boolean | undefined;
   /** How many addresses, disks, OSDs and services it has besides, for which there is no room. */
   readonly leftOut?: Readonly<Record<string, number>> | undefined;
 }
