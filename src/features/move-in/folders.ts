@@ -15,7 +15,7 @@ import {
 import { basename, dirname, join, resolve } from "node:path";
 import { backingFile, readyMarker } from "../../ceph/daemons/osd.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import { syncDirectory, writeFileAtomic } from "../../files/atomic-file.ts";
+import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../../files/atomic-file.ts";
 import { exists } from "../../files/exists.ts";
 
 /** The data directories of one daemon. At any moment, at most one of them can be started. */
@@ -122,12 +122,16 @@ export async function mirrorOsd({ theirs, ours }: Homes): Promise<void> {
   await renameIfThere(work, ours);
 }
 
-/** Whether both directories lead to the very same device or file. */
+/** Whether both directories are those of the same OSD, on the very same device or file. */
 export async function shareStore({ theirs, ours }: Homes): Promise<boolean> {
   const [a, b] = await Promise.all(
     [theirs, ours].map((home) => stat(join(home, "block"), { bigint: true }).catch(() => null)),
   );
-  return a != null && b != null && a.dev === b.dev && a.ino === b.ino;
+  // A disk that is removed and added again gets its old number, and another UUID.
+  const uuids = await Promise.all(
+    [theirs, ours].map(async (home) => (await readFileIfPresent(join(home, "fsid")))?.trim()),
+  );
+  return uuids[0] === uuids[1] && a != null && b != null && a.dev === b.dev && a.ino === b.ino;
 }
 
 /** Give a stopped OSD back. Our directory goes only while theirs leads to the same store. */
@@ -148,7 +152,7 @@ export async function returnOsd(homes: Homes): Promise<void> {
 export async function storeObstacle({ theirs, ours }: Homes): Promise<string | null> {
   const names = await readdir(theirs);
   if (names.some((name) => name.startsWith("unencrypted")))
-    return "it is encrypted: remove it in MicroCeph, and add its disk anew";
+    return "it is encrypted: drain and purge it with `ceph osd`, and add its disk anew";
   const loop = await lstat(join(theirs, backingFile)).catch(() => null);
   for (const name of ["block", ...names.filter((one) => one.startsWith("block."))]) {
     const store = await stat(join(theirs, name)).catch(() => null);

@@ -1,18 +1,24 @@
+import { isDeepStrictEqual } from "node:util";
 import { unitName } from "../../ceph/daemons/deps.ts";
 import { answersOnSocket } from "../../ceph/daemons/keyed-daemon.ts";
 import { monMarker, startMon, waitMonInQuorum } from "../../ceph/daemons/mon.ts";
 import { controlOsd } from "../../ceph/daemons/osd-control.ts";
 import { waitUntil } from "../../ceph/daemons/wait-until.ts";
 import { hostOf } from "../../ceph/plan/moves.ts";
-import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import { exists } from "../../files/exists.ts";
 import { osdId } from "../../ids/ids.ts";
 import { untilCephAnswers } from "../../node/ceph-wait.ts";
 import { defineJob, type MemberWork } from "../../node/define-job.ts";
+import type { JobRecord } from "../../node/jobs.ts";
+import type { NodeContext } from "../../node/node-context.ts";
 import { commandsOf, commandsOnceKnown } from "../../node/runtime-of.ts";
-import { Rolling } from "../upgrade/rolling-restart.ts";
+import { rollingKinds } from "../upgrade/restart-turn.ts";
 import { type MoveRequest, moveRequest } from "./contract.ts";
 import { fenceOsd, handOver, mirrorOsd, refusal, returnOsd, shareStore, unfenceOsd } from "./folders.ts";
-import { findMovers, type Mover, monitorEndpoint, obstacleOf, runsThere } from "./plan.ts";
+import { findMovers, type Mover, monitorEndpoint, obstacleOf } from "./plan.ts";
+import { untilSpare } from "./spare.ts";
+import { runsThere } from "./their-process.ts";
 
 const patience = { deadlineMs: 300_000, intervalMs: 250 };
 /**
@@ -21,13 +27,29 @@ const patience = { deadlineMs: 300_000, intervalMs: 250 };
  */
 const undecided = { generation: 1, revision: 1 };
 
-/** The job of `cluster move-in`, one at a time on a node. It keeps no memory: the folders say how far it is. */
+/** The job of `cluster move-in`. It keeps no memory: the folders say how far it is. */
 export const moveJob = defineJob({
-  kind: "cluster.move-in",
+  kind: rollingKinds.move,
   request: moveRequest,
   needs: "member",
-  run: (request, tools) => tools.daemon.diskTurns.run(["move-in"], () => move(request, tools)),
+  cancellable: true,
+  run: move,
 });
+
+/** One job for each daemon: the same request follows the job that runs. Throws MOVE_REFUSED for any other. */
+export function startMove(daemon: NodeContext, request: MoveRequest): JobRecord {
+  const running = daemon.jobs
+    .list()
+    .find(
+      (job) =>
+        job.kind === moveJob.kind &&
+        job.state === "running" &&
+        moveRequest.safeParse(job.request).data?.daemon === request.daemon,
+    );
+  if (running === undefined) return moveJob.start(daemon, request);
+  if (isDeepStrictEqual(running.request, request)) return running;
+  throw refusal(`${request.daemon} is moving already: wait, or \`microceph jobs cancel ${running.id}\``);
+}
 
 async function move(
   request: MoveRequest,
@@ -35,15 +57,18 @@ async function move(
 ): Promise<{ daemon: string; next: string | null }> {
   const { cluster, daemon, signal } = tools;
   await commandsOnceKnown(cluster, tools);
-  const mover = (await findMovers(cluster, request.from)).find(({ name }) => name === request.daemon);
-  if (mover === undefined)
-    throw new MicrocephError("NOT_FOUND", `MicroCeph has no ${request.daemon} on this host`);
+  const movers = await findMovers(cluster, request.from);
+  const mover = movers.find(({ name }) => name === request.daemon);
+  if (mover === undefined) {
+    const known = movers.map(({ name }) => name).join(", ") || "none";
+    throw new MicrocephError("NOT_FOUND", `MicroCeph has no ${request.daemon} on this host; it has ${known}`);
+  }
   const { type, name } = mover;
   if (request.back) await moveBack(mover, request, tools);
   else {
     // Taken up after a boot, it must not fail and leave an OSD stopped. A monitor may be what Ceph waits for.
     if (type !== "mon") await untilCephAnswers(cluster, tools);
-    const obstacle = await obstacleOf(cluster, mover, signal);
+    const obstacle = await obstacleOf(cluster, mover, { signal });
     if (obstacle !== null) throw refusal(`${name}: ${obstacle}`);
     await (type === "osd" ? moveOsd(mover, request, tools) : moveService(type, mover, tools));
   }
@@ -54,37 +79,18 @@ async function move(
   return { daemon: name, next: request.back ? start : null };
 }
 
-/** Wait until Ceph serves all data without this daemon. Throws MOVE_REFUSED. */
-async function untilSpare({ type, id, name }: Mover, request: MoveRequest, tools: MemberWork): Promise<void> {
-  if (request.bypass_safety_checks) return;
-  const { daemon, cluster, signal } = tools;
-  const ceph = commandsOf(cluster);
-  const needed = (why: string): MicrocephError => refusal(`${why}; --bypass-safety-checks lets clients wait`);
-  if (type === "mon") {
-    const { quorum, monMap } = await ceph.quorumStatus({ signal });
-    if (quorum.filter((one) => one !== id).length * 2 <= monMap.monitors.length)
-      throw needed(`there is no quorum without ${name}`);
-  }
-  if (type !== "osd" || !(await ceph.osdDump({ signal })).osds.some((osd) => osd.up && String(osd.id) === id))
-    return;
-  await new Rolling(daemon, cluster, false, tools, [])
-    .calm(10, `${name} stops`, Number(id))
-    .catch((error: unknown) => {
-      throw isMicrocephError(error, "UPGRADE_BLOCKED") ? needed(error.message) : error;
-    });
-}
-
 async function moveOsd(mover: Mover, request: MoveRequest, tools: MemberWork): Promise<void> {
   const { cluster, signal, report } = tools;
   const { name, id, theirs, ours } = mover;
   if (mover.owner !== "mesh") {
     const ceph = commandsOf(cluster);
-    if (await runsThere(mover)) await untilSpare(mover, request, tools);
+    if (!request.bypass_safety_checks && (await runsThere(mover))) await untilSpare(mover, tools);
     await mirrorOsd(mover);
     await fenceOsd(theirs);
     report(40, `stopping MicroCeph's ${name}`);
     // By Ceph, because the snap has one service for all its OSDs. Ceph forgets the mark when the OSD boots.
-    await ceph.run(["osd", "stop", id], { signal });
+    // Only while theirs runs: after `disk adopt`, the OSD that is up is ours.
+    if (await runsThere(mover)) await ceph.run(["osd", "stop", id], { signal });
     const hasEnded = async (): Promise<true | undefined> => ((await runsThere(mover)) ? undefined : true);
     await waitUntil(`the end of MicroCeph's ${name}`, hasEnded, { ...patience, signal });
     await unfenceOsd(ours);
@@ -130,11 +136,11 @@ async function moveService(
 async function moveBack(mover: Mover, request: MoveRequest, tools: MemberWork): Promise<void> {
   const { cephNode } = tools.cluster.deps;
   const { type, id, owner, theirs, ours } = mover;
-  if (owner === "mesh") {
-    if (type === "osd" && !(await shareStore(mover)))
-      throw refusal(`${theirs} no longer leads to this OSD's data`);
-    if (await answersOnSocket(cephNode.deps, type, id)) await untilSpare(mover, request, tools);
-  }
+  // Whatever MicroCeph's folder says: it may be left over from another OSD that had this number.
+  if (type === "osd" && (await exists(ours)) && !(await shareStore(mover)))
+    throw refusal(`${theirs} no longer leads to this OSD's data`);
+  if (!request.bypass_safety_checks && (await answersOnSocket(cephNode.deps, type, id)))
+    await untilSpare(mover, tools);
   await cephNode.inOrder(async () => {
     if (type === "osd") await fenceOsd(ours);
     if (type === "osd" || owner !== "microceph")

@@ -1,7 +1,8 @@
 import { readdir } from "node:fs/promises";
-import { connect } from "node:net";
 import { join } from "node:path";
 import { z } from "zod";
+import type { CallOptions } from "../../ceph/command/commands.ts";
+import { isUnanswered } from "../../ceph/command/words.ts";
 import { answersAt } from "../../ceph/daemons/listens.ts";
 import { readyMarker } from "../../ceph/daemons/osd.ts";
 import { identifyStore } from "../../ceph/disks/store-identity.ts";
@@ -14,9 +15,12 @@ import type { MemberContext } from "../../node/member/member-context.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import type { PlannedMove } from "./contract.ts";
 import { fencedMarker, type Homes, plainName, refusal, shareStore, storeObstacle } from "./folders.ts";
+import { runsThere } from "./their-process.ts";
 
 /** In the order in which they move best. */
 const types = ["osd", "mgr", "mds", "mon"] as const;
+/** Milliseconds that the plan waits for each answer: it is needed, too, while the only monitor is stopped. */
+const planMs = 8_000;
 const versions = z.object({ overall: z.record(z.string(), z.int()) });
 
 /** A daemon that MicroCeph has, or had, on this host. */
@@ -29,10 +33,16 @@ export interface Mover extends Homes {
   readonly socket: string;
 }
 
+/** Throws MOVE_REFUSED. */
+export function requireGuest({ journal }: MemberContext): void {
+  if (!isGuest(journal.entries()))
+    throw refusal("daemons move only between `cluster adopt` and `cluster take-over`");
+}
+
 /** Throws MOVE_REFUSED unless `from` holds the state of the Ceph that this cluster has adopted. */
 export async function findMovers(cluster: MemberContext, from: string): Promise<Mover[]> {
   const entries = cluster.journal.entries();
-  if (!isGuest(entries)) throw refusal("daemons move only between `cluster adopt` and `cluster take-over`");
+  requireGuest(cluster);
   const conf = join(from, "current", "conf", "ceph.conf");
   if (/^\s*fsid\s*=\s*(\S+)/m.exec((await readFileIfPresent(conf)) ?? "")?.[1] !== fsidOf(entries)) {
     throw refusal(`${conf} is missing, or not that of Ceph ${fsidOf(entries)}`);
@@ -62,19 +72,6 @@ export async function findMovers(cluster: MemberContext, from: string): Promise<
   return found;
 }
 
-/** Whether MicroCeph's process may run: only a socket that is gone, or refuses, says no. */
-export function runsThere({ socket: path }: Mover): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect({ path }, () => {
-      socket.destroy();
-      resolve(true);
-    });
-    socket.once("error", ({ code }: NodeJS.ErrnoException) =>
-      resolve(code !== "ENOENT" && code !== "ECONNREFUSED"),
-    );
-  });
-}
-
 /** Where the monitor map has this member's monitor: `10.0.0.1:3300`. */
 export function monitorEndpoint({ deps, handle }: MemberContext): string | undefined {
   return deps.cephNode.access?.monitors.find(({ name }) => name === handle)?.addresses[0]?.address;
@@ -84,24 +81,25 @@ export function monitorEndpoint({ deps, handle }: MemberContext): string | undef
 export async function obstacleOf(
   cluster: MemberContext,
   mover: Mover,
-  signal: AbortSignal,
+  call: CallOptions,
 ): Promise<string | null> {
   const { type, id, owner } = mover;
   if (owner === "mesh") return null;
   // A newer release may convert the store, and there would be no way back.
   const installed = cluster.deps.versions.ceph.split(".")[0];
-  const other = (await releasesOf(cluster, mover, signal)).find((release) => release !== installed);
+  const other = (await releasesOf(cluster, mover, call)).find((release) => release !== installed);
   if (other !== undefined)
     return `MicroCeph runs Ceph ${other}, and this node has ${installed}: make them the same first`;
-  if (type === "osd") return osdObstacle(cluster, mover, signal);
+  if (type === "osd") return osdObstacle(cluster, mover, call);
   if (id !== cluster.handle)
-    return `Ceph knows this member as ${cluster.handle}: replace it with \`microceph enable ${type}\``;
+    return `Ceph knows this member as ${cluster.handle}: ${type === "mon" ? "once other hosts have monitors, stop it, `ceph mon remove` it and" : "stop it and"} run \`microceph enable ${type}\``;
   const stop = `stop it first: snap stop --disable microceph.${type}`;
   if (type === "mon") {
     const endpoint = monitorEndpoint(cluster);
     if (endpoint === undefined || !cluster.mayHaveMonitor) return "it was taken out of the monitor map";
     if (!cluster.deps.cephNode.deps.hasAddress(hostOf(endpoint))) return `${endpoint} is not on this host`;
-    if (await answersAt(endpoint)) return stop;
+    const isNeeded = (cluster.deps.cephNode.access?.monitors.length ?? 0) < 3;
+    if (await answersAt(endpoint)) return isNeeded ? `${stop} (Ceph has no quorum until it has moved)` : stop;
   }
   return (await runsThere(mover)) ? stop : null;
 }
@@ -109,19 +107,15 @@ export async function obstacleOf(
 async function releasesOf(
   cluster: MemberContext,
   { type, theirs }: Mover,
-  signal: AbortSignal,
+  call: CallOptions,
 ): Promise<string[]> {
   // While a monitor is stopped, the others may have no quorum to answer.
   if (type === "mon") return (await readFileIfPresent(join(theirs, "min_mon_release")))?.match(/\d+/g) ?? [];
-  const { overall } = versions.parse(await commandsOf(cluster).run(["versions"], { signal }));
+  const { overall } = versions.parse(await commandsOf(cluster).run(["versions"], call));
   return Object.keys(overall).flatMap((text) => /version (\d+)\./.exec(text)?.[1] ?? []);
 }
 
-async function osdObstacle(
-  cluster: MemberContext,
-  mover: Mover,
-  signal: AbortSignal,
-): Promise<string | null> {
+async function osdObstacle(cluster: MemberContext, mover: Mover, call: CallOptions): Promise<string | null> {
   const { theirs, ours, owner } = mover;
   if (owner === "interrupted" && !(await exists(join(theirs, fencedMarker))))
     return "MicroCeph has not finished making it";
@@ -130,8 +124,8 @@ async function osdObstacle(
   if ((await exists(ours)) && !(await shareStore(mover))) return `${ours} holds something else`;
   const ceph = commandsOf(cluster);
   const [dump, tree, { label }] = await Promise.all([
-    ceph.osdDump({ signal }),
-    ceph.osdTree({ signal }),
+    ceph.osdDump(call),
+    ceph.osdTree(call),
     identifyStore(join(theirs, "block")),
   ]);
   const isIt = ({ id }: { readonly id: number }): boolean => String(id) === mover.id;
@@ -140,7 +134,7 @@ async function osdObstacle(
   const host = tree.osds.find(isIt)?.host;
   return host === cluster.handle
     ? null
-    : `CRUSH has it below ${host}, not ${cluster.handle}: its data would move`;
+    : `CRUSH has it below ${host}, not ${cluster.handle}: its data would move. If that is this host: ceph osd crush rename-bucket ${host} ${cluster.handle}`;
 }
 
 export async function planMoves(
@@ -153,7 +147,10 @@ export async function planMoves(
     movers.map(async (one) => ({
       daemon: one.name,
       owner: one.owner,
-      obstacle: await obstacleOf(cluster, one, signal),
+      obstacle: await obstacleOf(cluster, one, { signal, deadlineMs: planMs }).catch((error: unknown) => {
+        if (!isUnanswered(error)) throw error;
+        return "Ceph's monitors do not answer: move in, or start, those that are stopped";
+      }),
     })),
   );
 }

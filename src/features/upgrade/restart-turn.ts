@@ -15,6 +15,7 @@ export const rollingKinds = {
   keys: "cluster.rotate-keys",
   config: "config.change",
   networks: "cluster.networks",
+  move: "cluster.move-in",
 } as const;
 const rollingJobs: readonly string[] = Object.values(rollingKinds);
 const askMs = 10_000;
