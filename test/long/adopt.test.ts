@@ -60,6 +60,9 @@ labSuite("a Ceph that somebody else made", () => {
       lab.disk("n3", "1G").then((disks) => byHand("n3", "osd", "3", ...disks)),
     ]);
     await lab.waitFor("three OSDs", async () => (await ceph("osd stat")).includes("3 up"), minutes(1));
+    // MicroCeph stores the first host's address with the prefix.
+    for (const kind of ["public", "cluster"])
+      await ceph(`config set global ${kind}_network ${hosts[0]?.ip}/24`);
     // Our planner would take a host without a zone out of this rack.
     await ceph("osd crush add-bucket az.east rack root=default");
     await ceph("osd crush move n1 rack=az.east");
@@ -107,6 +110,8 @@ labSuite("a Ceph that somebody else made", () => {
   it("moves an OSD and a monitor in, and back with what they stored meanwhile", async () => {
     expect(await moveIn("n1")).toMatch(/move-in osd\.1.*snap stop --disable microceph\.mon/s);
     await expect(moveIn("n1", "mon.n1")).rejects.toThrow("stop it first");
+    // As after a refresh of the snap.
+    await lab.run("n1", ["rm", `${root}/current/run/ceph-osd.1.asok`]);
     await moveIn("n1", "osd.1");
     await byHand("n1", "stop", "mon", "n1");
     await moveIn("n1", "mon.n1");

@@ -1,6 +1,7 @@
 import { isCephKey, keyOf } from "../../ceph/config/keyring.ts";
 import { hostOf } from "../../ceph/plan/moves.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import { subnetOf } from "../../mesh/membership/cidr.ts";
 import { untilCephAnswers } from "../../node/ceph-wait.ts";
 import { defineJob, type NodeWork } from "../../node/define-job.ts";
 import { addressIn } from "../../node/interface-facts.ts";
@@ -15,6 +16,12 @@ export function adminKeyIn(text: string): string {
   const key = keyOf(text, "client.admin") ?? text.trim();
   if (isCephKey(key)) return key;
   throw new MicrocephError("USAGE", "that is neither a cephx key nor a keyring with client.admin");
+}
+
+/** Networks as Ceph takes them, in our form. MicroCeph stores its first host's address with the prefix: 10.0.0.7/24. */
+export function subnetsIn(list: string | undefined): string | undefined {
+  const parts = list?.match(/[^\s,;]+/g)?.map((part) => subnetOf(part)?.text ?? part);
+  return parts && [...new Set(parts)].join(",");
 }
 
 /** The job of `cluster adopt`. A refusal leaves this node fresh. */
@@ -44,12 +51,12 @@ async function foundFor(request: AdoptRequest, tools: NodeWork): Promise<MemberC
   const shared = monitors.flatMap(({ addresses }) =>
     addresses.flatMap(({ address }) => networkOf(daemon, hostOf(address)) ?? []),
   );
-  const publicNetwork = request.publicNetwork ?? seen.publicNetwork ?? shared[0];
+  const publicNetwork = subnetsIn(request.publicNetwork ?? seen.publicNetwork) ?? shared[0];
   if (publicNetwork === undefined)
     throw refusal("no monitor is in a subnet of this node: give --public-network");
-  checkHost(daemon, { ...request, publicNetwork });
+  checkHost(daemon, { ...request, publicNetwork, clusterNetwork: subnetsIn(request.clusterNetwork) });
   // Our ceph.conf names both networks, and wins over the monitors' database: OSDs of ours must replicate where theirs do.
-  const clusterNetwork = request.clusterNetwork ?? seen.clusterNetwork;
+  const clusterNetwork = subnetsIn(request.clusterNetwork ?? seen.clusterNetwork);
   const outside = seen.replication.find(
     (address) => addressIn([address], clusterNetwork ?? publicNetwork) === null,
   );
