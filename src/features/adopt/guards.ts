@@ -5,9 +5,11 @@ import { decidedMonitors } from "../../control/ceph-planner.ts";
 import { isGuest } from "../../control/origin.ts";
 import { placedDaemons } from "../../control/placed-daemons.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import type { PeerId } from "../../ids/ids.ts";
 import type { Call } from "../../node/call.ts";
 import type { Guards } from "../../node/feature.ts";
 import { namedMembers, osdHosts } from "../../node/member/cluster-report.ts";
+import type { MemberContext } from "../../node/member/member-context.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 
@@ -27,15 +29,29 @@ const ownOsd = asGuest<{ readonly osdid: number }>(async ({ osdid }, { cluster, 
   return osd !== undefined && !osdHosts(cluster).has(osd.uuid) && `no member runs osd.${osdid}`;
 });
 
+/** Only the member can give back a manager or metadata server that has moved in: it has the daemon's directory. */
+function movedIn({ journal, document }: MemberContext, peer: PeerId, handle: string): string | false {
+  const placed = placedDaemons(journal.entries()).filter((one) => one.handle === handle);
+  const moved = document
+    .view()
+    .nodes[peer]?.services.find(
+      (type) => (type === "mgr" || type === "mds") && !placed.some((one) => one.type === type),
+    );
+  return (
+    moved !== undefined && `first run \`microceph cluster move-in ${moved}.${handle} --back\` on ${handle}`
+  );
+}
+
 /** A removal takes all that bears the member's name, whoever made it. */
 const emptyMember = asGuest<{ readonly node: string; readonly revoke: boolean }>(
   async ({ node, revoke }, { cluster, signal }) => {
     if (revoke) return "replacing its keys needs the take-over";
-    const { handle } = resolveNode(node, namedMembers(cluster));
+    const { id, handle, alive } = resolveNode(node, namedMembers(cluster));
     const ceph = commandsOf(cluster);
     const [{ monitors }, { osds }] = await Promise.all([ceph.monMap({ signal }), ceph.osdTree({ signal })]);
     const isUsed = monitors.some(({ name }) => name === handle) || osds.some(({ host }) => host === handle);
-    return isUsed && `remove the monitor and the OSDs of ${handle} first`;
+    if (isUsed) return `remove the monitor and the OSDs of ${handle} first`;
+    return alive && movedIn(cluster, id, handle);
   },
 );
 
@@ -96,9 +112,9 @@ export const guestGuards: Guards = {
     }
     return false;
   }),
-  reset: asGuest(
-    async (_, { cluster }) =>
-      (await storeFsid(cluster.deps.cephNode.deps, cluster.handle)) !== undefined &&
-      "a reset would delete one of its monitors",
+  reset: asGuest(async (_, { cluster }) =>
+    (await storeFsid(cluster.deps.cephNode.deps, cluster.handle)) !== undefined
+      ? "a reset would delete one of its monitors"
+      : movedIn(cluster, cluster.self, cluster.handle),
   ),
 };

@@ -6,6 +6,7 @@ import { isOurRack, rackOf } from "../../ceph/plan/topology.ts";
 import { countedSpec } from "../../control/counted-spec.ts";
 import { kinds } from "../../control/decisions.ts";
 import { isGuest } from "../../control/origin.ts";
+import { placedDaemons } from "../../control/placed-daemons.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { DecisionWait } from "../../node/decision-wait.ts";
 import { type CephWork, defineJob } from "../../node/define-job.ts";
@@ -13,7 +14,9 @@ import { namedMembers, osdHosts } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { finishOn } from "../../node/member-job.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
+import { untilTurn } from "../upgrade/restart-turn.ts";
 import type { TakeOverPlan } from "./contract.ts";
+import { servicesOfOthers } from "./other-services.ts";
 import { adoptRoutes } from "./routes.ts";
 
 const callMs = 20_000;
@@ -61,11 +64,14 @@ async function inspect(cluster: MemberContext, signal: AbortSignal) {
 export async function planTakeOver(cluster: MemberContext, signal: AbortSignal): Promise<TakeOverPlan> {
   if (!isGuest(cluster.journal.entries())) return { obstacles: [], steps: [] };
   const { members, obstacles, monitors } = await inspect(cluster, signal);
+  const map = await commandsOf(cluster).run(["service", "dump"], { deadlineMs: callMs, signal });
+  const others = servicesOfOthers(map, placedDaemons(cluster.journal.entries()));
   const steps = [
     `the cluster keeps the number of monitors at ${quorumSize(members.length)} (now ${monitors.length}), and replaces lost ones`,
     "it places managers and metadata servers, and sets the capabilities of their keys",
     ...members.flatMap(({ name, zone }) => (zone === null ? [] : `it keeps ${name} in the zone ${zone}`)),
     "it adjusts rules named microceph_auto_*, CRUSH's tries and, unless you set it, the default number of copies",
+    ...others.map((name) => `it does not run ${name}: replace that before you remove what runs it`),
     "no daemon can move back to MicroCeph",
   ];
   return { obstacles, steps };
@@ -80,6 +86,8 @@ export const takeOverJob = defineJob({
     const { cluster, daemon, signal } = tools;
     const { journal } = cluster;
     if (!journal.entries().some(({ kind }) => kind === kinds.takeOver) && isGuest(journal.entries())) {
+      // A daemon may be on its way back.
+      await untilTurn(daemon, tools);
       const seen = await inspect(cluster, signal);
       if (seen.obstacles.length > 0) throw new MicrocephError("CEPH_NOT_OURS", seen.obstacles.join("; "));
       const { holder } = cluster.quorum.report();

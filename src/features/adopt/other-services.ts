@@ -1,0 +1,22 @@
+import { z } from "zod";
+
+const daemon = z.object({ metadata: z.object({ id: z.string().max(300), hostname: z.string().max(300) }) });
+const serviceMap = z.object({
+  services: z.record(z.string().max(64), z.object({ daemons: z.record(z.string(), z.unknown()) })),
+});
+
+/** Gateways and mirrors in the answer of `ceph service dump` that the cluster did not place: `rgw on n1`. */
+export function servicesOfOthers(
+  answer: unknown,
+  placed: readonly { readonly type: string; readonly handle: string }[],
+): string[] {
+  const { services } = serviceMap.parse(answer);
+  const names = ["rgw", "rbd-mirror", "cephfs-mirror"].flatMap((type) => {
+    const ours = placed.flatMap((one) => (one.type === type ? [one.handle, `${type}.${one.handle}`] : []));
+    // Beside the daemons stands a summary.
+    return Object.values(services[type]?.daemons ?? {})
+      .flatMap((one) => daemon.safeParse(one).data?.metadata ?? [])
+      .flatMap(({ id, hostname }) => (ours.includes(id) ? [] : `${type} on ${hostname}`));
+  });
+  return [...new Set(names)];
+}
