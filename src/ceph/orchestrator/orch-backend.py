@@ -111,8 +111,6 @@ class Backend(Changes):
                 state, why = DaemonDescriptionStatus.error, "Ceph does not see it"
             elif kind in listening and host not in listening[kind]:
                 state, why = DaemonDescriptionStatus.error, "it takes no connection"
-            elif kind == "cephfs-mirror":
-                state, why = DaemonDescriptionStatus.unknown, "microceph replication status cephfs tells of it"
             else:
                 state, why = DaemonDescriptionStatus.running, "running"
             service = self._name(kind) if kind in _with_names else kind
@@ -166,8 +164,7 @@ class Backend(Changes):
             "mon": [one["name"] for one in quorum["monmap"]["mons"] if one["rank"] in quorum["quorum"]],
             "mgr": [manager["active_name"], *(one["name"] for one in manager["standbys"])],
             "mds": [*serving, *(one["name"] for one in fs["standbys"])],
-            "rgw": _told(services, "rgw"),
-            "rbd-mirror": _told(services, "rbd-mirror"),
+            **{kind: _told(services, kind) for kind in ("rgw", "rbd-mirror", "cephfs-mirror")},
         }
 
     @handle_orch_error
@@ -208,6 +205,10 @@ class Backend(Changes):
             f"{len(steps)} daemons do not run what is installed: microceph cluster upgrade run" if steps else ""
         )
         return status
+
+    @handle_orch_error
+    def upgrade_start(self, *_: Any, **__: Any) -> str:
+        raise OrchestratorError("install the new packages on every member, then: microceph cluster upgrade run")
 
     def _service(self, kind: str, name: str, told: Optional[dict], size: int, running: int) -> ServiceDescription:
         wanted = (told or {}).get("wanted")

@@ -7,7 +7,7 @@ cannot be said to it is refused with the command that helps, rather than half do
 import json
 import re
 from inspect import signature
-from typing import Any, List, Optional
+from typing import Any, Dict, List, Tuple
 from urllib.parse import quote
 
 from ceph.deployment.drive_group import DriveGroupSpec
@@ -18,6 +18,7 @@ from orchestrator import HostSpec, Orchestrator, OrchestratorError, handle_orch_
 from .client import Client
 
 _named = ("rgw", "ingress")
+_unknown_to_osds = ("osds_per_device", "crush_device_class", "block_db_size", "block_wal_size")
 
 
 class Changes(Orchestrator):
@@ -46,7 +47,21 @@ class Changes(Orchestrator):
         mirrors = [spec for spec in meant if getattr(spec, "service_type", None) == "cephfs-mirror"]
         said = raise_if_exception(super().apply([spec for spec in meant if spec not in mirrors]))
         said += [self._apply(spec, self._where(spec.placement)) for spec in mirrors]
+        said += [f"{spec.service_name()} is unmanaged: nothing changes" for spec in specs if spec not in meant]
         return [line for one in said for line in (one if isinstance(one, list) else [one])]
+
+    @handle_orch_error
+    def plan(self, specs: Any) -> list:
+        """The disks that `--dry-run` shows."""
+        if any(getattr(spec, "service_type", None) != "osd" for spec in specs):
+            raise OrchestratorError("only OSDs have a dry run; nothing has changed")
+        rows = []
+        for spec in specs:
+            for host, data, fast in [] if spec.unmanaged else self._chosen(spec):
+                beside = {"block_db": fast.get("dbdev", "-"), "block_wal": fast.get("waldev", "-")}
+                made = {"osdspec": spec.service_id, "data": [{"data": path, **beside} for path in data]}
+                rows.append({"service_type": "osd", "data": {host: [made]}})
+        return rows
 
     # Hosts
 
@@ -68,15 +83,20 @@ class Changes(Orchestrator):
 
     @handle_orch_error
     def enter_host_maintenance(self, hostname: str, force: bool = False, *_: Any, **__: Any) -> str:
-        return self._maintenance(hostname, {"status": "maintenance", "force": force})
+        return f"Maintenance of {hostname}: {self._maintenance(hostname, status='maintenance', force=force)}"
 
     @handle_orch_error
     def exit_host_maintenance(self, hostname: str, *_: Any, **__: Any) -> str:
-        return self._maintenance(hostname, {"status": "non-maintenance"})
+        return f"End of maintenance of {hostname}: {self._maintenance(hostname, status='non-maintenance')}"
 
-    def _maintenance(self, host: str, body: dict) -> str:
-        said = self._client.begin("PUT", f"/1.0/ops/maintenance/{quote(host, safe='')}", body)
-        return f"{'Maintenance' if body['status'] == 'maintenance' else 'End of maintenance'} of {host}: {said}"
+    @handle_orch_error
+    def host_ok_to_stop(self, hostname: str) -> str:
+        self._maintenance(hostname, status="maintenance", check_only=True)
+        return f"Ceph can do without {hostname}"
+
+    def _maintenance(self, host: str, **body: Any) -> str:
+        # Whoever is told that it succeeded switches the host off.
+        return self._client.begin("PUT", f"/1.0/ops/maintenance/{quote(host, safe='')}", body, to_end=True)
 
     # The dashboard offers none of the above to whoever lacks these.
 
@@ -115,9 +135,12 @@ class Changes(Orchestrator):
     def apply_drivegroups(self, specs: List[DriveGroupSpec]) -> List[str]:
         return [line for spec in specs for line in self._add_osds(spec)]
 
-    def _add_osds(self, spec: DriveGroupSpec) -> List[str]:
-        """On the disks that are there now. Disks that come later are for whoever puts them in."""
-        said = []
+    def _chosen(self, spec: DriveGroupSpec) -> List[Tuple[str, List[str], Dict[str, str]]]:
+        """Each host with its data disks and its devices for DB and WAL, of the disks that are there now."""
+        unknown = [key for key in _unknown_to_osds if getattr(spec, key, None) not in (None, "", 1)]
+        if unknown:
+            raise OrchestratorError(f"OSDs are made without {', '.join(unknown)}: microceph disk add --help")
+        found = []
         disks = {host.name: host.devices.devices for host in self._inventory()}
         osds = [daemon.hostname for daemon in self._daemons() if daemon.daemon_type == "osd"]
         for host in spec.placement.filter_matching_hostspecs(self._hosts()):
@@ -126,21 +149,25 @@ class Changes(Orchestrator):
             named = spec.data_devices.paths if spec.data_devices else []
             data = [device.path for device in named or chosen.data_devices()]
             fast = {"dbdev": chosen.db_devices(), "waldev": chosen.wal_devices()}
-            if not data:
-                said.append(f"{host}: no available disk matches (ceph orch device ls)")
-                continue
             if any(fast.values()) and len(data) > 1:
                 raise OrchestratorError(
                     "databases of several OSDs are placed by: microceph disk add --osd-match … --db-match …"
                 )
-            for osd in [] if any(fast.values()) else self._vacant(host)[: len(data)]:
+            found.append((host, data, {key: devices[0].path for key, devices in fast.items() if devices}))
+        return found
+
+    def _add_osds(self, spec: DriveGroupSpec) -> List[str]:
+        said = []
+        for host, data, fast in self._chosen(spec):
+            if not data:
+                said.append(f"{host}: no available disk matches (ceph orch device ls)")
+            for osd in [] if fast else self._vacant(host)[: len(data)]:
                 body = {"path": data.pop(0), "encrypt": bool(spec.encrypted)}
                 begun = self._client.begin("POST", f"/1.0/disks/{osd}/replace", body, host)
                 said.append(f"{host}: osd.{osd} on {body['path']}: {begun}")
             if not data:
                 continue
-            body = {"path": data, "encrypt": bool(spec.encrypted)}
-            body.update({key: found[0].path for key, found in fast.items() if found})
+            body = {"path": data, "encrypt": bool(spec.encrypted), **fast}
             said.append(f"{host}: OSDs on {', '.join(data)}: {self._client.begin('POST', '/1.0/disks', body, host)}")
         return said or ["No member matches the placement"]
 
@@ -164,18 +191,24 @@ class Changes(Orchestrator):
         asked = signature(Orchestrator.remove_osds).bind(self, *args, **kwargs).arguments
         if asked.get("no_destroy"):
             raise OrchestratorError("a removed OSD's disk is always erased; ceph orch daemon stop keeps it")
+        osds = _numbers(asked["osd_ids"])
+        # cephadm leaves such a disk as it is, and it may hold the last copy. microcephd itself refuses to replace a
+        # running OSD that holds data.
+        running = {one["osd"] for one in self._module.get("osd_map")["osds"] if one["up"]}
+        if asked.get("force") and not asked.get("zap") and not (asked.get("replace") and running.issuperset(osds)):
+            raise OrchestratorError("--force erases the disk before its data has moved: add --zap to confirm that")
         method, verb = ("POST", "/vacate") if asked.get("replace") else ("DELETE", "")
         body = {"bypass_safety_checks": bool(asked.get("force"))}
         return "\n".join(
-            f"Removal of osd.{osd}: {self._client.begin(method, f'/1.0/disks/{int(osd)}{verb}', body)}"
-            for osd in asked["osd_ids"]
+            f"Removal of osd.{osd}, which erases its disk: {self._client.begin(method, f'/1.0/disks/{osd}{verb}', body)}"
+            for osd in osds
         )
 
     @handle_orch_error
     def stop_remove_osds(self, osd_ids: List[str]) -> str:
-        for osd in osd_ids:
-            self._client.ask("POST", f"/1.0/disks/{int(osd)}/remove/cancel", {})
-        return "They stay"
+        for osd in _numbers(osd_ids):
+            self._client.ask("POST", f"/1.0/disks/{osd}/remove/cancel", {})
+        return f"Stopped the removal of {', '.join(osd_ids)}"
 
     # Services
 
@@ -268,7 +301,7 @@ class Changes(Orchestrator):
             return "Metadata servers stay: they serve every file system"
         if kind not in ("rgw", "ingress", "rbd-mirror", "cephfs-mirror", "nfs"):
             raise OrchestratorError(f"{service_name} cannot be removed")
-        if kind in _named and service_name != self._name(kind):
+        if kind != "nfs" and service_name != (self._name(kind) if kind in _named else kind):
             raise OrchestratorError(f"there is no service {service_name} (ceph orch ls)")
         named = {"cluster_id": service_name.partition(".")[2]} if kind == "nfs" else {}
         return f"{service_name}: {self._client.begin('DELETE', f'/1.0/services/{kind}', {'all': True, **named})}"
@@ -296,3 +329,10 @@ class Changes(Orchestrator):
             raise OrchestratorError(f"{action} is not for a whole service; it takes restart, or ceph orch rm")
         begun = self._client.begin("POST", "/1.0/cluster/restart", {"service": service_name.split(".")[0]})
         return [f"Restart of {service_name}, one daemon at a time: {begun}"]
+
+
+def _numbers(osds: List[str]) -> List[int]:
+    for osd in osds:
+        if not re.fullmatch(r"(osd\.)?[0-9]+", str(osd)):
+            raise OrchestratorError(f"{osd} names no OSD: give its number (ceph osd tree)")
+    return [int(str(osd).split(".")[-1]) for osd in osds]

@@ -4,7 +4,7 @@ import http.client
 import json
 import os
 import socket
-from typing import Any, Optional
+from typing import Any, List, Optional
 from urllib.parse import quote
 
 from orchestrator import OrchestratorError
@@ -13,6 +13,8 @@ from orchestrator import OrchestratorError
 _answer = 15
 # In which most of what is refused has been refused; what lasts longer goes on by itself.
 _refusal = 3
+# So many times that for what must have ended before the caller goes on.
+_rounds = 15
 
 
 class _Connection(http.client.HTTPConnection):
@@ -50,13 +52,30 @@ class Client:
             raise OrchestratorError(f"{reply['error']} ({said['code']}). {said['remedy']}")
         return reply["metadata"]
 
-    def begin(self, method: str, path: str, body: dict, target: Optional[str] = None) -> str:
-        """Begin what lasts. Raises OrchestratorError if it fails at once. Returns how it goes, for people."""
+    def begin(self, method: str, path: str, body: dict, target: Optional[str] = None, to_end: bool = False) -> str:
+        """Begin a job; returns how it goes. Raises OrchestratorError if it fails at once, or misses `to_end`."""
         job = self.ask(method, path, body, target)
         wait = f"/1.0/jobs/{quote(job['id'], safe='')}/wait?timeout={_refusal}"
-        job = self.ask("GET", wait, None, target)
-        if job["state"] == "failure":
-            raise OrchestratorError(f"{job['error']['message']} ({job['error']['code']})")
-        if job["state"] == "success":
+        for _ in range(_rounds if to_end else 1):
+            job = self.ask("GET", wait, None, target)
+            if job["state"] == "running":
+                continue
+            if _faults(job):
+                raise OrchestratorError("; ".join(_faults(job)))
             return "done"
-        return f"begun, see: microceph jobs show {job['id']} --target {target or self._host}"
+        see = f"see: microceph jobs show {job['id']} --target {target or self._host}"
+        if to_end:
+            raise OrchestratorError(f"not done yet, {see}")
+        return f"begun, {see}"
+
+
+def _faults(job: dict) -> List[str]:
+    """As in MicroCeph, a refused disk or maintenance is a job that succeeds, with the refusal in its result."""
+    result = job["result"]
+    if job["state"] == "failure":
+        return [f"{job['error']['message']} ({job['error']['code']})"]
+    if job["kind"] == "disk.add":
+        return [f"{disk['path']}: {disk['error']}" for disk in result["report"] if disk["report"] == "Failure"]
+    if job["kind"] == "cluster.maintenance" and not result["done"]:
+        return [step["error"] for step in result["steps"] if step["error"]]
+    return []

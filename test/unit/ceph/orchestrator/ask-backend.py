@@ -1,0 +1,61 @@
+"""Evaluates one call of our backend on Ceph's own classes: ask-backend.py CALL JOBS.
+
+JOBS are the states that a job goes through, of which the last one stays. Prints the answer and the changes requested.
+"""
+
+import json
+import sys
+from types import ModuleType, SimpleNamespace
+
+# Only a running manager has this one.
+sys.modules["ceph_module"] = ModuleType("ceph_module")
+for base in ("PyOSDMap", "PyOSDMapIncremental", "PyCRUSH", "MgrStandbyModule", "MgrModule"):
+    setattr(sys.modules["ceph_module"], f"Base{base}", type(base, (), {}))
+
+from ceph.deployment.service_spec import ServiceSpec  # noqa: E402
+from microceph.backend import Backend  # noqa: E402
+from orchestrator import OrchestratorError, raise_if_exception  # noqa: E402
+from orchestrator.module import preview_table_osd  # noqa: E402, F401
+
+jobs = [{"id": "j", "kind": "", "state": "success", "result": None, **job} for job in json.loads(sys.argv[2])]
+members = [{"name": "n1", "handle": "n1", "presence": "alive", "zone": None, "addresses": []}]
+disk = {"device": "/dev/vdb", "sizeBytes": 2**33, "available": True, "reasons": []}
+disk.update(rotational=True, model="", vendor="", byId=None)
+mirror = {"service": "cephfs-mirror", "location": "n1"}
+answers = {
+    "/1.0/mesh": {"members": members},
+    "/1.0/status": {"members": members, "services": [mirror], "disks": []},
+    "/1.0/disks/inventory": [{"location": "n1", "disks": [disk]}],
+}
+maps = {
+    "osd_map": {"osds": [{"osd": 1, "up": 1}, {"osd": 2, "up": 0}]},
+    "osd_map_tree": {"nodes": []},
+    "fs_map": {"filesystems": [], "standbys": []},
+    "mgr_map": {"active_name": "n1", "standbys": []},
+    "service_map": {"services": {"cephfs-mirror": {"daemons": {"4711": {"metadata": {"id": "n1"}}}}}},
+    "mon_status": {"json": '{"monmap": {"mons": []}}'},
+}
+changes = []
+
+
+def ask(method, path, *_):
+    if method != "GET":
+        changes.append(f"{method} {path}")
+        return {"id": "j"}
+    if path.startswith("/1.0/jobs/"):
+        return jobs.pop(0) if len(jobs) > 1 else jobs[0]
+    return answers[path]
+
+
+def all_disks(**more):
+    place = {"service_type": "osd", "service_id": "all", "placement": {"host_pattern": "*"}}
+    return ServiceSpec.from_json({**place, "spec": {"data_devices": {"all": True}, **more}})
+
+
+orch = Backend(SimpleNamespace(get_mgr_id=lambda: "n1", get=maps.get, get_store=lambda _: None))
+orch._client.ask = ask
+try:
+    answer = eval(sys.argv[1])
+    print(json.dumps({"said": answer if isinstance(answer, str) else raise_if_exception(answer), "changes": changes}))
+except OrchestratorError as error:
+    print(json.dumps({"refused": str(error), "changes": changes}))

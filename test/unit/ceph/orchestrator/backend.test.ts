@@ -1,0 +1,78 @@
+// What `ceph orch` answers, on Ceph's own Python classes and canned replies of the API.
+import { execFile } from "node:child_process";
+import { existsSync } from "node:fs";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { cephPaths } from "../../../../src/ceph/config/ceph-paths.ts";
+import { prepareManagerModules } from "../../../../src/ceph/orchestrator/manager-modules.ts";
+import { handle } from "../../../../src/ids/ids.ts";
+
+const system = "/usr/share/ceph/mgr";
+const has = (words: string): unknown => expect.stringContaining(words);
+
+describe.skipIf(!existsSync(system))("ceph orch", { timeout: 120_000 }, () => {
+  let folder = "";
+  beforeAll(async () => {
+    folder = await mkdtemp(join(tmpdir(), "orch-backend-"));
+    await prepareManagerModules(cephPaths(folder), handle("n1"));
+  });
+  afterAll(() => rm(folder, { recursive: true }));
+
+  async function answer(call: string, jobs: readonly object[] = [{}]): Promise<unknown> {
+    const env = { PYTHONPATH: `${folder}/data/mgr/ceph-n1/modules:${system}`, PYTHONPYCACHEPREFIX: folder };
+    const args = [join(import.meta.dirname, "ask-backend.py"), call, JSON.stringify(jobs)];
+    return JSON.parse((await promisify(execFile)("/usr/bin/python3", args, { env })).stdout);
+  }
+
+  const running = { state: "running" };
+  const checked = (done: boolean): object => ({
+    kind: "cluster.maintenance",
+    result: { done, steps: [{ error: "not safe" }] },
+  });
+
+  it.each([
+    ["refused", [running, checked(false)], { refused: "not safe" }],
+    ["forced", [checked(true)], { said: has("done") }],
+    ["unfinished", [running], { refused: has("not done yet") }],
+  ])("reports maintenance that is %s", async (_, jobs, expected) => {
+    expect(await answer("orch.enter_host_maintenance('n1')", jobs)).toMatchObject(expected);
+  });
+
+  it("reports a disk that was refused", async () => {
+    const report = [{ path: "/dev/vdb", report: "Failure", error: "is mounted" }];
+    expect(
+      await answer("orch.create_osds(all_disks())", [{ kind: "disk.add", result: { report } }]),
+    ).toMatchObject({ refused: "/dev/vdb: is mounted" });
+  });
+
+  it.each([
+    ["remove_osds(['1'], force=True)", "--zap"],
+    ["remove_osds(['2'], force=True, replace=True)", "--zap"],
+    ["remove_osds(['1', 'n1'])", "n1 names no OSD"],
+    ["create_osds(all_disks(osds_per_device=2))", "osds_per_device"],
+    ["remove_service('rbd-mirror.n1')", "there is no service"],
+  ])("changes nothing for %s", async (call, words) => {
+    expect(await answer(`orch.${call}`)).toEqual({ refused: has(words), changes: [] });
+  });
+
+  it("removes an OSD by force with --zap, and says that it erases the disk", async () => {
+    expect(await answer("orch.remove_osds(['osd.2'], force=True, zap=True)")).toEqual({
+      said: has("erases"),
+      changes: ["DELETE /1.0/disks/2"],
+    });
+  });
+
+  it("shows the disks of a dry run", async () => {
+    expect(await answer("preview_table_osd(orch.plan([all_disks()]).result)")).toEqual({
+      said: expect.stringMatching(/n1 .*\/dev\/vdb/),
+      changes: [],
+    });
+  });
+
+  it("sees that cephfs-mirror runs", async () => {
+    expect(await answer("orch.list_daemons().result[0].status_desc")).toMatchObject({ said: "running" });
+  });
+});
