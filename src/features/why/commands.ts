@@ -5,6 +5,7 @@ import type { Table } from "../../cli/render/table.ts";
 import { line, moment } from "../../cli/render/words.ts";
 import { type Format, formats, Session } from "../../cli/session.ts";
 import type { ClusterPlan, Decision, Explanation } from "./contract.ts";
+import { shownSubject } from "./shown-subject.ts";
 
 /** `microceph explain`, `plan` and `history` */
 export function addWhyCommands(program: Command, io: CliIo): void {
@@ -22,7 +23,7 @@ export function addWhyCommands(program: Command, io: CliIo): void {
   program
     .command("history")
     .description("List what was decided, when, why and by whom")
-    .argument("[name]", "only about a member, osd.3 or mon.n1")
+    .argument("[name]", "only about a member, osd.3, mon.n1 or rgw")
     .option("--limit <n>", "number of decisions, the newest (50)", numberFromOne)
     .addOption(new Option("-f <format>", "short for --format").choices(formats))
     .action(
@@ -63,7 +64,7 @@ function planText({ holder, open, planned }: ClusterPlan): string {
     ),
   );
   const plans = planned.flatMap(({ subject, reasons }) =>
-    reasons.map((reason) => line(`  ${subject === "seats" ? "mon" : subject}: ${reason}`)),
+    reasons.map((reason) => line(`  ${shownSubject(subject)}: ${reason}`)),
   );
   return [
     line(`${holder} decides.`),

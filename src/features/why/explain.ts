@@ -1,5 +1,6 @@
 import type { CrushRule, Pool } from "../../ceph/command/commands.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import { closest } from "../../ids/closest.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import { configuredDisks, namedMembers, presenceOf } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
@@ -8,6 +9,7 @@ import { type Nameable, resolveNode } from "../../node/resolve-node.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import { type Explanation, explanation } from "./contract.ts";
 import { type About, daemonDecisions, isOfOsd, lastDecisions, partOf, told } from "./decisions-about.ts";
+import { shownSubject } from "./shown-subject.ts";
 
 const askMs = 8_000;
 const cephMs = 5_000;
@@ -19,6 +21,8 @@ const planned = [
   ...["seats", "departures", "removals", "hosts", "failure-domain", "topology", "pool-profile"],
   ...["rgw", "nfs", "ingress", "rbd-mirror", "cephfs-mirror"],
 ];
+
+const daemonTypes = ["mon", "mgr", "mds", "rgw", "nfs", "ingress", "rbd-mirror", "cephfs-mirror"];
 
 const isPlanned = (subject: string): boolean => planned.includes(subject) || subject.startsWith("ceph.");
 
@@ -41,7 +45,8 @@ export async function explain(
     : (osdReasons(cluster, subject) ??
       daemonReasons(cluster, subject) ??
       memberReasons(cluster, subject) ??
-      (await poolReasons(cluster, subject, signal)));
+      (await poolReasons(cluster, subject, signal)) ??
+      typeReasons(cluster, subject));
   return reasons === null ? plannedReasons(cluster, holder, subject, signal) : { subject, reasons };
 }
 
@@ -84,13 +89,33 @@ function osdReasons(cluster: MemberContext, subject: string): string[] | null {
 
 /** `mon.n1`: all that was decided about it, the latest last. */
 function daemonReasons(cluster: MemberContext, subject: string): string[] | null {
-  const [, type, on] = /^(mon|mgr|mds|rgw|nfs|ingress|rbd-mirror|cephfs-mirror)\.(.+)$/.exec(subject) ?? [];
-  if (type === undefined || on === undefined) return null;
+  const [, type = "", on = ""] = /^([a-z-]+)\.(.+)$/.exec(subject) ?? [];
+  if (!daemonTypes.includes(type)) return null;
   const member = memberNamed(on, namedMembers(cluster));
   if (member === undefined) return null;
   const decisions = daemonDecisions(cluster.journal.entries(), member, type);
   if (decisions.length === 0) return [`no ${type} was ever placed on ${member.name}`];
   return decisions.slice(-latest).map(told);
+}
+
+/** `mgr`, `mds`: the last decision about each of them. */
+function typeReasons(cluster: MemberContext, type: string): string[] | null {
+  if (!daemonTypes.includes(type)) return null;
+  const entries = cluster.journal.entries().filter(({ state }) => state !== "abandoned");
+  return namedMembers(cluster).flatMap((member) =>
+    daemonDecisions(entries, member, type).slice(-1).map(told),
+  );
+}
+
+/** `; did you mean osd.3?`, or nothing. */
+function suggestion(cluster: MemberContext, subject: string): string {
+  const members = namedMembers(cluster).map(({ name }) => name);
+  const near = closest(/^\d+$/.test(subject) ? `osd.${subject}` : subject, [
+    ...members,
+    ...configuredDisks(cluster).map(({ osd }) => `osd.${osd}`),
+    ...daemonTypes.flatMap((type) => [type, ...members.map((name) => `${type}.${name}`)]),
+  ]);
+  return near === undefined ? "" : `; did you mean ${near}?`;
 }
 
 async function poolReasons(
@@ -148,13 +173,16 @@ async function plannedReasons(
   const known = cluster.voter.reasons();
   const reasons = known.get(subject);
   if (reasons === undefined) {
-    const subjects = [...known.keys()].sort().join(", ") || "nothing yet";
+    const subjects = [...known.keys()].map(shownSubject).sort().join(", ") || "nothing yet";
     if (isPlanned(subject)) {
-      throw new MicrocephError("NOT_FOUND", `nothing is planned of ${subject}; what is: ${subjects}`);
+      throw new MicrocephError(
+        "NOT_FOUND",
+        `nothing is planned for ${shownSubject(subject)}; there are plans for: ${subjects}`,
+      );
     }
     throw new MicrocephError(
       "NOT_FOUND",
-      `nothing is called ${subject}: it takes a member, osd.3, mon.n1, a pool or its rule, or what is planned (${subjects})`,
+      `nothing is called ${subject}: it takes a member, osd.3, mon.n1, a pool or its rule, or what is planned (${subjects})${suggestion(cluster, subject)}`,
     );
   }
   return { subject, reasons: [...reasons] };
@@ -178,18 +206,16 @@ export function decisionsOf(cluster: MemberContext, subject: string | undefined)
   if (subject === undefined) return entries;
   const osd = osdNamed(subject);
   if (osd !== null) return entries.filter((entry) => isOfOsd(entry, osd));
-  const [, type, on = subject] = /^([a-z-]+)\.(.+)$/.exec(subject) ?? [];
   const members = namedMembers(cluster);
   const whole = memberNamed(subject, members);
-  const member = whole ?? memberNamed(on, members);
-  if (member === undefined) {
+  if (whole !== undefined) return entries.filter((entry) => partOf(entry, whole) !== undefined);
+  const [, type = "", on] = /^([a-z-]+)(?:\.(.+))?$/.exec(subject) ?? [];
+  const hosts = on === undefined ? members : [memberNamed(on, members) ?? []].flat();
+  if (hosts.length === 0 || ![...daemonTypes, "voter", "member"].includes(type)) {
     throw new MicrocephError(
       "NOT_FOUND",
-      `nothing was decided about ${subject}: it takes a member, osd.3 or mon.n1`,
+      `nothing was decided about ${subject}: it takes a member, osd.3, mon.n1 or rgw${suggestion(cluster, subject)}`,
     );
   }
-  return entries.filter((entry) => {
-    const part = partOf(entry, member);
-    return part !== undefined && (whole !== undefined || part === type);
-  });
+  return entries.filter((entry) => hosts.some((host) => partOf(entry, host) === type));
 }

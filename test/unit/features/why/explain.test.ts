@@ -113,6 +113,24 @@ describe("why something is as it is", () => {
     expect(asked).toEqual(["n2 /1.0/mesh/explain/seats"]);
   });
 
+  it("managers: the last decision about each", async () => {
+    decided(kinds.daemon, { type: "mgr", handle: "n1" }, "mgr.n1 runs");
+    decided(kinds.daemon, { type: "mgr", handle: "n2" }, "mgr.n2 runs");
+    decided(kinds.daemonOut, { type: "mgr", handle: "n2" }, "mgr.n2 is removed");
+    expect(await why("mgr")).toEqual([
+      "2026-12-23 08:11 UTC: mgr.n1 runs",
+      "2026-12-23 08:13 UTC: mgr.n2 is removed",
+    ]);
+  });
+
+  it.each([
+    ["atic", "attic"],
+    ["osd3", "osd.3"],
+    ["3", "osd.3"],
+  ])("%s: the name that was probably meant", async (typed, meant) => {
+    await expect(why(typed)).rejects.toThrow(`did you mean ${meant}?`);
+  });
+
   it("a pool and its rule", () => {
     const pool = { name: "data", size: 3, minSize: 2, crushRule: 4, erasure: false } as Pool;
     const rule: CrushRule = { id: 4, name: "by-host", failureDomain: "host" };
@@ -134,7 +152,9 @@ it("the history is of one thing, or of all", () => {
   expect(of("attic")).toEqual(["monitor", "mgr.n2"]);
   expect(of("mgr.n2")).toEqual(["mgr.n2"]);
   expect(of("osd.3")).toEqual(["osd.3"]);
+  expect(of("mgr")).toEqual(["mgr.n2"]);
   expect(() => of("n9")).toThrow(/n9/);
+  expect(() => of("mom.n1")).toThrow("did you mean mon.n1?");
 });
 
 it("the plan has what is being done, with its trouble, and what is planned", async () => {
