@@ -22,6 +22,8 @@ const names: Readonly<Record<string, Names>> = {
   "mesh approve node": pending,
   "mesh deny node": pending,
   "jobs show id": async (client) => (await client.jobs()).map(({ id }) => id),
+  "jobs cancel id": async (client) =>
+    (await client.jobs()).flatMap(({ id, state }) => (state === "running" ? [id] : [])),
   "explain name": things,
   "history name": things,
   ...{ pool: pools, "pool remove name": pools },

@@ -4,7 +4,7 @@ import type { CliIo } from "../../cli/io.ts";
 import type { Table } from "../../cli/render/table.ts";
 import { line, moment } from "../../cli/render/words.ts";
 import { type Format, formats, Session } from "../../cli/session.ts";
-import { isMicrocephError } from "../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 
 /** `microceph jobs …` */
 export function addJobCommands(program: Command, io: CliIo): void {
@@ -48,10 +48,14 @@ export function addJobCommands(program: Command, io: CliIo): void {
     });
 }
 
-/** Throws NOT_FOUND. */
+/** Throws NOT_FOUND, USAGE. */
 async function jobNamed({ client }: Session, id: string): Promise<Job> {
-  const [job, another] = (await client.jobs()).filter((one) => one.id.startsWith(id));
-  return another === undefined && job !== undefined ? job : client.job({ id });
+  const found = (await client.jobs()).filter((one) => one.id.startsWith(id));
+  // An unset variable of a script must not cancel the only job.
+  if (id === "" || found.length > 1) {
+    throw new MicrocephError("USAGE", `"${id}" is too short to name a job: microceph jobs list`);
+  }
+  return found[0] ?? client.job({ id });
 }
 
 function jobTable(jobs: readonly Job[]): Table {

@@ -106,6 +106,7 @@ describe("why, what next, what happened", () => {
     await api.client.addDisks({ path: "/dev/vdb" });
     const { stdout } = await run(api, "jobs list -f csv");
     expect(stdout).toMatch(/^job-1,disk\.add,/);
+    expect((await run(api, ["jobs", "cancel", ""])).stderr).toContain("too short");
     expect((await run(api, "jobs show job")).stdout).toMatch(/^Job {8}job-1\nKind {7}disk\.add\n/);
   });
 });
