@@ -5,6 +5,7 @@ import type { Table } from "../../cli/render/table.ts";
 import { line, moment } from "../../cli/render/words.ts";
 import { type Format, formats, Session } from "../../cli/session.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
+import { refusalOf } from "./refusal.ts";
 
 /** `microceph jobs …` */
 export function addJobCommands(program: Command, io: CliIo): void {
@@ -50,20 +51,19 @@ export function addJobCommands(program: Command, io: CliIo): void {
 
 /** Throws NOT_FOUND, USAGE. */
 async function jobNamed({ client }: Session, id: string): Promise<Job> {
-  const found = (await client.jobs()).filter((one) => one.id.startsWith(id));
   // An unset variable of a script must not cancel the only job.
-  if (id === "" || found.length > 1) {
-    throw new MicrocephError("USAGE", `"${id}" is too short to name a job: microceph jobs list`);
-  }
-  return found[0] ?? client.job({ id });
+  if (id === "")
+    throw new MicrocephError("USAGE", "an empty id is too short to name a job: microceph jobs list");
+  const [job, another] = (await client.jobs()).filter((one) => one.id.startsWith(id));
+  return another === undefined && job !== undefined ? job : client.job({ id });
 }
 
 function jobTable(jobs: readonly Job[]): Table {
   return {
     header: ["ID", "KIND", "STATE", "STARTED", "STEP"],
-    rows: jobs.map(({ id, kind, state, createdAt, step, progress, error }) => [
+    rows: jobs.map(({ id, kind, state, createdAt, step, progress, error, result }) => [
       ...[id.slice(0, 8), kind, state === "running" ? `${Math.round(progress)}%` : state],
-      ...[moment(createdAt), error?.message ?? step],
+      ...[moment(createdAt), error?.message ?? refusalOf({ kind, result }) ?? step],
     ]),
     spare: ["STARTED"],
   };
