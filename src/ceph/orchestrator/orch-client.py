@@ -62,7 +62,8 @@ class Client:
                 continue
             if _faults(job):
                 raise OrchestratorError("; ".join(_faults(job)))
-            return "done"
+            waits = (job["result"] or {}).get("waits_for") if job["kind"] == "service.place" else None
+            return f"waits for {waits}" if waits else "done"
         see = f"see: microceph jobs show {job['id']} --target {target or self._host}"
         if to_end:
             raise OrchestratorError(f"not done yet, {see}")

@@ -2,7 +2,7 @@
 
 import time
 import zlib
-from typing import Any, Dict, List, Optional
+from typing import Any, Callable, Dict, List, Optional
 
 from ceph.deployment.service_spec import NFSServiceSpec, PlacementSpec
 from nfs.cluster import NFSCluster
@@ -10,7 +10,7 @@ from nfs.export import ExportMgr
 from nfs.ganesha_conf import Export
 from nfs.utils import available_clusters
 from object_format import ErrorResponse
-from orchestrator import OrchestratorError, raise_if_exception
+from orchestrator import DaemonDescriptionStatus, OrchestratorError, raise_if_exception
 
 from .client import Client
 
@@ -28,17 +28,29 @@ _squash_words = {"none": "no_root_squash", "root": "root_squash", "all": "all_sq
 
 
 def _ask(module: Any, method: str, path: str, body: Optional[dict] = None) -> Any:
+    return _plainly(Client(module.get_mgr_id()).ask, method, path, body)
+
+
+def _plainly(call: Callable, *args: Any) -> Any:
+    """Ceph's module nfs prints a traceback for every error but its own."""
     try:
-        return Client(module.get_mgr_id()).ask(method, path, body)
+        return call(*args)
     except OrchestratorError as error:
         raise ErrorResponse(str(error)) from error
+
+
+def _clusters(module: Any) -> List[str]:
+    return _plainly(available_clusters, module)
 
 
 class Exports(ExportMgr):
     @property
     def exports(self) -> Dict[str, List[Export]]:
         rows = _ask(self.mgr, "GET", _exports)
-        return {cluster: [_export(cluster, row) for row in rows] for cluster in available_clusters(self.mgr)}
+        return {cluster: [_export(cluster, row) for row in rows] for cluster in _clusters(self.mgr)}
+
+    def _validate_cluster_id(self, cluster_id: str) -> None:
+        _plainly(super()._validate_cluster_id, cluster_id)
 
     def create_cephfs_export(self, fs_name: str, cluster_id: str, pseudo_path: str, **rest: Any) -> dict:
         export = {**rest, "pseudo": pseudo_path, "fsal": {"name": "CEPH", "fs_name": fs_name}}
@@ -61,13 +73,13 @@ class Exports(ExportMgr):
         self._change("DELETE", cluster_id, {"pseudo_path": pseudo_path})
 
     def delete_all_exports(self, cluster_id: str) -> None:
-        if available_clusters(self.mgr) == [cluster_id]:
+        if _clusters(self.mgr) == [cluster_id]:
             for export in self.exports[cluster_id]:
                 self.delete_export(cluster_id, export.pseudo)
 
     def _change(self, method: str, cluster_id: str, body: dict) -> dict:
         self._validate_cluster_id(cluster_id)
-        if len(available_clusters(self.mgr)) > 1:
+        if len(_clusters(self.mgr)) > 1:
             raise ErrorResponse("all NFS clusters show the same exports; microceph nfs export changes them for all")
         return _ask(self.mgr, method, _exports, body)
 
@@ -78,24 +90,31 @@ class Clusters(NFSCluster):
             raise ErrorResponse("create it without an ingress, then: microceph enable ingress --vip ADDRESS --service nfs")
         if rest.get("enable_nfsv3"):
             raise ErrorResponse("gateways speak NFS 4 alone")
-        if cluster_id in available_clusters(self.mgr):
+        if cluster_id in _clusters(self.mgr):
             return
         kept = ", ".join(row["pseudo_path"] for row in _ask(self.mgr, "GET", _exports))
         if kept:
             raise ErrorResponse(f"a new cluster would serve {kept} too; if that is meant: microceph enable nfs")
+        # The wait below would hold up every other command of this module.
+        if not any(osd["up"] for osd in self.mgr.get("osd_map")["osds"]):
+            raise ErrorResponse("an NFS cluster needs running OSDs first: microceph disk add")
         spec = NFSServiceSpec(service_id=cluster_id, placement=PlacementSpec.from_string(placement), port=rest["port"])
         _finish(self.mgr.apply_nfs(spec))
         # The next command is an export, which needs the cluster to be listed.
-        end = time.monotonic() + _placing
-        while cluster_id not in available_clusters(self.mgr):
-            if time.monotonic() > end:
-                raise ErrorResponse(f"no gateway of {cluster_id} runs yet; it goes on: microceph explain nfs")
-            time.sleep(1)
+        _until(lambda: cluster_id in _clusters(self.mgr), f"no gateway of {cluster_id} runs yet")
 
     def delete_nfs_cluster(self, cluster_id: str) -> None:
         if _ask(self.mgr, "GET", _service)["wanted"] is not None:
+            hosts = self._hosts(f"nfs.{cluster_id}")
             self.mgr.export_mgr.delete_all_exports(cluster_id)
             _finish(self.mgr.remove_service(f"nfs.{cluster_id}"))
+            # The next `cluster create` would take a gateway that is still listed for its own.
+            _until(lambda: not hosts & self._hosts(None), f"a gateway of {cluster_id} still runs")
+
+    def _hosts(self, service: Optional[str]) -> set:
+        """Those that answer, and have a gateway."""
+        daemons = _finish(self.mgr.list_daemons(service_name=service, daemon_type="nfs"))
+        return {one.hostname for one in daemons if one.status != DaemonDescriptionStatus.unknown}
 
     def get_nfs_cluster_config(self, **_: Any) -> str:
         raise ErrorResponse("microcephd writes the gateways' configuration: microceph enable nfs --help")
@@ -103,11 +122,16 @@ class Clusters(NFSCluster):
     set_nfs_cluster_config = reset_nfs_cluster_config = get_nfs_cluster_config
 
 
-def _finish(completion: Any) -> None:
-    try:
-        raise_if_exception(completion)
-    except OrchestratorError as error:
-        raise ErrorResponse(str(error)) from error
+def _finish(completion: Any) -> Any:
+    return _plainly(raise_if_exception, completion)
+
+
+def _until(holds: Callable[[], bool], otherwise: str) -> None:
+    end = time.monotonic() + _placing
+    while not holds():
+        if time.monotonic() > end:
+            raise ErrorResponse(f"{otherwise}; it goes on: microceph explain nfs")
+        time.sleep(1)
 
 
 def _export(cluster: str, row: dict) -> Export:

@@ -14,7 +14,9 @@ for base in ("PyOSDMap", "PyOSDMapIncremental", "PyCRUSH", "MgrStandbyModule", "
 
 from ceph.deployment.service_spec import ServiceSpec  # noqa: E402
 from microceph.backend import Backend  # noqa: E402
-from orchestrator import OrchestratorError, raise_if_exception  # noqa: E402
+from microceph.client import Client  # noqa: E402
+from object_format import ErrorResponse  # noqa: E402
+from orchestrator import OrchestratorError, OrchResult, raise_if_exception  # noqa: E402
 from orchestrator.module import preview_table_osd  # noqa: E402, F401
 
 jobs = [{"id": "j", "kind": "", "state": "success", "result": None, **job} for job in json.loads(sys.argv[2])]
@@ -23,6 +25,8 @@ disk = {"device": "/dev/vdb", "sizeBytes": 2**33, "available": True, "reasons": 
 disk.update(rotational=True, model="", vendor="", byId=None)
 mirror = {"service": "cephfs-mirror", "location": "n1"}
 answers = {
+    "/1.0/nfs/exports": [],
+    "/1.0/services/nfs": {"wanted": {}},
     "/1.0/mesh": {"members": members},
     "/1.0/status": {"members": members, "services": [mirror], "disks": []},
     "/1.0/disks/inventory": [{"location": "n1", "disks": [disk]}],
@@ -52,10 +56,25 @@ def all_disks(**more):
     return ServiceSpec.from_json({**place, "spec": {"data_devices": {"all": True}, **more}})
 
 
+def nfs(gateways=None):
+    """`ceph nfs` without OSDs. Each look at the daemons takes one list of `gateways`; None: microcephd is down."""
+    from microceph.nfs import Clusters, Exports
+
+    def listed(**_):
+        changes.append("look")
+        return OrchResult([SimpleNamespace(hostname=host, status=1) for host in gateways.pop(0)])
+
+    services = OrchResult([], OrchestratorError("no answer") if gateways is None else None)
+    module = SimpleNamespace(get_mgr_id=lambda: "n1", get=lambda _: {"osds": []}, list_daemons=listed)
+    module.describe_service, module.remove_service = lambda **_: services, orch.remove_service
+    module.export_mgr, module.clusters = Exports(module), Clusters(module)
+    return module
+
+
 orch = Backend(SimpleNamespace(get_mgr_id=lambda: "n1", get=maps.get, get_store=lambda _: None))
-orch._client.ask = ask
+Client.ask = staticmethod(ask)
 try:
     answer = eval(sys.argv[1])
     print(json.dumps({"said": answer if isinstance(answer, str) else raise_if_exception(answer), "changes": changes}))
-except OrchestratorError as error:
+except ErrorResponse if sys.argv[1].startswith("nfs") else OrchestratorError as error:
     print(json.dumps({"refused": str(error), "changes": changes}))

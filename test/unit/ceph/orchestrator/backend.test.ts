@@ -72,6 +72,36 @@ describe.skipIf(!existsSync(system))("ceph orch", { timeout: 120_000 }, () => {
     });
   });
 
+  it("says what a service waits for", async () => {
+    const job = { kind: "service.place", result: { waits_for: "an OSD" } };
+    expect(await answer("orch.apply_nfs(ServiceSpec('nfs', 'a'))", [job])).toMatchObject({
+      said: "nfs.a: waits for an OSD",
+    });
+  });
+
+  it("takes its own export of the OSDs back, and makes none", async () => {
+    const spec = "ServiceSpec.from_json(orch._service('osd', 'osd', None, 1, 1).spec.to_json())";
+    expect(await answer(`orch.apply([${spec}])`)).toEqual({
+      said: ["osd is unmanaged: nothing changes"],
+      changes: [],
+    });
+  });
+
+  it.each([
+    ["nfs().export_mgr.list_exports('a')", "no answer"],
+    ["nfs([]).clusters.create_nfs_cluster('a', None, port=None)", "needs running OSDs"],
+  ])("refuses %s without a traceback", async (call, words) => {
+    expect(await answer(call)).toEqual({ refused: has(words), changes: [] });
+  });
+
+  it("ends the removal of an NFS cluster once its gateways are gone", async () => {
+    const call = "nfs([['n1'], ['n1', 'n2'], ['n2']]).clusters.delete_nfs_cluster('a') or ''";
+    expect(await answer(call)).toEqual({
+      said: "",
+      changes: ["look", "DELETE /1.0/services/nfs", "look", "look"],
+    });
+  });
+
   it("sees that cephfs-mirror runs", async () => {
     expect(await answer("orch.list_daemons().result[0].status_desc")).toMatchObject({ said: "running" });
   });
