@@ -41,6 +41,10 @@ export const cephChecks: Readonly<Record<string, { readonly text: string; readon
     text: "a flag keeps Ceph from moving, or mending, data",
     remedy: "ceph osd dump | grep flags, then ceph osd unset FLAG",
   },
+  OSD_FLAGS: {
+    text: "a host or disk has a flag such as noout, as it has during maintenance",
+    remedy: "microceph cluster maintenance exit NODE; otherwise ceph health detail names the flag",
+  },
   POOL_FULL: { text: "a pool has reached its quota", remedy: "ceph osd pool get-quota POOL" },
   POOL_NO_REDUNDANCY: {
     text: "a pool keeps one copy: when its disk fails, the data are lost",

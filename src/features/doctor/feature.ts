@@ -13,10 +13,18 @@ import { cephChecks } from "./ceph-checks.ts";
 import { compareNodes, type Examined } from "./compare.ts";
 import { doctorEndpoints, type Examination, type Finding, nodeExamination } from "./contract.ts";
 import { examineNode } from "./examine-node.ts";
+import { setupFindings } from "./setup.ts";
 
 const askMs = 20_000;
 const clockSchema = z.object({ asOf: time });
 const ranks: readonly Finding["severity"][] = ["error", "warning", "info"];
+/** For conditions whose text names none. */
+const remedies: Readonly<Record<string, string>> = {
+  MEMBER_FAILED:
+    "check its power, network and microcephd; if it is lost: microceph cluster remove NODE --dead",
+  VOTER_SILENT: "restart microcephd on this node",
+  EVENT_LOOP_SLOW: "look for what keeps this host's processors busy",
+};
 
 /** What is wrong, or soon will be, with a remedy for each. */
 export const doctor: Feature<typeof doctorEndpoints> = {
@@ -40,9 +48,10 @@ async function examine(daemon: NodeContext, signal: AbortSignal): Promise<Examin
   const nameOf = (peer: string): string => members.find(({ id }) => id === peer)?.name ?? peer;
   const { waitingFor } = mesh.self;
   const findings = [
-    ...daemon.conditions(mesh).map((one): Finding => ({ ...one, remedy: null })),
+    ...daemon.conditions(mesh).map((one): Finding => ({ ...one, remedy: remedies[one.code] ?? null })),
     ...(waitingFor === null ? [] : [waits(waitingFor)]),
     ...members.filter(({ alive }, at) => alive && asked[at] === null).map(({ name }) => hangs(name)),
+    ...setupFindings(mesh.pending, cluster?.cephView.health?.osds.total),
     ...cephFindings(cluster, settings.snap),
     ...compareNodes(nodes, nameOf),
   ];

@@ -1,3 +1,4 @@
+import { isMicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Feature } from "../../node/feature.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
@@ -13,7 +14,15 @@ export const why: Feature<typeof whyEndpoints> = {
   endpoints: whyEndpoints,
   handlers: {
     explain: ({ subject }, { cluster, daemon, signal }) =>
-      explain(cluster, holderOf(daemon), subject, signal),
+      explain(cluster, holderOf(daemon), subject, signal).catch((error: unknown) => {
+        // Last: a stranger chooses its own name.
+        const isPending = meshStatusOf(daemon).pending.some(({ name }) => name === subject);
+        if (!isPending || !isMicrocephError(error, "NOT_FOUND")) throw error;
+        return {
+          subject,
+          reasons: [`${subject} is no member yet and waits to be admitted: microceph mesh status`],
+        };
+      }),
     plan: (_, { cluster, daemon, signal }) => planOf(cluster, holderOf(daemon), signal),
     history: ({ of, limit }, { cluster }) => {
       const entries = decisionsOf(cluster, of).slice(-limit);
