@@ -22,6 +22,11 @@ export function sentence(text: string): string {
   return /[.?!]$/.test(text) ? begun : `${begun}.`;
 }
 
+/** A refusal for somebody who filled in a form: `body clients.0: …` names a field as the API does. */
+export function refusalSentence(message: string): string {
+  return sentence(message.replace(/^body (\w+)[.\d]*: /, "the field $1: "));
+}
+
 /** The cluster's health in one sentence: "healthy" only when neither Ceph nor the mesh knows of a fault. */
 export function verdictOf(status: StatusReport): Verdict {
   const { cluster, health, self, members } = status;

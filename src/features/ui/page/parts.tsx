@@ -1,6 +1,6 @@
 import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { sentence } from "../sentences.ts";
+import { refusalSentence } from "../sentences.ts";
 import { call, type Refusal } from "./api.ts";
 import { type Action, type Answer, type Tell, useAction, useAnswer } from "./hooks.ts";
 
@@ -22,7 +22,7 @@ export function Refused({ refusal }: { readonly refusal: Refusal | undefined }):
   if (refusal === undefined) return null;
   return (
     <p class="error" role="alert">
-      {sentence(refusal.message)} <small>{refusal.code}</small>
+      {refusalSentence(refusal.message)} <small>{refusal.code}</small>
     </p>
   );
 }

@@ -1,11 +1,17 @@
 import { expect, it } from "vitest";
 import type { CephHealth, StatusReport } from "../../../../src/features/status/contract.ts";
-import { spreadOf, verdictOf } from "../../../../src/features/ui/sentences.ts";
+import { refusalSentence, spreadOf, verdictOf } from "../../../../src/features/ui/sentences.ts";
 import { healthyStatus } from "../../api/stub-operations.ts";
 
 const well = { ...healthyStatus(), conditions: [] };
 const ceph = (change: Partial<CephHealth>): Partial<StatusReport> => ({
   health: well.health && { ...well.health, ...change },
+});
+
+it("names a refused field without the API's words", () => {
+  expect(refusalSentence("body clients.0: it takes addresses")).toBe(
+    "The field clients: it takes addresses.",
+  );
 });
 
 it.each<[string, string, Partial<StatusReport>]>([
