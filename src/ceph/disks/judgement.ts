@@ -90,6 +90,7 @@ async function signatureOf(path: string, deps: DiskDeps): Promise<string | undef
     okCodes: [0, 2, 8],
   });
   if (exitCode === 2) return undefined;
+  if (exitCode === 8) return "several signatures";
   // Of a partition it also tells the entry in its disk's table, which is no content.
   const found = stdout
     .split("\n")

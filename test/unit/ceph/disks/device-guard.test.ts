@@ -162,6 +162,23 @@ describe.skipIf(!hasLoopDevices)("before a device is written to", () => {
 
   describe("a disk with content that few look for", () => {
     const mib = 2 ** 20;
+    it("is unavailable where blkid finds several kinds and so names none", async () => {
+      const disk = devices.add("sda", { mibs: 768 });
+      devices.write(disk, zfsLabel(), 0);
+      const run: typeof runProgram = async (...call) => ({
+        ...(await runProgram(...call)),
+        exitCode: 8,
+        stdout: "",
+      });
+      const undecided = new DeviceGuard({
+        roots: devices.roots,
+        run,
+        owners: async () => [],
+        registered: async () => [],
+      });
+      await expect(undecided.toFill(disk)).rejects.toThrow("holds several signatures");
+    });
+
     it.each([
       // The last but 8 KiB.
       ["a member of a RAID array", () => [768 * mib - 8192, raidSuperblock(768 * mib - 8192)] as const],
