@@ -1,9 +1,11 @@
 import { InvalidArgumentError } from "commander";
 import { MicrocephError } from "../errors/microceph-error.ts";
 
-/** Of an option that may be given again, or with several names between commas. */
+/** Of an option that may be given again, or with a list of names: typed with commas, or from a file or a spreadsheet. */
 export function collect(value: string, before: readonly string[]): string[] {
-  return [...before, ...value.split(",").filter((name) => name !== "")];
+  const names = value.split(/[,;\t\r\n]/).flatMap((name) => name.trim().replace(/^"(.+)"$/, "$1") || []);
+  // A list of blanks goes on to be refused: no name at all may mean everybody.
+  return [...before, ...(names.length === 0 && value !== "" ? [value] : names)];
 }
 
 /** Of an option that is a word, as MicroCeph reads it. Throws USAGE. */

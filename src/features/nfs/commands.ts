@@ -50,7 +50,7 @@ export function addNfsCommands(program: Command, io: CliIo): void {
         path,
         read_only: readOnly,
         squash,
-        clients: clients.flatMap((one) => one.split(",")),
+        clients: [...clients],
       };
       const made = await session.client.createExport(request);
       const gateways = await session.client.nfs();

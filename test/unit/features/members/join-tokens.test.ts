@@ -275,3 +275,16 @@ describe("what would let a removed member in again", () => {
     expect(judged()).toEqual([peer(6)]);
   });
 });
+
+it("reads a token from a file of Windows, and from a mail that wrapped it", () => {
+  const token = writeToken({ v: 1, cluster, name: "n4", at: ["10.0.0.1:7443"], secret: "s".repeat(32) });
+  // Of UTF-16 a shell drops the zeros, and leaves two bytes that are no text.
+  for (const saved of [
+    `\ufeff${token}\r`,
+    `\ufffd\ufffd${token}\r`,
+    `"${token}"`,
+    token.replace(/.{70}/g, "$&\r\n"),
+  ]) {
+    expect(readToken(saved), saved).toEqual(readToken(token));
+  }
+});
