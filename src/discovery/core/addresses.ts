@@ -69,13 +69,13 @@ export function isDialable(address: string): boolean {
  * Addresses of one interface that are announced on its links: of each family the routable ones, and link-local or
  * deprecated ones only where there are no others. This is avahi's rule too (`avahi_interface_address_is_relevant`);
  * where an avahi-daemon on this host announces the same host name, records that differ from its own would be a name
- * conflict to it.
+ * conflict to it. They keep the kernel's order, with the primary IPv4 address first: a browser keeps only the first few.
  */
 export function announcedAddresses(addresses: readonly InterfaceAddress[]): string[] {
   return ([4, 6] as const).flatMap((family) => {
     const all = addresses.filter((one) => one.family === family);
     const lasting = all.filter(({ address, deprecated }) => !isLinkLocal(address) && deprecated !== true);
-    return (lasting.length > 0 ? lasting : all).map(({ address }) => address).sort();
+    return (lasting.length > 0 ? lasting : all).map(({ address }) => address);
   });
 }
 

@@ -1,8 +1,21 @@
 import { isIP } from "node:net";
+import { type InterfaceFact, subnetContains, subnetOf } from "./cidr.ts";
 
-/** Order in which the addresses of one node are dialled: IPv4, then IPv6, then link-local ones. */
-export function compareForDialling(a: string, b: string): number {
-  return rank(a) - rank(b) || (a < b ? -1 : a > b ? 1 : 0);
+/**
+ * The addresses of one node as they are dialled: IPv4, then IPv6, then link-local ones, and of each kind those in a
+ * subnet of this host first. One that this host has, too, leads back here and comes last.
+ */
+export function dialOrder(addresses: readonly string[], own: readonly InterfaceFact[]): string[] {
+  const subnets = own.flatMap(({ cidr, hostOnly }) => (hostOnly ? [] : (subnetOf(cidr) ?? [])));
+  return addresses
+    .toSorted()
+    .map((address) => ({
+      address,
+      here: Number(own.some((one) => one.address === address)),
+      near: Number(subnets.some((subnet) => subnetContains(subnet, address))),
+    }))
+    .sort((a, b) => a.here - b.here || rank(a.address) - rank(b.address) || b.near - a.near)
+    .map(({ address }) => address);
 }
 
 function rank(address: string): number {

@@ -4,9 +4,10 @@ import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { type MemberCertificate, verifyCertificate } from "../identity/certificate.ts";
 import { type Greeting, greetingSchema, lobbyVersion } from "../lobby/messages.ts";
+import type { InterfaceFact } from "./cidr.ts";
 import type { Clock } from "./clock.ts";
 import type { Knocker, LobbyAsker, LobbySighting, LobbySightings } from "./context.ts";
-import { compareForDialling } from "./dial-order.ts";
+import { dialOrder } from "./dial-order.ts";
 import type { Neighbour } from "./neighbours.ts";
 import { protocolTimes } from "./settings.ts";
 
@@ -33,6 +34,7 @@ export interface GreeterDeps {
   readonly discovery: LobbySightings;
   /** Lobbies given by hand, for networks without multicast. */
   readonly staticPeers: () => readonly { readonly address: string; readonly port: number }[];
+  readonly interfaces: () => readonly InterfaceFact[];
   readonly clock: Clock;
   readonly random: () => number;
   readonly log: Logger;
@@ -167,7 +169,7 @@ export class Greeter {
   #track(key: string, addresses: readonly string[], port: number, hint: PeerId | null, txt: string): void {
     const now = this.#deps.clock.now();
     if (!key.startsWith("static:")) this.#sightedAt ??= now;
-    const sorted = [...addresses].sort(compareForDialling);
+    const sorted = dialOrder(addresses, this.#deps.interfaces());
     const known = this.#targets.get(key);
     if (known !== undefined) {
       const changed = known.txt !== txt || known.port !== port || known.addresses.join() !== sorted.join();

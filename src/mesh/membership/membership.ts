@@ -80,6 +80,7 @@ export class Membership {
         lobby: deps.lobby,
         discovery: deps.discovery,
         staticPeers: deps.staticPeers ?? (() => []),
+        interfaces: deps.interfaces,
         clock: this.#clock,
         random: this.#random,
         log: deps.log,

@@ -64,6 +64,10 @@ describe("addresses", () => {
     expect(announcedAddresses([v4("169.254.1.1"), v6("fd00::1")])).toEqual(["169.254.1.1", "fd00::1"]);
   });
 
+  it("announces the primary address before those that were added to it", () => {
+    expect(announcedAddresses([v4("192.168.1.5"), v4("10.1.0.1")])).toEqual(["192.168.1.5", "10.1.0.1"]);
+  });
+
   it("announces deprecated addresses only where a family has no others, as avahi does", () => {
     const old = { ...v6("fd00::1"), deprecated: true };
     expect(announcedAddresses([old, v6("fd01::1"), v6("fe80::1")])).toEqual(["fd01::1"]);

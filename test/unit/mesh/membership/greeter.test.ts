@@ -14,6 +14,7 @@ it("forgets who was at an address once somebody else answers there: a node that 
     },
     discovery: { sightings: () => [], on: () => () => undefined },
     staticPeers: () => [{ address: "10.0.0.9", port: 7443 }],
+    interfaces: () => [],
     clock: {
       now: () => now,
       after: (_ms: number, act: () => void) => {
