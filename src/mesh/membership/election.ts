@@ -78,7 +78,7 @@ export function electFounder(facts: ElectionFacts): Election {
     const places = peers.map((one) => `${nameOf(one)} in ${placesOf(one.greeting.networks)}`).join(", ");
     const own = placesOf(ownNetworks(facts.interfaces));
     return wait(
-      `${expect} fresh nodes share no subnet (this one is in ${own}; seen: ${places}); check their addresses and prefixes`,
+      `${expect} fresh nodes share no subnet (this one is in ${own}; seen: ${places}); check their addresses and prefixes, or name a network around all: \`microceph cluster bootstrap --public-network CIDR\``,
     );
   }
   const group = peers.filter(({ peer }) => choice.nodes.includes(peer));
