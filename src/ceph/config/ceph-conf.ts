@@ -48,6 +48,10 @@ export function renderCephConf(input: CephConfInput): string {
   const sixth = networks.some((network) => isIPv6(network.split("/")[0] ?? ""));
   const fourth = networks.some((network) => !isIPv6(network.split("/")[0] ?? ""));
   const own = input.address === null ? [] : [["public addr", written("address", input.address)] as const];
+  // Left to itself an OSD replicates over the first address in the network, which in IPv6 is the newest: a privacy
+  // address, or the common address of the ingress.
+  const isOneNetwork = (input.clusterNetwork ?? input.publicNetwork) === input.publicNetwork;
+  const back = sixth && isOneNetwork ? own.map(([, address]) => ["cluster addr", address] as const) : [];
   const sections: readonly (readonly [string, readonly (readonly [string, string])[]])[] = [
     [
       "global",
@@ -98,6 +102,7 @@ export function renderCephConf(input: CephConfInput): string {
         // each time: 250 ms by default. A hundred OSDs that look more often take a few percent of one core.
         ["bdev aio poll ms", "25"],
         ...own,
+        ...back,
       ],
     ],
     [

@@ -81,6 +81,7 @@ admin socket = /s/run/$cluster-$name.$pid.asok
         "ms bind ipv4 = false",
         "ms bind ipv6 = true",
         "public addr = fd00::2",
+        "cluster addr = fd00::2",
       ],
       [],
     ],
@@ -95,6 +96,12 @@ admin socket = /s/run/$cluster-$name.$pid.asok
       { clusterNetwork: "10.1.0.0/24" },
       ["cluster_network = 10.1.0.0/24", "public_network = 10.0.0.0/24"],
       [],
+    ],
+    [
+      "a cluster network in IPv6",
+      { address: "fd00::2", publicNetwork: "fd00::/64", clusterNetwork: "fd01::/64" },
+      [],
+      ["cluster addr"],
     ],
     ["no address of its own", { address: null }, [], ["public addr"]],
     [
