@@ -3,17 +3,30 @@ import { addressBytes } from "./core/addresses.ts";
 
 /** IFA_F_DEPRECATED of linux/if_addr.h: new connections are to leave from another address (RFC 4862 section 5.5.4). */
 const deprecatedFlag = 0x20;
+/** IFA_F_TEMPORARY: a privacy address, which the kernel replaces every day (RFC 8981). */
+const temporaryFlag = 0x01;
 
 /** Tells whether an address (IPv6) of an interface is deprecated. */
 export type IsDeprecated = (interfaceName: string, address: string) => boolean;
 
+const table = "/proc/net/if_inet6";
+
+export function readDeprecated(file = table): IsDeprecated {
+  return readFlagged(deprecatedFlag, file);
+}
+
+/** The same for addresses that are deprecated or soon will be. */
+export function readExpiring(file = table): IsDeprecated {
+  return readFlagged(deprecatedFlag | temporaryFlag, file);
+}
+
 /** By the kernel's table (`if6_seq_show`): address, index, prefix length, scope, flags, name. */
-export function readDeprecated(file = "/proc/net/if_inet6"): IsDeprecated {
+function readFlagged(mask: number, file: string): IsDeprecated {
   const found = new Set<string>();
   try {
     for (const line of readFileSync(file, "utf8").split("\n")) {
       const [address, , , , flags = "0", name] = line.trim().split(/\s+/);
-      if ((Number.parseInt(flags, 16) & deprecatedFlag) !== 0) found.add(`${name} ${address}`);
+      if ((Number.parseInt(flags, 16) & mask) !== 0) found.add(`${name} ${address}`);
     }
   } catch {
     // Without IPv6 there is no such table.

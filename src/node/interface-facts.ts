@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { networkInterfaces } from "node:os";
+import { readExpiring } from "../discovery/deprecated-addresses.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import { canonicalAddress } from "../ids/address.ts";
 import { type InterfaceFact, subnetContains, subnetOf } from "../mesh/membership/cidr.ts";
@@ -37,6 +38,7 @@ function defaultRouteInterfaces(): Set<string> {
 /** The own interfaces' addresses, link-local ones included, loopback not. */
 export function interfaceFacts(only?: readonly string[]): InterfaceFact[] {
   const routed = defaultRouteInterfaces();
+  const isExpiring = readExpiring();
   return Object.entries(networkInterfaces()).flatMap(([name, list]) => {
     const entries = (list ?? []).filter((entry) => !entry.internal && entry.cidr !== null);
     if (entries.length === 0 || (only && !only.includes(name))) return [];
@@ -45,6 +47,7 @@ export function interfaceFacts(only?: readonly string[]): InterfaceFact[] {
     return entries.map(({ address, cidr }) => ({
       ...{ name, address, cidr: cidr ?? `${address}/128`, defaultRoute },
       ...(hostOnly ? { hostOnly } : {}),
+      ...(isExpiring(name, address) ? { expiring: true } : {}),
     }));
   });
 }
@@ -65,13 +68,14 @@ export function recentInterfaceFacts(
   };
 }
 
-/** Own addresses that others may reach: no link-local ones, IPv4 first, those of bridges inside this host last. */
+/** Own addresses that others may reach: no link-local ones, IPv4 first, expiring ones and those of inner bridges last. */
 export function reachableAddresses(interfaces: readonly InterfaceFact[]): string[] {
   return interfaces
     .filter(({ address }) => !/^fe[89ab]/i.test(address) && !address.startsWith("169.254."))
     .sort(
       (a, b) =>
         Number(a.hostOnly ?? false) - Number(b.hostOnly ?? false) ||
+        Number(a.expiring ?? false) - Number(b.expiring ?? false) ||
         Number(a.address.includes(":")) - Number(b.address.includes(":")),
     )
     .map(({ address }) => address);

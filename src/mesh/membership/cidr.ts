@@ -11,6 +11,8 @@ export interface InterfaceFact {
   readonly defaultRoute: boolean;
   /** Nothing but containers or virtual machines of this host is behind it: a bridge of Docker, libvirt, LXD. */
   readonly hostOnly?: boolean;
+  /** A deprecated or a privacy address of IPv6: a daemon that binds it loses it within days. */
+  readonly expiring?: boolean;
 }
 
 /** A subnet in canonical form (10.0.0.0/24) with the bytes of its network address. */

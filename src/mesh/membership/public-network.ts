@@ -33,6 +33,8 @@ interface Candidate {
   readonly addresses: readonly string[];
   readonly defaultRoute: boolean;
   readonly hostOnly: boolean;
+  /** All own addresses in it expire, as after a change of prefix. */
+  readonly expiring: boolean;
 }
 
 /**
@@ -98,7 +100,7 @@ function narrower(own: readonly Candidate[], nodes: readonly ReachedNode[]): Can
 
 function candidates(interfaces: readonly InterfaceFact[]): Candidate[] {
   const found = new Map<string, Candidate>();
-  for (const { cidr, name, address, defaultRoute, hostOnly = false } of interfaces) {
+  for (const { cidr, name, address, defaultRoute, hostOnly = false, expiring = false } of interfaces) {
     const subnet = subnetOf(cidr);
     if (subnet === undefined || !canCarryCluster(subnet)) continue;
     const known = found.get(subnet.text);
@@ -108,6 +110,7 @@ function candidates(interfaces: readonly InterfaceFact[]): Candidate[] {
       addresses: [...(known?.addresses ?? []), address],
       defaultRoute: known?.defaultRoute === true || defaultRoute,
       hostOnly: known?.hostOnly !== false && hostOnly,
+      expiring: known?.expiring !== false && expiring,
     });
   }
   return [...found.values()];
@@ -117,8 +120,16 @@ function compareCandidates(a: Candidate, b: Candidate): number {
   return (
     Number(b.defaultRoute) - Number(a.defaultRoute) ||
     Number(a.hostOnly) - Number(b.hostOnly) ||
+    Number(a.expiring) - Number(b.expiring) ||
+    a.subnet.family - b.subnet.family ||
+    Number(isOneAddress(a.subnet)) - Number(isOneAddress(b.subnet)) ||
     compareSubnets(a.subnet, b.subnet)
   );
+}
+
+/** Such as a service's address or a VPN's: no second host fits into it. */
+function isOneAddress({ prefix, bytes }: Subnet): boolean {
+  return prefix === bytes.length * 8;
 }
 
 /**
@@ -142,10 +153,15 @@ export function networkAlone(interfaces: readonly InterfaceFact[]): string {
   );
 }
 
-/** The usable subnets of the own interfaces, as told to others: those inside this host last. */
+/** The usable subnets of the own interfaces, as told to others: single addresses and those inside this host last. */
 export function ownNetworks(interfaces: readonly InterfaceFact[]): string[] {
   return candidates(interfaces)
-    .sort((a, b) => Number(a.hostOnly) - Number(b.hostOnly) || compareSubnets(a.subnet, b.subnet))
+    .sort(
+      (a, b) =>
+        Number(a.hostOnly) - Number(b.hostOnly) ||
+        Number(isOneAddress(a.subnet)) - Number(isOneAddress(b.subnet)) ||
+        compareSubnets(a.subnet, b.subnet),
+    )
     .map(({ subnet }) => subnet.text);
 }
 

@@ -44,6 +44,12 @@ describe("reachableAddresses", () => {
     ).toEqual(["10.0.0.1", "fd77::1"]);
   });
 
+  it("puts a privacy address behind the lasting one, though the kernel lists it first", () => {
+    const lasting = { name: "eth0", address: "fd77::1", cidr: "fd77::1/64", defaultRoute: true };
+    const privacy = { ...lasting, address: "fd77::abc", expiring: true };
+    expect(reachableAddresses([privacy, lasting])).toEqual(["fd77::1", "fd77::abc"]);
+  });
+
   it("puts those of bridges inside this host behind all others", () => {
     const fact = (address: string, hostOnly = false) => ({
       ...{ name: "x", address, cidr: `${address}/24`, defaultRoute: false, hostOnly },

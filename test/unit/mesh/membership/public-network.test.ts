@@ -138,6 +138,14 @@ describe("the network of a node alone", () => {
     );
   });
 
+  it("is neither a service's single address nor a prefix that expires", () => {
+    const four = [face("eth0", "192.168.1.5/24", true), face("eth0", "10.1.0.1/32", true)];
+    expect([networkAlone(four), ownNetworks(four)[0]]).toEqual(["192.168.1.0/24", "192.168.1.0/24"]);
+    const old = { ...face("eth0", "fd00::5/64"), expiring: true };
+    const privacy = { ...face("eth0", "fd01::abc/64"), expiring: true };
+    expect(networkAlone([old, face("eth0", "fd01::5/64"), privacy])).toBe("fd01::/64");
+  });
+
   it("is asked for where nothing tells which is meant", () => {
     expect(() => networkAlone([lan, face("eth1", "10.0.0.5/24"), ...bridges(1)])).toThrow(
       "in several networks: 10.0.0.0/24 (eth1), 192.168.1.0/24 (eth0); say which is Ceph's: --public-network 10.0.0.0/24",
