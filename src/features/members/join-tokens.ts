@@ -78,7 +78,7 @@ export function issueToken(
   if (open !== undefined) {
     const [id, { expiresAt }] = open;
     const secret = secretOf(cluster, name, expiresAt);
-    if (tokenIdOf(secret) !== id) {
+    if (tokenIdOf(secret) !== id && member === undefined) {
       const text = `another member has made a token for ${name}: use that, or first microceph cluster token revoke ${name}`;
       throw new MicrocephError("NAME_TAKEN", text, { data: { name } });
     }

@@ -224,6 +224,19 @@ describe("join tokens", () => {
     expect(honour(one, peer(7), secretOf(second.token))).toBe(true);
   });
 
+  it("are given by any member for a node that came in without the one that was made for it", () => {
+    const expiresAt = new Date(now + 600_000).toISOString();
+    const secret = "s".repeat(32);
+    two.document.setToken(tokenIdOf(secret), {
+      name: "n2",
+      hash: hashOfToken(secret),
+      expiresAt,
+      used: null,
+    });
+    merge(one, two);
+    expect(honour(one, peer(7), secretOf(make("n2").token))).toBe(false);
+  });
+
   it("of a member that is there let nobody in; one that is away has to go first", () => {
     const { token } = make("n2");
     expect(readToken(token)).toMatchObject({ cluster, name: "n2" });
