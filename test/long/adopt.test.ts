@@ -79,6 +79,7 @@ labSuite("a Ceph that somebody else made", () => {
     expect((await adopt(randomUUID(), adminKey)).stderr).toContain(`those of Ceph ${fsid}`);
     expect((await adopt(fsid, monKey)).stderr).toContain("[ADOPTION_REFUSED]");
     expect((await lab.mesh("n1")).self.state).toBe("fresh");
+    await expect(moveIn("n1")).rejects.toThrow("cluster adopt");
   });
 
   it("stays as it is while members with its daemons' names come", async () => {
@@ -91,6 +92,7 @@ labSuite("a Ceph that somebody else made", () => {
       "disk remove 1",
       "enable mgr",
       "enable mon",
+      "cluster take-over",
       "cluster take-over --yes",
     ]) {
       expect((await cluster.cli("n1", ...command.split(" "))).stderr, command).toContain("[CEPH_NOT_OURS]");
@@ -166,6 +168,7 @@ labSuite("a Ceph that somebody else made", () => {
     );
     expect((await cluster.cli("n3", "cluster", "take-over")).stderr).toContain("[CONSENT_NEEDED]");
     await cluster.run("n3", "cluster", "take-over", "--yes");
+    expect(JSON.parse(await ceph("mgr dump")).modules).toContain("microceph");
     await expect(moveIn("n3", "osd.3", "--back")).rejects.toThrow("[MOVE_REFUSED]");
     const placed = async () =>
       (await cluster.journal("n1")).filter(({ kind, state }) => kind === "ceph.daemon" && state === "done");

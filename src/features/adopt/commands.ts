@@ -38,6 +38,8 @@ export function addAdoptCommands(cluster: Command, io: CliIo): void {
       const plan = await session.client.planTakeOver();
       await session.print(plan, planText);
       if (dryRun || plan.steps.length === 0) return;
+      if (!yes && plan.obstacles.length > 0)
+        throw new MicrocephError("CEPH_NOT_OURS", plan.obstacles.join("; "));
       if (!yes) throw new MicrocephError("CONSENT_NEEDED", "there is no way back: confirm with --yes");
       await session.finish(await session.client.takeOver());
     });

@@ -5,15 +5,16 @@ import { quorumSize } from "../../ceph/plan/quorum.ts";
 import { isOurRack, rackOf } from "../../ceph/plan/topology.ts";
 import { countedSpec } from "../../control/counted-spec.ts";
 import { kinds } from "../../control/decisions.ts";
-import { isGuest } from "../../control/origin.ts";
+import { isGuest, originOf } from "../../control/origin.ts";
 import { placedDaemons } from "../../control/placed-daemons.ts";
-import { MicrocephError } from "../../errors/microceph-error.ts";
+import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { DecisionWait } from "../../node/decision-wait.ts";
 import { type CephWork, defineJob } from "../../node/define-job.ts";
 import { namedMembers, osdHosts } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { finishOn } from "../../node/member-job.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
+import { enableOrchestrator } from "../panels/panels.ts";
 import { untilTurn } from "../upgrade/restart-turn.ts";
 import type { TakeOverPlan } from "./contract.ts";
 import { servicesOfOthers } from "./other-services.ts";
@@ -69,6 +70,7 @@ export async function planTakeOver(cluster: MemberContext, signal: AbortSignal):
   const steps = [
     `the cluster keeps the number of monitors at ${quorumSize(members.length)} (now ${monitors.length}), and replaces lost ones`,
     "it places managers and metadata servers, and sets the capabilities of their keys",
+    "it enables the managers' modules for `ceph orch` and `ceph nfs`",
     ...members.flatMap(({ name, zone }) => (zone === null ? [] : `it keeps ${name} in the zone ${zone}`)),
     "it adjusts rules named microceph_auto_*, CRUSH's tries and, unless you set it, the default number of copies",
     ...others.map((name) => `it does not run ${name}: replace that before you remove what runs it`),
@@ -98,6 +100,12 @@ export const takeOverJob = defineJob({
     }
     const wait = new DecisionWait(daemon, tools, "the take-over");
     while (isGuest(journal.entries())) await wait.next();
+    if (originOf(journal.entries()).adopted === undefined) return {};
+    // The take-over stands without it, and `enable dashboard` tries again.
+    await enableOrchestrator(tools.ceph, { deadlineMs: callMs, signal }).catch((error: unknown) => {
+      if (signal.aborted) throw error;
+      daemon.log.warn({ error: messageOf(error) }, "the managers' modules microceph and nfs are not enabled");
+    });
     return {};
   },
 });

@@ -1,13 +1,24 @@
-import { shown } from "../../node/call.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import { type Call, shown } from "../../node/call.ts";
 import type { Feature } from "../../node/feature.ts";
 import { moveInEndpoints } from "./contract.ts";
 import { moveJob, startMove } from "./move.ts";
 import { planMoves } from "./plan.ts";
 
+/** The usual hint for a fresh node, to bootstrap, would make a second Ceph beside MicroCeph's. */
+function requireMember(_: unknown, { daemon }: Call): void {
+  if (daemon.cluster !== null) return;
+  throw new MicrocephError(
+    "NOT_INITIALIZED",
+    "Daemon not yet initialized: to move in, do not bootstrap; run `microceph cluster adopt` on one host",
+  );
+}
+
 /** The daemons of an adopted MicroCeph move to this node's supervisors one by one, with their data in place. */
 export const moveIn: Feature<typeof moveInEndpoints> = {
   endpoints: moveInEndpoints,
   jobs: [moveJob],
+  guards: { planMoveIn: requireMember, moveIn: requireMember },
   handlers: {
     planMoveIn: ({ from }, { cluster, signal }) => planMoves(cluster, from, signal),
     moveIn: (request, { daemon }) => shown(startMove(daemon, request)),

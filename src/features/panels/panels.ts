@@ -106,7 +106,7 @@ export async function enableDashboard(
  * What the dashboard's pages ask. Clusters have it from the start, but for those of an older version, whose managers know
  * it once they were restarted.
  */
-async function enableOrchestrator(ceph: CephCommands, call: CallOptions): Promise<void> {
+export async function enableOrchestrator(ceph: CephCommands, call: CallOptions): Promise<void> {
   for (const name of ["microceph", "nfs"] as const) {
     if ((await isEnabled(ceph, name, call)) || (await managersWithout(ceph, name, call)).length > 0) continue;
     await ceph.run(["mgr", "module", "enable", name], call);
