@@ -6,7 +6,6 @@ from fnmatch import fnmatch
 from typing import Any, Dict, List, Optional
 from urllib.parse import SplitResult, urlsplit
 
-from ceph.deployment.drive_group import DeviceSelection, DriveGroupSpec
 from ceph.deployment.inventory import Device, Devices
 from ceph.deployment.service_spec import IngressSpec, PlacementSpec, RGWSpec, ServiceSpec
 from ceph.utils import datetime_now
@@ -214,13 +213,9 @@ class Backend(Changes):
     def _service(self, kind: str, name: str, told: Optional[dict], size: int, running: int) -> ServiceDescription:
         wanted = (told or {}).get("wanted")
         own: Dict[str, Any] = {"service_id": name.split(".", 1)[1]} if "." in name else {}
-        if kind == "osd":
-            # `ceph orch apply` reads an exported spec only if it has hosts and disks; unmanaged, it changes nothing.
-            disks = {"placement": PlacementSpec(host_pattern="*"), "data_devices": DeviceSelection(all=True)}
-            return ServiceDescription(DriveGroupSpec(unmanaged=True, **disks), size=size, running=running)
         if wanted is None:
             # Where these run follows from the members, disks and file systems that there are.
-            spec = ServiceSpec(service_type=kind, **own)
+            spec = ServiceSpec(service_type=kind, unmanaged=kind == "osd", **own)
             return ServiceDescription(spec, size=size, running=running)
         hosts = wanted["targets"]
         own["placement"] = PlacementSpec(hosts=hosts) if hosts else PlacementSpec(count=wanted["count"])

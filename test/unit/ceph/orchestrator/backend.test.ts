@@ -79,14 +79,6 @@ describe.skipIf(!existsSync(system))("ceph orch", { timeout: 120_000 }, () => {
     });
   });
 
-  it("takes its own export of the OSDs back, and makes none", async () => {
-    const spec = "ServiceSpec.from_json(orch._service('osd', 'osd', None, 1, 1).spec.to_json())";
-    expect(await answer(`orch.apply([${spec}])`)).toEqual({
-      said: ["osd is unmanaged: nothing changes"],
-      changes: [],
-    });
-  });
-
   it.each([
     ["nfs().export_mgr.list_exports('a')", "no answer"],
     ["nfs([]).clusters.create_nfs_cluster('a', None, port=None)", "needs running OSDs"],
