@@ -13,7 +13,7 @@ export interface DaemonOptions {
   readonly expect: number | undefined;
 }
 
-const labConfig = join(checkout, "scripts", "lab", "ceph-extra.conf");
+export const labConfig: string = join(checkout, "scripts", "lab", "ceph-extra.conf");
 
 /** What `microcephd` is started with in a node. */
 export function daemonCommand(options: DaemonOptions, environment = process.env): string[] {

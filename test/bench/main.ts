@@ -1,7 +1,9 @@
 // Benchmarks: npm run bench -- NAME… [--runs N] [--json FILE] [--list]
-import { writeFileSync } from "node:fs";
-import { loadavg } from "node:os";
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
+import { loadavg, tmpdir } from "node:os";
+import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { labConfig } from "../../scripts/lab/node-daemon.ts";
 import type { Bench } from "./bench.ts";
 import { type Figures, figuresOf, report } from "./figures.ts";
 
@@ -19,8 +21,14 @@ const benches: Readonly<Record<string, () => Promise<{ readonly bench: Bench }>>
   memory: () => import("./memory.ts"),
 };
 
+const settings = readFileSync(process.env.MICROCEPH_LAB_CEPH_CONFIG ?? labConfig, "utf8");
+
 async function measure(bench: Bench, runs: number, signal: AbortSignal): Promise<Figures[]> {
   const say = (line: string): void => console.error(`${bench.name}: ${line}`);
+  // The lab's settings, but a new OSD measures its disk as a user's does.
+  using folder = mkdtempDisposableSync(join(tmpdir(), "microceph-bench-"));
+  process.env.MICROCEPH_LAB_CEPH_CONFIG = join(folder.path, "ceph.conf");
+  writeFileSync(process.env.MICROCEPH_LAB_CEPH_CONFIG, settings.replace(/^osd mclock skip.*/m, ""));
   const { comparisons, dispose } = await bench.open(say);
   try {
     const all: Figures[] = [];
