@@ -150,6 +150,8 @@ export class LabCluster {
           note({ health: report.health, groups });
           return (
             report.health.status === "HEALTH_OK" &&
+            // A new cluster says so before its first manager runs, when it knows of no placement group.
+            report.mgrmap.available &&
             report.pgmap.pgs_by_state.every((one) => one.state_name === "active+clean")
           );
         },
@@ -249,6 +251,7 @@ export class LabCluster {
 
 interface CephReport {
   readonly health: { readonly status: string; readonly checks: unknown };
+  readonly mgrmap: { readonly available: boolean };
   readonly pgmap: {
     readonly pgs_by_state: readonly { readonly state_name: string; readonly count: number }[];
   };
