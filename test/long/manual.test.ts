@@ -172,6 +172,16 @@ labSuite("a cluster of four: the pages on storage, gateways and operation", () =
     const client = "needs the kernel's client of NFS; operations.test.ts reads and writes with another";
     const faults = await typeLines(lab, shownLines("gateways.md"), {
       "microceph enable ingress --vip 192.0.2.10": { as: `microceph enable ingress --vip ${vip}` },
+      "ceph orch daemon add osd n1:/dev/sdb": {
+        as: async () => `ceph orch daemon add osd n1:${await lab.disk("n1", "2G")}`,
+      },
+      "ceph orch host maintenance enter n3": {
+        first: async () => {
+          const osds = () => cluster.cephJson("n1", "osd", "stat");
+          await expect.poll(osds, { timeout: 120_000, interval: 1000 }).toMatchObject({ num_up_osds: 5 });
+          await cluster.healthy("n1");
+        },
+      },
       [first]: here(first),
       [second]: here(second),
       [third]: here(third),
@@ -198,6 +208,7 @@ labSuite("a cluster of four: the pages on storage, gateways and operation", () =
   });
 
   it("types docs/operate.md", async () => {
+    await cluster.healthy("n1");
     const subnet = async (node: string): Promise<string> =>
       (await lab.node(node)).ip.replace(/\.\d+$/, ".0/24");
     const own = await subnet("n1");

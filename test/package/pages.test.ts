@@ -131,6 +131,10 @@ it("types docs/gateways.md, and is told each package that is missing", async () 
   const faults = await typed("gateways.md", {
     "microceph enable rgw --target n2 --target n3": others,
     "microceph disable rgw --target n2": others,
+    "ceph orch daemon add osd n1:/dev/sdb": disks,
+    'ceph orch apply rgw microceph --placement="n2 n3"': others,
+    "ceph orch host maintenance enter n3": others,
+    "ceph orch host maintenance exit n3": others,
     "microceph enable ingress --vip 192.0.2.10": { as: `microceph enable ingress --vip ${vip}` },
     "systemctl disable --now nfs-ganesha": {
       first: async () => {
