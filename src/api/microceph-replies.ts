@@ -4,8 +4,11 @@ import type { RouteName } from "../features/routes.ts";
 import type { Envelope } from "./contract/envelope.ts";
 import { asyncReply, syncReply } from "./envelopes.ts";
 
-/** How the charm's HTTP library and microcluster's name themselves. */
-const microcephClient = /^(?:python-requests|Go-http-client)\//;
+/** By how the charm's HTTP library and microcluster's name themselves. */
+export function isMicrocephClient({ headers }: Pick<FastifyRequest, "headers">): boolean {
+  return /^(?:python-requests|Go-http-client)\//.test(headers["user-agent"] ?? "");
+}
+
 /** They send these whether or not they are set. */
 const alwaysSent = ["dry_run", "check_only", "ignore_check"];
 
@@ -19,7 +22,7 @@ export function wantsSteps(
 ): boolean {
   return (
     route === "maintenance" &&
-    microcephClient.test(headers["user-agent"] ?? "") &&
+    isMicrocephClient({ headers }) &&
     alwaysSent.every((key) => Object.hasOwn(body ?? {}, key))
   );
 }

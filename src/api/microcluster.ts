@@ -4,10 +4,12 @@ import { MicrocephError } from "../errors/microceph-error.ts";
 import { adoptRequest } from "../features/adopt/contract.ts";
 import type { bootstrapRequest, ClusterMember } from "../features/members/contract.ts";
 import { defaultTokenSeconds, tokenRequest } from "../features/members/token-contract.ts";
+import { readyQuery } from "../features/status/contract.ts";
 import type { Job } from "./contract/jobs.ts";
 import type { Shape } from "./contract/shape.ts";
 import { syncReply } from "./envelopes.ts";
 import type { Handlers, RequestContext } from "./handlers.ts";
+import { isMicrocephClient } from "./microceph-replies.ts";
 import { callerOf, ownOutcome } from "./outcome.ts";
 
 /** What a client of microcluster sends to make or join a cluster; MicroCeph's own settings are in `config`. */
@@ -78,13 +80,14 @@ export function addMicrocluster(app: FastifyInstance, handlers: Handlers): void 
     };
   });
 
-  route("GET", "/core/1.0/ready", async (_request, context) => {
+  route("GET", "/core/1.0/ready", async (request, context) => {
+    const readiness = await handlers.ready(read(readyQuery.strip(), request.query), context);
+    const { ready, deferred, waitingFor } = readiness;
+    // MicroCeph's clients ask without a query and read the status alone; other programs read `ready`.
+    if (ready || deferred || !isMicrocephClient(request) || request.url.includes("?")) return readiness;
     // MicroCloud waits for this before it founds or joins a cluster.
-    if ((await handlers.server({}, context)).state !== "member") return {};
-    const { ready, deferred, waitingFor } = await handlers.ready({ timeout: 0, storage: false }, context);
-    if (!ready && !deferred)
-      throw new MicrocephError("NOT_READY", `Daemon is not ready yet: ${waitingFor ?? "starting"}`);
-    return {};
+    if ((await handlers.server({}, context)).state !== "member") return readiness;
+    throw new MicrocephError("NOT_READY", `Daemon is not ready yet: ${waitingFor ?? "starting"}`);
   });
 
   route("POST", "/core/control", async (request, context) => {

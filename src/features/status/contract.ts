@@ -25,7 +25,7 @@ export type Readiness = Shape<typeof readiness>;
 
 /** Longest time one question may hang, in seconds; ask again for more. */
 const longestReadyWaitSeconds = 60;
-const readyQuery = z.strictObject({
+export const readyQuery = z.strictObject({
   timeout: z.coerce
     .number<number>()
     .min(0)

@@ -7,7 +7,10 @@ const send = (
   method: string,
   path: string,
   body?: object,
-): Promise<RawReply> => raw(socketPath, method, path, body === undefined ? undefined : JSON.stringify(body));
+): Promise<RawReply> =>
+  raw(socketPath, method, path, body === undefined ? undefined : JSON.stringify(body), {
+    "user-agent": "Go-http-client/1.1",
+  });
 
 describe("a client of microcluster", () => {
   test("reads Ceph's version, the address and whether the node is ready", async () => {
@@ -20,6 +23,9 @@ describe("a client of microcluster", () => {
     expect((await send(api, "GET", "/core/1.0/ready")).status).toBe(200);
     api.operations.report = { ...api.operations.report, health: null };
     expect((await send(api, "GET", "/core/1.0/ready")).status).toBeGreaterThanOrEqual(400);
+    const asReleased = { status: 200, body: { metadata: { ready: false } } };
+    expect(await send(api, "GET", "/core/1.0/ready?storage=true")).toMatchObject(asReleased);
+    expect(await raw(api.socketPath, "GET", "/core/1.0/ready")).toMatchObject(asReleased);
   });
 
   test("makes a token that lasts so many nanoseconds, and gets it as text", async () => {
@@ -94,8 +100,8 @@ describe("a client of microcluster", () => {
     await using api = await runServer();
     const enable = async (name: string, payload: object): Promise<unknown> => {
       const body = { name, bool: true, payload: JSON.stringify(payload) };
-      expect((await send(api, "PUT", `/1.0/services/${name}`, body)).status).toBe(202);
-      return api.operations.calls.at(-1)?.input;
+      expect((await send(api, "PUT", `/1.0/services/${name}`, body)).status).toBe(200);
+      return api.operations.calls.findLast(({ operation }) => operation !== "waitForJob")?.input;
     };
     const unset = { SSLPort: 0, SSLCertificate: "", SSLPrivateKey: "" };
     expect(await enable("rgw", { Port: 8080, ...unset })).toEqual({ targets: [], port: 8080 });
@@ -110,6 +116,6 @@ describe("a client of microcluster", () => {
     await using api = await runServer();
     const pair = { ssl_certificate: "Y2VydA==", ssl_private_key: "a2V5" };
     const { status } = await send(api, "PUT", "/1.0/certificates/rgw", { ...pair, restart: true });
-    expect([status, api.operations.inputOf("setGatewayCertificate")]).toEqual([202, pair]);
+    expect([status, api.operations.inputOf("setGatewayCertificate")]).toEqual([200, pair]);
   });
 });
