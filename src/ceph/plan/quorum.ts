@@ -1,4 +1,5 @@
 import type { Handle, PeerId } from "../../ids/ids.ts";
+import { compareRanks } from "./compare-ranks.ts";
 
 /** What the planner of the quorum knows of one member. */
 export interface QuorumMember {
@@ -16,6 +17,8 @@ export interface QuorumMember {
   readonly lost: boolean;
   /** It has been there for long enough to take the place of one that is lost. */
   readonly steady: boolean;
+  /** It is in maintenance, and may be switched off at any moment. */
+  readonly maintained?: boolean;
 }
 
 type Members = readonly QuorumMember[];
@@ -330,6 +333,7 @@ function shrinkMonitors(
   const strangers = monitors.length - seated.length;
   const rank = (member: QuorumMember): readonly number[] => [
     Number(facts.monitorsInQuorum.includes(member.handle)),
+    Number(!member.maintained),
     // Votes go after the monitors, and that of the holder is the last to go.
     Number(member.peer === facts.self),
     -member.admitted,
@@ -347,6 +351,7 @@ function voterTooMany(
   const rank = (member: QuorumMember): readonly number[] => [
     Number(monitors.includes(member.handle)),
     Number(member.alive),
+    Number(!member.maintained),
     Number(member.peer === facts.self),
     -member.admitted,
   ];
@@ -389,12 +394,4 @@ function tooMany(
         ? `${handle} hands its vote and monitor to others`
         : `${target} ${kind}s are needed, there are ${kept.length}`;
   return { kind: `${kind}-out`, peer, handle, reason: why };
-}
-
-function compareRanks(a: readonly number[], b: readonly number[]): number {
-  for (const [index, value] of a.entries()) {
-    const difference = value - (b[index] ?? 0);
-    if (difference !== 0) return difference;
-  }
-  return 0;
 }

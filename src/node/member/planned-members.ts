@@ -34,6 +34,7 @@ export function plannedMembers(member: MemberContext): PlannedMember[] {
       servicesLost:
         (losses.isLost(peer, "service") && !isExpected) ||
         (declared.has(peer) && states.get(peer)?.state !== "alive"),
+      maintained: isExpected,
       steady: losses.isSteady(peer),
       address: member.publicAddress(peer),
       addresses: member.addressesOf(peer),

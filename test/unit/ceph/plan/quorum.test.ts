@@ -445,3 +445,12 @@ describe("a member whose seats are to go to another", () => {
     });
   });
 });
+
+it("leaves the only monitor and vote to a member that is not in maintenance", () => {
+  const two = { members: members(2, (n) => ({ maintained: n === 1 })), voters: [peer(1), peer(2)] };
+  expect(planQuorum(facts({ ...two, monitors: [name(1), name(2)] })).next).toMatchObject({
+    kind: "monitor-out",
+    handle: "n1",
+  });
+  expect(planQuorum(facts({ ...two, monitors: [name(2)] })).handOver).toBe(true);
+});
