@@ -117,6 +117,7 @@ for (const release of ["20", "18"] as const) {
       await lab.run("n1", ["sh", "-c", edit], minutes(1));
       expect(await exported()).toMatchObject([{ read_only: false, clients: ["192.0.2.0/24"] }, {}]);
       expect(await refusal("nfs export create cephfs share /k files --sectype krb5")).toContain("sectype");
+      expect(await refusal("nfs export create cephfs share /n files /nowhere")).toContain("has no folder");
       await ceph("nfs export rm share /a");
       expect(await json("nfs cluster info share")).toMatchObject({
         share: { backend: [{ hostname: "n1", port: 2049 }] },

@@ -2,6 +2,7 @@ import { constants } from "node:os";
 import { z } from "zod";
 import type { Shape } from "../../api/contract/shape.ts";
 import type { CephCommands } from "../../ceph/command/commands.ts";
+import { isRefusal } from "../../ceph/command/words.ts";
 import type { NfsExport } from "../../ceph/daemons/nfs-config.ts";
 import {
   exportId,
@@ -170,8 +171,12 @@ async function checkFolder(
   const [server] = active;
   if (path === "/" || server === undefined) return;
   const words = ["tell", `mds.${server}`, "flush_path", path];
-  const said = await ceph.run(words, { deadlineMs: lookMs, signal }).catch(() => null);
-  if (answer.safeParse(said).data?.return_code !== -constants.errno.ENOENT) return;
+  const isMissing = await ceph.run(words, { deadlineMs: lookMs, signal }).then(
+    (said) => answer.safeParse(said).data?.return_code === -constants.errno.ENOENT,
+    // Ceph 20 fails the command instead; so does every release when it is the server that is gone.
+    (error: unknown) => isRefusal(error, "ENOENT") && !error.message.includes("command descriptions"),
+  );
+  if (!isMissing) return;
   throw new MicrocephError(
     "NOT_FOUND",
     `the file system ${name} has no folder ${path}: make it first, where ${name} is mounted`,

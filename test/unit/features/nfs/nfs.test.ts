@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from "vitest";
+import { refusedError } from "../../../../src/ceph/command/words.ts";
 import { daemonBody } from "../../../../src/control/decisions.ts";
 import { exportKey, shownExports } from "../../../../src/control/nfs-exports.ts";
 import { type Spec, specFor, specOn } from "../../../../src/control/placed-spec.ts";
@@ -53,6 +54,7 @@ beforeEach(() => {
           run: async (words: readonly string[]) => {
             if (words[0] !== "tell") return { standbys: [], filesystems: fileSystems };
             if (silent) throw new Error("no answer");
+            if (words[3] === "/on-20") throw refusedError(words, { errno: "ENOENT", message: "" });
             return { return_code: words.join(" ") === "tell mds.n1 flush_path /my photos" ? 0 : -2 };
           },
           pools: async () => [],
@@ -113,6 +115,7 @@ describe("exports", () => {
     const of = (path: string) =>
       createExport(cluster, { ...asked, path, clients: ["10.0.0.1", "*"] }, signal);
     await expect(of("/nowhere")).rejects.toThrow("has no folder /nowhere: make it first");
+    await expect(of("/on-20")).rejects.toThrow("has no folder /on-20");
     expect(services).toEqual({});
     expect(await of("/my photos")).toMatchObject({ path: "/my photos", clients: [] });
     removeExport(cluster, "/home");
