@@ -146,10 +146,17 @@ for (const release of ["20", "18"] as const) {
       try {
         await page.locator("select#cluster_id").selectOption("share");
         await page.locator("select#fs_name").selectOption("files");
-        await page.locator("select#subvolume_group").selectOption("open");
+        if (release === "18") await page.locator("input#path").fill("/volumes/open");
+        else await page.locator("select#subvolume_group").selectOption("open");
         await expect.poll(() => page.locator("input#path").inputValue(), soon).toContain("/volumes/open");
         await page.locator("input#pseudo").fill("/third");
-        await page.getByRole("button", { name: "Create NFS export" }).click();
+        // The form ignores a click while it looks the path up.
+        await page.locator("cd-nfs-form form.ng-valid").waitFor();
+        const [answer] = await Promise.all([
+          page.waitForResponse((one) => one.url().endsWith("/export") && one.request().method() === "POST"),
+          page.getByRole("button", { name: "Create NFS export" }).click(),
+        ]);
+        expect(answer.ok(), await answer.text()).toBe(true);
         await page.waitForURL((url) => !url.hash.includes("create"));
       } finally {
         await picture(page, "dashboard-nfs-create");
