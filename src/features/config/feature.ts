@@ -5,7 +5,7 @@ import { listClientConfig, setClientConfig } from "./client-config.ts";
 import { rekeyClient } from "./client-keys.ts";
 import { clientKeyEndpoints } from "./client-keys-contract.ts";
 import { configEndpoints } from "./contract.ts";
-import { followClientOptions } from "./upkeep.ts";
+import { followClientOptions, limitLogs } from "./upkeep.ts";
 
 const endpoints = { ...configEndpoints, ...clientKeyEndpoints };
 
@@ -13,7 +13,7 @@ const endpoints = { ...configEndpoints, ...clientKeyEndpoints };
 export const config: Feature<typeof endpoints> = {
   endpoints,
   jobs: [changeConfigJob],
-  upkeep: followClientOptions,
+  upkeep: (member) => [...followClientOptions(member), ...limitLogs(member)],
   handlers: {
     config: (_, { cluster, signal }) => listConfig(cluster, signal),
     configOption: ({ key }, { cluster, signal }) => showOption(cluster, key, signal),
