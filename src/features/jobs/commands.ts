@@ -35,7 +35,7 @@ export function addJobCommands(program: Command, io: CliIo): void {
   jobs
     .command("cancel")
     .description(
-      "Stop a removal, an upgrade or restarts in turn at the next safe step, and show how the job ended",
+      "Stop a removal, a move, an upgrade or restarts in turn at the next safe step, and show how the job ended",
     )
     .argument("<id>", "its beginning is enough")
     .option("--target <node>", "of another member")
