@@ -1,5 +1,6 @@
 import { Buffer } from "node:buffer";
 import { MicrocephError } from "../errors/microceph-error.ts";
+import { isPkcs12 } from "../files/pkcs12.ts";
 import { savedText } from "../files/saved-text.ts";
 
 export interface PemBlock {
@@ -53,12 +54,11 @@ export function pemText({ label, body }: PemBlock): string {
 
 /** What a binary file is that holds neither a certificate nor a key by itself, and what to do; undefined: nothing known. */
 export function derKind(der: Buffer): string | undefined {
-  // After the sequence and its length: version 3 (RFC 7292), or the object identifier of signed data (RFC 2315).
-  const start = der.subarray(0, 24).toString("hex");
-  if (/^30(?:8[0-4][0-9a-f]*?|[0-7][0-9a-f])020103(?:30|a0)/.test(start)) {
+  if (isPkcs12(der)) {
     return "it is in PKCS#12; write it as PEM (`openssl pkcs12 -in FILE -nodes -out new.pem`) and give that for both";
   }
-  if (start.includes("06092a864886f70d010702")) {
+  // The object identifier of signed data (RFC 2315).
+  if (der.toString("hex", 0, 24).includes("06092a864886f70d010702")) {
     return "it is in PKCS#7; write it as PEM (`openssl pkcs7 -inform der -print_certs -in FILE -out new.crt`) and give that";
   }
   return undefined;

@@ -1,6 +1,7 @@
 import { isUtf8 } from "node:buffer";
 import { readFile } from "node:fs/promises";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import { unlocked } from "./unlock.ts";
 
 export interface CertificateOptions {
   readonly sslCertificate?: string;
@@ -21,15 +22,16 @@ export async function pairOf({
   sslCertificate,
   sslPrivateKey,
 }: CertificateOptions): Promise<{ ssl_certificate?: string; ssl_private_key?: string }> {
-  const read = async (text: string): Promise<string> => {
+  const read = async (text: string, part: "certificate" | "key"): Promise<string> => {
     if (text.includes("-----BEGIN") || !/^\.{0,2}\/|^[^\n]*\.[^\n]*$/.test(text)) return text;
-    const bytes = await readFile(text).catch(() => {
+    const saved = await readFile(text).catch(() => {
       throw new MicrocephError("USAGE", `${text} cannot be read`);
     });
+    const bytes = unlocked(saved, part);
     return isUtf8(bytes) && !bytes.includes(0) ? bytes.toString("utf8") : bytes.toString("base64");
   };
   return {
-    ...(sslCertificate === undefined ? {} : { ssl_certificate: await read(sslCertificate) }),
-    ...(sslPrivateKey === undefined ? {} : { ssl_private_key: await read(sslPrivateKey) }),
+    ...(sslCertificate === undefined ? {} : { ssl_certificate: await read(sslCertificate, "certificate") }),
+    ...(sslPrivateKey === undefined ? {} : { ssl_private_key: await read(sslPrivateKey, "key") }),
   };
 }
