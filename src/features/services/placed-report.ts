@@ -59,7 +59,8 @@ export function placedReport(cluster: MemberContext, service: PlacedService): Pl
   const nodes = placedOn(cluster, service).flatMap(([{ id, name }, one]) => {
     if (one === undefined && !spec?.targets.includes(id)) return [];
     const address = vip?.vip ?? cluster.publicAddress(id);
-    const state = one === undefined ? "waiting" : one.open ? "being placed" : "placed";
+    const settled = cluster.document.view().nodes[id]?.failing?.includes(service) ? "waiting" : "placed";
+    const state = one === undefined ? "waiting" : one.open ? "being placed" : settled;
     const isForNfs = vip?.nfsPort !== undefined && vip.fronts?.includes("rgw") === false;
     const url =
       address === null || service === "rbd-mirror" || service === "cephfs-mirror"

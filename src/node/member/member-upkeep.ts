@@ -203,6 +203,7 @@ export class MemberUpkeep {
         ...(reason === null ? {} : { reason: reason.slice(0, 500) }),
       })),
       services: await cephNode.services(),
+      failing: await cephNode.services("waiting"),
       namesMemory: true,
       knowsOrigin: true,
     };

@@ -25,6 +25,8 @@ export interface NodeFacts {
     readonly reason?: string | undefined;
   }[];
   readonly services: readonly string[];
+  /** Those whose program has ended and waits to be started again; absent from nodes of an earlier version. */
+  readonly failing?: readonly string[] | undefined;
   /**
    * Its relayed requests name the memory that they are for (mesh/host/relay-memory.ts): any other is from before its
    * upgrade. Absent from nodes of an earlier version.

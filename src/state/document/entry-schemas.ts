@@ -84,6 +84,7 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
     )
     .max(mostOfFacts.osds),
   services: z.array(z.string().max(128)).max(mostOfFacts.services),
+  failing: z.array(z.string().max(128)).max(mostOfFacts.services).optional(),
   namesMemory: z.boolean().optional(),
   knowsOrigin: z.boolean().optional(),
   leftOut: z.record(z.string().max(32), z.int().min(1)).optional(),
