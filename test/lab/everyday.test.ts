@@ -109,6 +109,43 @@ labSuite("three hosts with a disk each and Ceph's own defaults", () => {
     expect(await lab.run("n3", ["nfs-cat", note], minutes(2))).toBe(text);
   });
 
+  it("take odd names and values, and refuse what is not there", async () => {
+    for (const user of ["a@b.c", "acme$tina", "Jörg M"]) {
+      for (const verb of ["create", "remove"]) await cluster.run("n1", "s3", "user", verb, user);
+    }
+    await cluster.run("n1", "cluster", "config", "set", "mds_cache_memory_limit", "2 GiB");
+    expect(await cluster.ceph("n1", "config", "get", "mds", "mds_cache_memory_limit")).toContain(
+      `${2 ** 31}`,
+    );
+    const nowhere = await cluster.cli(
+      "n1",
+      "nfs",
+      "export",
+      "create",
+      "/a/",
+      "--fs",
+      "files",
+      "--path",
+      "/no",
+    );
+    expect(nowhere.stderr).toContain("has no folder /no");
+  });
+
+  it("flag the host 1 for maintenance, not osd.1", async () => {
+    await cluster.run("n2", "cluster", "maintenance", "enter", "1", "--force");
+    const map = await cluster.cephJson<{ osds: object[]; crush_node_flags: object }>("n2", "osd", "dump");
+    await cluster.run("n2", "cluster", "maintenance", "exit", "1");
+    expect(map.crush_node_flags).toEqual({ "node-1": ["noout"] });
+    expect(JSON.stringify(map.osds)).not.toContain("noout");
+  });
+
+  it("do not call a gateway placed that keeps ending", async () => {
+    const state = async () => ((await lab.get("n2", "/1.0/services/nfs")) as PlacedReport).nodes[0]?.state;
+    const killed = () => lab.exec("n1", ["pkill", "-9", "ganesha"]).then(state);
+    await expect.poll(killed, { timeout: 90_000, interval: 500 }).toBe("waiting");
+    await expect.poll(state, { timeout: 90_000, interval: 500 }).toBe("placed");
+  });
+
   it("say what a lost host takes with it, serve on, and are whole again when it is back", async () => {
     const disk = async (): Promise<ConfiguredDisk | undefined> =>
       ((await lab.get("n1", "/1.0/disks")) as ConfiguredDisk[]).find(({ location }) => location === names.n3);
