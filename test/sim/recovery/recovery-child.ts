@@ -55,7 +55,7 @@ const runtime = {
     cluster: { id: testCluster, name: "c", publicKey },
     founded: null,
   },
-  deps: { store, log: quiet, events, now: Date.now, steadyNow: () => performance.now() },
+  deps: { decisions: [], store, log: quiet, events, now: Date.now, steadyNow: () => performance.now() },
   mesh: { offerTunnel: () => () => undefined, openTunnel: gone, request: gone, connected: () => [] },
   presence: { stateOf: (peer: string) => (peer === self ? "alive" : "failed"), view: () => new Map() },
   document: { view: () => ({ labels: {}, nodes: {}, settings: {}, services: {}, removals: {} }) },

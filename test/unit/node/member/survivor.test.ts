@@ -158,6 +158,7 @@ describe("with real etcd", () => {
         founded: null,
       },
       deps: {
+        decisions: [],
         store,
         log: quiet,
         now: Date.now,
