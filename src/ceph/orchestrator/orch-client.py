@@ -38,7 +38,8 @@ class Client:
         """What that member says, or the one named. Raises OrchestratorError with its own words."""
         if target is not None:
             path += ("&" if "?" in path else "?") + "target=" + quote(target, safe="")
-        headers = {"Content-Type": "application/json", "Prefer": "respond-async"}
+        prefer = "respond-async" if method == "GET" else "respond-async, wait=9"
+        headers = {"Content-Type": "application/json", "Prefer": prefer}
         connection = _Connection(os.environ["MICROCEPH_CONTROL_SOCKET"])
         try:
             connection.request(method, path, None if body is None else json.dumps(body), headers)
