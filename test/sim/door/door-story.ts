@@ -1,3 +1,4 @@
+import { strandedMs } from "../../../src/node/member/introductions.ts";
 import { allDoorGuards, type DoorGuards } from "./door-node.ts";
 import { DoorWorld } from "./door-world.ts";
 
@@ -13,13 +14,18 @@ export async function doorStory(seed: number, guards: DoorGuards = allDoorGuards
     await world.run(random.between(100, 2500));
     const what = random.next();
     const node = random.pick(world.members);
-    if (what < 0.3 && world.members.length < 10) world.admit();
-    else if (what < 0.55) world.remove(node);
+    if (what < 0.3 && world.members.length < 10) world.decide(() => world.admit());
+    else if (what < 0.55) world.decide(() => world.remove(node));
     else if (what < 0.8) world.cut(node);
     else world.heal();
   }
   world.heal();
   if (world.violations.length === 0) await world.run(calmMs);
+  // They take removed voters for their majority as long as those keep their connections.
+  if (world.hasSurrounded()) {
+    world.unplugRemoved();
+    await world.run(strandedMs + calmMs);
+  }
   return world;
 }
 

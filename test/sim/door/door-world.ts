@@ -114,6 +114,27 @@ export class DoorWorld {
     );
   }
 
+  /** Whether the members that are furthest behind in the journal know none of those that are ahead of them. */
+  hasSurrounded(): boolean {
+    const [last, ...others] = this.#present().sort((a, b) => a.head - b.head);
+    const ahead = others.filter(({ head }) => head !== last?.head);
+    return ahead.length > 0 && !ahead.some(({ peer }) => last?.copy().members.has(peer));
+  }
+
+  /** As Raft has it: only with a majority of the voters, who know of the decision then. The first three members vote. */
+  decide(change: () => void): void {
+    const voters = this.#present().slice(0, 3);
+    const majority = voters.filter((one) => !this.#cut.has(one)).slice(0, 2);
+    if (majority.length < 2) return;
+    change();
+    for (const voter of majority) if (!voter.rogue) this.#learn(voter, this.#journal.length);
+  }
+
+  /** As SECURITY.md advises. */
+  unplugRemoved(): void {
+    for (const node of [...this.#removed, ...this.strangers]) this.cut(node);
+  }
+
   #present(): DoorNode[] {
     return this.members.filter((node) => !this.#removed.has(node));
   }

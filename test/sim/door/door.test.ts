@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { doorStory, strandedStory, upgradeStory } from "./door-story.ts";
+import { DoorWorld } from "./door-world.ts";
 
 const replay = process.env.SIM_SEED === undefined ? undefined : Number(process.env.SIM_SEED);
 const fixed = Array.from({ length: 15 }, (_, index) => index + 1);
@@ -36,4 +37,20 @@ describe("the doors while members come, go and are removed", () => {
       expect(world.violations, where).toEqual([]);
     },
   );
+});
+
+test("a member that knows only removed ones finds the cluster once those are unplugged", async () => {
+  const world = new DoorWorld(1);
+  const known = world.members.slice(0, 3);
+  for (const away of world.members.slice(3)) world.cut(away);
+  for (const node of known) {
+    world.decide(() => world.admit());
+    world.decide(() => world.remove(node));
+  }
+  world.heal();
+  await world.run(90_000);
+  expect(world.hasSurrounded()).toBe(true);
+  world.unplugRemoved();
+  await world.run(90_000);
+  expect([world.apart(), world.violations]).toEqual([[], []]);
 });
