@@ -7,14 +7,13 @@ export interface EtcdVersion {
   readonly text: string;
 }
 
-/** Heartbeat and election timeout in milliseconds; 1000 elects a new leader in about 1.2 s. */
+/** Heartbeat and election timeout in milliseconds: 100 and 1000 elect a new leader in about 1.2 s. */
 export interface EtcdTimers {
   readonly heartbeatMs: number;
   readonly electionMs: number;
 }
 
-/** The fewest heartbeats that etcd allows for this timeout: carrying them is most of what a voter does at rest. */
-export const defaultTimers: EtcdTimers = { heartbeatMs: 200, electionMs: 1000 };
+export const defaultTimers: EtcdTimers = { heartbeatMs: 100, electionMs: 1000 };
 
 /** Size of the database, in bytes, above which etcd refuses writes. The journal is small: 2 GiB is etcd's default. */
 const quotaBytes = 2 * 1024 * 1024 * 1024;
