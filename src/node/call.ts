@@ -1,8 +1,9 @@
 import type { InputOf, ReplyOf } from "../api/contract/endpoint.ts";
 import type { Job } from "../api/contract/jobs.ts";
 import type { RequestContext } from "../api/handlers.ts";
+import type { Json } from "../ids/json.ts";
 import type { JobKind } from "./define-job.ts";
-import type { JobRecord } from "./jobs.ts";
+import type { JobRecord, Jobs } from "./jobs.ts";
 import type { MemberContext } from "./member/member-context.ts";
 import type { NodeContext } from "./node-context.ts";
 import { runtimeOf } from "./runtime-of.ts";
@@ -24,11 +25,20 @@ export class Call implements RequestContext {
     return runtimeOf(this.daemon);
   }
 
-  /** Begin a job of this node, unless the caller has been told meanwhile that its request failed. */
-  readonly start = <Asked>(job: JobKind<Asked>, asked: Asked): Job => {
+  /** Begin a job of this node. Throws NOT_INITIALIZED where it takes a member and this node is none. */
+  readonly start = <Asked>(job: JobKind<Asked>, asked: Asked): Job =>
+    shown(this.#jobsFor(job).start(job.kind, asked as Json));
+
+  /** The job that runs and was asked for the same, else a new one. */
+  readonly join = <Asked>(job: JobKind<Asked>, asked: Asked): Job =>
+    shown(this.#jobsFor(job).join(job.kind, asked as Json));
+
+  #jobsFor({ needs }: JobKind<never>): Jobs {
+    // The caller may have been told meanwhile that its request failed.
     this.signal.throwIfAborted();
-    return shown(job.start(this.daemon, asked));
-  };
+    if (needs !== "node") runtimeOf(this.daemon);
+    return this.daemon.jobs;
+  }
 }
 
 /** Handlers of some endpoints of the contract. Throw a MicrocephError for a coded refusal. */

@@ -4,7 +4,7 @@ import type { CephCommands } from "../ceph/command/commands.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import type { Json } from "../ids/json.ts";
 import { untilCephAnswers } from "./ceph-wait.ts";
-import type { JobRecord, Jobs, JobTools } from "./jobs.ts";
+import type { JobTools } from "./jobs.ts";
 import type { MemberContext } from "./member/member-context.ts";
 import type { NodeContext } from "./node-context.ts";
 import { commandsOf, runtimeOf } from "./runtime-of.ts";
@@ -32,14 +32,13 @@ interface Definition<Request extends z.ZodType, Needs extends keyof Work> {
   readonly run: (asked: Shape<Request>, work: Work[Needs]) => Promise<unknown>;
 }
 
-/** One kind of job; `Asked` is what a caller has to say. */
+/** One kind of job; `Asked` is what a caller has to say. Only a `Call` begins one. */
 export interface JobKind<Asked> {
   readonly kind: string;
   readonly cancellable: boolean;
-  /** Begin one. Throws NOT_INITIALIZED where it takes a member and this node is none. */
-  start(daemon: NodeContext, asked: Asked): JobRecord;
-  /** The one that runs and was asked for the same, else a new one. Throws as `start` does. */
-  join(daemon: NodeContext, asked: Asked): JobRecord;
+  readonly needs: keyof Work;
+  /** Never there: by its type `Call` knows what the job takes. */
+  readonly takes?: (asked: Asked) => void;
   /** Carry one out, from where its memory says. */
   run(daemon: NodeContext, request: Json, tools: JobTools): Promise<Json>;
 }
@@ -48,15 +47,10 @@ export function defineJob<Request extends z.ZodType, Needs extends keyof Work>(
   definition: Definition<Request, Needs>,
 ): JobKind<Draft<Request>> {
   const { kind, request: schema, needs } = definition;
-  const jobsOf = (daemon: NodeContext): Jobs => {
-    if (needs !== "node") runtimeOf(daemon);
-    return daemon.jobs;
-  };
   return {
     kind,
     cancellable: definition.cancellable ?? false,
-    start: (daemon, asked) => jobsOf(daemon).start(kind, asked as Json),
-    join: (daemon, asked) => jobsOf(daemon).join(kind, asked as Json),
+    needs,
     async run(daemon, request, tools) {
       const { data, error } = schema.safeParse(request);
       if (error !== undefined) {

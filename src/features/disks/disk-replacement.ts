@@ -1,4 +1,5 @@
 import { z } from "zod";
+import type { Job } from "../../api/contract/jobs.ts";
 import type { Shape } from "../../api/contract/shape.ts";
 import type { CallOptions, CephCommands, OsdDumpEntry } from "../../ceph/command/commands.ts";
 import { wholeWithout } from "../../ceph/command/served-without.ts";
@@ -10,9 +11,10 @@ import type { AddRequestDraft } from "../../control/add-request.ts";
 import { purgedOsds } from "../../control/osd-removal.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
+import { type Call, shown } from "../../node/call.ts";
 import { DecisionWait } from "../../node/decision-wait.ts";
 import { defineJob, type MemberWork } from "../../node/define-job.ts";
-import type { JobRecord, JobTools } from "../../node/jobs.ts";
+import type { JobTools } from "../../node/jobs.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
@@ -114,18 +116,18 @@ async function replaceDisk(asked: DiskReplacementRequest, tools: MemberWork): Pr
 }
 
 /** A second replacement would erase the OSD that the first is making. Throws DISK_IN_USE. */
-export function startReplacement(daemon: NodeContext, asked: DiskReplacementRequest): JobRecord {
+export function startReplacement({ daemon, start }: Call, asked: DiskReplacementRequest): Job {
   for (const job of daemon.jobs.list()) {
     if (job.kind !== replaceDiskJob.kind || job.state !== "running") continue;
     const { osd, disk } = replacementRequest.parse(job.request);
     if (osd !== asked.osd) continue;
-    if (disk === asked.disk) return job;
+    if (disk === asked.disk) return shown(job);
     throw new MicrocephError(
       "DISK_IN_USE",
       `osd.${osd} is moving to ${disk} already: microceph jobs show ${job.id}`,
     );
   }
-  return replaceDiskJob.start(daemon, asked);
+  return start(replaceDiskJob, asked);
 }
 
 /** The first half of a replacement, for `ceph orch osd rm --replace`: the OSD's number and weight wait for a disk. */

@@ -1,9 +1,10 @@
+import type { Job } from "../../api/contract/jobs.ts";
 import { notInitialized } from "../../api/not-initialized.ts";
 import { parseMatch } from "../../ceph/disks/match/parse.ts";
 import { parseSize } from "../../ceph/disks/match/size.ts";
 import type { AddRequestDraft, AuxRequest } from "../../control/add-request.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { JobRecord } from "../../node/jobs.ts";
+import type { Call } from "../../node/call.ts";
 import { configuredDisks, inventories } from "../../node/member/cluster-report.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import type { NodeInventory } from "./contract.ts";
@@ -71,12 +72,10 @@ export async function diskInventory(daemon: NodeContext): Promise<NodeInventory[
 
 /** Begin to restart, stop or start one OSD of this node, or to change its key. Throws NOT_FOUND, naming the node that has it. */
 export async function startOsdJob(
-  daemon: NodeContext,
+  { cluster, start }: Call,
   action: keyof typeof osdJobs,
   osd: number,
-): Promise<JobRecord> {
-  const { cluster } = daemon;
-  if (cluster === null) throw notInitialized();
+): Promise<Job> {
   const own = await cluster.deps.cephNode.osds();
   if (!own.some((one) => one.osd === osd)) {
     const location = configuredDisks(cluster).find((one) => one.osd === osd)?.location;
@@ -86,5 +85,5 @@ export async function startOsdJob(
       { data: { osd, location: location ?? null } },
     );
   }
-  return osdJobs[action].start(daemon, { osd });
+  return start(osdJobs[action], { osd });
 }

@@ -1,7 +1,6 @@
 import { statDisk, wipeDisk } from "../../ceph/disks/disks.ts";
 import { encryptionSupport } from "../../ceph/disks/luks.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import { shown } from "../../node/call.ts";
 import type { Feature } from "../../node/feature.ts";
 import { configuredDisks } from "../../node/member/cluster-report.ts";
 import { leavingNow } from "../../node/member/member-labels.ts";
@@ -33,7 +32,7 @@ export const disks: Feature<typeof diskEndpoints> = {
       const support = await encryptionSupport({ run: runProgram });
       return { supported: support.supported, reason_unsupported: support.supported ? "" : support.reason };
     },
-    addDisks: (request, { cluster, daemon, start }) => {
+    addDisks: (request, { cluster, daemon, start, join }) => {
       if (!request.dry_run && leavingNow(cluster)(cluster.self) !== null) {
         throw new MicrocephError(
           "MEMBER_LEAVING",
@@ -43,17 +42,15 @@ export const disks: Feature<typeof diskEndpoints> = {
       const wanted = addRequestOf(request);
       // Asked for again after Ctrl-C, a disk may be being added. Loop specs and expressions may be meant twice.
       const isNamed = pathsOf(request).some((path) => path.startsWith("/"));
-      return isNamed ? shown(addDisksJob.join(daemon, wanted)) : start(addDisksJob, wanted);
+      return isNamed ? join(addDisksJob, wanted) : start(addDisksJob, wanted);
     },
     removeDisk: ({ osdid, bypass_safety_checks, ...consent }, { start }) =>
       start(removeDiskJob, { osd: osdid, bypass: bypass_safety_checks, ...spareConsent(consent) }),
     cancelDiskRemoval: ({ osdid }, { daemon }) => cancelDiskRemoval(daemon, osdid),
     adoptDisks: ({ dry_run, without_monitors }, { start }) =>
       start(adoptDisksJob, { dryRun: dry_run, withoutMonitors: without_monitors }),
-    replaceDisk: ({ osdid, path, wipe, encrypt, bypass_safety_checks }, { daemon }) =>
-      shown(
-        startReplacement(daemon, { osd: osdid, disk: path, wipe, encrypt, bypass: bypass_safety_checks }),
-      ),
+    replaceDisk: ({ osdid, path, wipe, encrypt, bypass_safety_checks }, call) =>
+      startReplacement(call, { osd: osdid, disk: path, wipe, encrypt, bypass: bypass_safety_checks }),
     vacateDisk: ({ osdid, bypass_safety_checks }, { start }) =>
       start(vacateDiskJob, { osd: osdid, bypass: bypass_safety_checks }),
     wipeDisk: async ({ path }, { daemon, cluster }) => {
@@ -64,10 +61,10 @@ export const disks: Feature<typeof diskEndpoints> = {
       await daemon.disks.look();
       return { path };
     },
-    restartOsd: async ({ osdid }, { daemon }) => shown(await startOsdJob(daemon, "restart", osdid)),
-    stopOsd: async ({ osdid }, { daemon }) => shown(await startOsdJob(daemon, "stop", osdid)),
-    startOsd: async ({ osdid }, { daemon }) => shown(await startOsdJob(daemon, "start", osdid)),
-    rekeyOsd: async ({ osdid }, { daemon }) => shown(await startOsdJob(daemon, "rekey", osdid)),
-    rotateOsdKey: async ({ osdid }, { daemon }) => shown(await startOsdJob(daemon, "rotate-key", osdid)),
+    restartOsd: ({ osdid }, call) => startOsdJob(call, "restart", osdid),
+    stopOsd: ({ osdid }, call) => startOsdJob(call, "stop", osdid),
+    startOsd: ({ osdid }, call) => startOsdJob(call, "start", osdid),
+    rekeyOsd: ({ osdid }, call) => startOsdJob(call, "rekey", osdid),
+    rotateOsdKey: ({ osdid }, call) => startOsdJob(call, "rotate-key", osdid),
   },
 };

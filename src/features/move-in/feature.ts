@@ -1,5 +1,5 @@
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import { type Call, shown } from "../../node/call.ts";
+import type { Call } from "../../node/call.ts";
 import type { Feature } from "../../node/feature.ts";
 import { moveInEndpoints } from "./contract.ts";
 import { moveJob, startMove } from "./move.ts";
@@ -21,6 +21,6 @@ export const moveIn: Feature<typeof moveInEndpoints> = {
   guards: { planMoveIn: requireMember, moveIn: requireMember },
   handlers: {
     planMoveIn: ({ from }, { cluster, signal }) => planMoves(cluster, from, signal),
-    moveIn: (request, { daemon }) => shown(startMove(daemon, request)),
+    moveIn: startMove,
   },
 };

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
+import type { Job } from "../../api/contract/jobs.ts";
 import { unitName } from "../../ceph/daemons/deps.ts";
 import { answersOnSocket } from "../../ceph/daemons/keyed-daemon.ts";
 import { monMarker, startMon, waitMonInQuorum } from "../../ceph/daemons/mon.ts";
@@ -8,10 +9,9 @@ import { hostOf } from "../../ceph/plan/moves.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { exists } from "../../files/exists.ts";
 import { osdId } from "../../ids/ids.ts";
+import { type Call, shown } from "../../node/call.ts";
 import { untilCephAnswers } from "../../node/ceph-wait.ts";
 import { defineJob, type MemberWork } from "../../node/define-job.ts";
-import type { JobRecord } from "../../node/jobs.ts";
-import type { NodeContext } from "../../node/node-context.ts";
 import { commandsOf, commandsOnceKnown } from "../../node/runtime-of.ts";
 import { rollingKinds } from "../upgrade/restart-turn.ts";
 import { type MoveRequest, moveRequest } from "./contract.ts";
@@ -37,7 +37,7 @@ export const moveJob = defineJob({
 });
 
 /** One job for each daemon: the same request follows the job that runs. Throws MOVE_REFUSED for any other. */
-export function startMove(daemon: NodeContext, request: MoveRequest): JobRecord {
+export function startMove(request: MoveRequest, { daemon, start }: Call): Job {
   const running = daemon.jobs
     .list()
     .find(
@@ -46,8 +46,8 @@ export function startMove(daemon: NodeContext, request: MoveRequest): JobRecord 
         job.state === "running" &&
         moveRequest.safeParse(job.request).data?.daemon === request.daemon,
     );
-  if (running === undefined) return moveJob.start(daemon, request);
-  if (isDeepStrictEqual(running.request, request)) return running;
+  if (running === undefined) return start(moveJob, request);
+  if (isDeepStrictEqual(running.request, request)) return shown(running);
   throw refusal(`${request.daemon} is moving already: wait, or \`microceph jobs cancel ${running.id}\``);
 }
 

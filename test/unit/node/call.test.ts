@@ -3,13 +3,16 @@ import { Call } from "../../../src/node/call.ts";
 import type { JobKind } from "../../../src/node/define-job.ts";
 import type { NodeContext } from "../../../src/node/node-context.ts";
 
-it("begins no job for a request whose deadline has passed", () => {
+it.each(["start", "join"] as const)("%s begins no job for a request whose deadline has passed", (way) => {
   const start = vi.fn(() => ({ id: "one" }));
-  const job = { start } as unknown as JobKind<null>;
+  const job = { needs: "node" } as JobKind<null>;
   const deadline = new AbortController();
-  const call = new Call({} as NodeContext, { deadlineMs: 1, signal: deadline.signal });
-  expect(call.start(job, null).id).toBe("one");
+  const call = new Call({ jobs: { [way]: start } } as unknown as NodeContext, {
+    deadlineMs: 1,
+    signal: deadline.signal,
+  });
+  expect(call[way](job, null).id).toBe("one");
   deadline.abort(new Error("too late"));
-  expect(() => call.start(job, null)).toThrow("too late");
+  expect(() => call[way](job, null)).toThrow("too late");
   expect(start).toHaveBeenCalledOnce();
 });

@@ -2,6 +2,7 @@ import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { features } from "../../../src/features/features.ts";
 import type { Json } from "../../../src/ids/json.ts";
+import { Call } from "../../../src/node/call.ts";
 import type { Daemon } from "../../../src/node/daemon.ts";
 import { defineJob } from "../../../src/node/define-job.ts";
 import type { JobTools } from "../../../src/node/jobs.ts";
@@ -26,7 +27,7 @@ describe("a job", () => {
         steps.push("settled");
         Object.assign(this, { cluster });
       },
-      jobs: { start: (kind: string, request: Json) => ({ kind, request }) },
+      jobs: { start: (kind: string, request: Json) => ({ kind, result: request }) },
     }) as unknown as Daemon;
   const jobThat = (needs: "node" | "member" | "ceph") =>
     defineJob({
@@ -46,11 +47,10 @@ describe("a job", () => {
 
   it("is refused where it needs a member and there is none, at its start and after a crash", async () => {
     const refused = { code: "NOT_INITIALIZED" };
-    expect(() => jobThat("member").start(daemonWith(null), {})).toThrow(expect.objectContaining(refused));
+    const { start } = new Call(daemonWith(null), { deadlineMs: 1, signal: tools.signal });
+    expect(() => start(jobThat("member"), {})).toThrow(expect.objectContaining(refused));
     await expect(jobThat("ceph").run(daemonWith(null), {}, tools)).rejects.toMatchObject(refused);
-    expect(jobThat("node").start(daemonWith(null), { many: 3 })).toEqual({
-      ...{ kind: "test", request: { many: 3 } },
-    });
+    expect(start(jobThat("node"), { many: 3 })).toMatchObject({ kind: "test", result: { many: 3 } });
   });
 
   it("that cannot be read does nothing", async () => {

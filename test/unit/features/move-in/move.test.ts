@@ -13,6 +13,7 @@ import { moveJob, startMove } from "../../../../src/features/move-in/move.ts";
 import { type Mover, planMoves } from "../../../../src/features/move-in/plan.ts";
 import { untilSpare } from "../../../../src/features/move-in/spare.ts";
 import { runsThere } from "../../../../src/features/move-in/their-process.ts";
+import { Call } from "../../../../src/node/call.ts";
 import type { MemberWork } from "../../../../src/node/define-job.ts";
 import type { NodeContext } from "../../../../src/node/node-context.ts";
 import { adoptedFsid, adoptedMember } from "../../../support/adopted-member.ts";
@@ -85,9 +86,10 @@ it("has one job for each daemon", () => {
   const daemon = {
     jobs: { list: () => [running], start: () => ({ id: "second" }) },
   } as unknown as NodeContext;
-  expect(startMove(daemon, { ...request }).id).toBe("first");
-  expect(startMove(daemon, { ...request, daemon: "mon.n1" }).id).toBe("second");
-  expect(() => startMove(daemon, { ...request, back: true })).toThrow("jobs cancel first");
+  const call = new Call(daemon, { deadlineMs: 1, signal: new AbortController().signal });
+  expect(startMove({ ...request }, call).id).toBe("first");
+  expect(startMove({ ...request, daemon: "mon.n1" }, call).id).toBe("second");
+  expect(() => startMove({ ...request, back: true }, call)).toThrow("jobs cancel first");
 });
 
 describe("a monitor that is to stop while a daemon of another host moves", () => {
