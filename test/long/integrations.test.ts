@@ -158,8 +158,8 @@ labSuite("programs that were written for MicroCeph", () => {
       rbd ${admin} --pool lxd pool init
       rbd ${admin} --pool lxd --image-feature layering --size 16M create container_c1
       rbd ${admin} --pool lxd ls; cat /etc/ceph/ceph.client.admin.keyring`;
-    expect(await type("n2", `unshare --mount sh -ec '${lines}'`)).toMatch(
-      /^container_c1\n\[client\.admin\]\s+key = /,
+    expect(await type("n2", `unshare --mount sh -ec '${lines}' 2>&1`)).toMatch(
+      /^pool 'lxd' created\ncontainer_c1\n\[client\.admin\]\s+key = /,
     );
   });
 

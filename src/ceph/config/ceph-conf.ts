@@ -28,6 +28,11 @@ export interface CephConfInput {
   readonly extra?: string;
 }
 
+type Option = readonly [key: string, value: string];
+type Section = readonly [name: string, options: readonly Option[]];
+
+const clientDaemons = ["rgw", "rbd-mirror", "cephfs-mirror"];
+
 /** How often a monitor that joins asks the others whether it was let in. */
 export const joiningProbeSeconds = "0.1";
 
@@ -52,7 +57,18 @@ export function renderCephConf(input: CephConfInput): string {
   // address, or the common address of the ingress.
   const isOneNetwork = (input.clusterNetwork ?? input.publicNetwork) === input.publicNetwork;
   const back = sixth && isOneNetwork ? own.map(([, address]) => ["cluster addr", address] as const) : [];
-  const sections: readonly (readonly [string, readonly (readonly [string, string])[]])[] = [
+  const extra = input.extra?.trim() ?? "";
+  // Only for our daemons: a client may have this file without these folders.
+  const files = (socket: string, ...more: readonly Option[]): Option[] =>
+    unlessGlobal(extra, [
+      ["run dir", paths.run],
+      ["pid file", `${paths.run}/$name.pid`],
+      ["admin socket", `${paths.run}/$cluster-${socket}.asok`],
+      ["log file", `${paths.logs}/$cluster-$name.log`],
+      ["crash dir", paths.crash],
+      ...more,
+    ]);
+  const sections: readonly Section[] = [
     [
       "global",
       [
@@ -69,18 +85,14 @@ export function renderCephConf(input: CephConfInput): string {
         ["auth allow insecure global id reclaim", "false"],
         // Ceph tracker 70390: elastic shared blobs can corrupt data. Unknown to older releases, which ignore it.
         ["bluestore elastic shared blobs", "false"],
-        ["run dir", paths.run],
-        ["pid file", `${paths.run}/$name.pid`],
-        ["admin socket", `${paths.run}/$cluster-$name.asok`],
-        ["log file", `${paths.logs}/$cluster-$name.log`],
-        ["mon cluster log file", `${paths.logs}/$cluster.$channel.log`],
-        ["crash dir", paths.crash],
+        // The one path of ours that clients read: with it `CEPH_CONF` alone is enough. They skip what is not there.
         ["keyring", [`${paths.conf}/$cluster.$name.keyring`, ...defaultKeyrings].join(",")],
       ],
     ],
     [
       "mon",
       [
+        ...files("$name", ["mon cluster log file", `${paths.logs}/$cluster.$channel.log`]),
         ["mon data", `${paths.data}/mon/$cluster-$id`],
         ["keyring", `${paths.data}/mon/$cluster-$id/keyring`],
         // Not restful, which Ceph has given up. By the last two `ceph orch`, `ceph nfs` and the dashboard ask microcephd.
@@ -90,11 +102,28 @@ export function renderCephConf(input: CephConfInput): string {
         ...(input.joining ? [["mon probe timeout", joiningProbeSeconds] as const] : []),
       ],
     ],
-    ["mgr", [["mgr data", `${paths.data}/mgr/$cluster-$id`], ["keyring", "$mgr_data/keyring"], ...own]],
-    ["mds", [["mds data", `${paths.data}/mds/$cluster-$id`], ["keyring", "$mds_data/keyring"], ...own]],
+    [
+      "mgr",
+      [
+        ...files("$name"),
+        ["mgr data", `${paths.data}/mgr/$cluster-$id`],
+        ["keyring", "$mgr_data/keyring"],
+        ...own,
+      ],
+    ],
+    [
+      "mds",
+      [
+        ...files("$name"),
+        ["mds data", `${paths.data}/mds/$cluster-$id`],
+        ["keyring", "$mds_data/keyring"],
+        ...own,
+      ],
+    ],
     [
       "osd",
       [
+        ...files("$name"),
         ["osd data", `${paths.data}/osd/$cluster-$id`],
         ["keyring", "$osd_data/keyring"],
         ["crush location", `root=default host=${handle}`],
@@ -105,19 +134,12 @@ export function renderCephConf(input: CephConfInput): string {
         ...back,
       ],
     ],
-    [
-      "client",
-      [
-        // Each client its own socket: a shared one makes two concurrent runs complain on stderr.
-        ["admin socket", `${paths.run}/$cluster-$name.$pid.asok`],
-        ...Object.entries(input.client ?? {}),
-      ],
-    ],
+    ...clientDaemons.map((type): Section => [`client.${type}.${handle}`, files("$name.$pid")]),
+    ["client", Object.entries(input.client ?? {})],
   ];
   const text = sections.map(
     ([name, entries]) => `[${name}]\n${entries.map(([key, value]) => entry(key, value)).join("")}`,
   );
-  const extra = input.extra?.trim() ?? "";
   const head = "# Written by microcephd from the live monitor map; changes here are overwritten.\n";
   return `${head}${text.join("\n")}${extra === "" ? "" : `\n# From the extra configuration file:\n${extra}\n`}`;
 }
@@ -164,6 +186,14 @@ export const optionsOfCephConf: ReadonlySet<string> = new Set([
     "rgw_frontends",
   ],
 ]);
+
+/** Without what the extra file sets in `[global]`: in a daemon's section ours would win. */
+function unlessGlobal(extra: string, options: readonly Option[]): Option[] {
+  const global = extra.split(/^\s*\[/m).filter((section) => /^\s*global\s*\]/.test(section));
+  const keys = global.flatMap((section) => section.match(/^[^=\n]+(?==)/gm) ?? []);
+  const set = new Set(keys.map((key) => key.trim().replace(/[\s_-]+/g, " ")));
+  return options.filter(([key]) => !set.has(key));
+}
 
 function networksIn(list: string): string[] {
   return list.split(",").map((network) => written("network", network.trim()));

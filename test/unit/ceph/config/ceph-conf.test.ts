@@ -20,7 +20,12 @@ const input: CephConfInput = {
 };
 
 describe("ceph.conf", () => {
-  it("puts everything below the state directory", () => {
+  it("puts the daemons' files below the state directory, and none of a client", () => {
+    const files = (socket: string): string => `run dir = /s/run
+pid file = /s/run/$name.pid
+admin socket = /s/run/$cluster-${socket}.asok
+log file = /s/logs/$cluster-$name.log
+crash dir = /s/data/crash`;
     expect(
       renderCephConf(input),
     ).toBe(`# Written by microcephd from the live monitor map; changes here are overwritten.
@@ -33,39 +38,53 @@ ms bind ipv4 = true
 ms bind ipv6 = false
 auth allow insecure global id reclaim = false
 bluestore elastic shared blobs = false
-run dir = /s/run
-pid file = /s/run/$name.pid
-admin socket = /s/run/$cluster-$name.asok
-log file = /s/logs/$cluster-$name.log
-mon cluster log file = /s/logs/$cluster.$channel.log
-crash dir = /s/data/crash
 keyring = /s/conf/$cluster.$name.keyring,/etc/ceph/$cluster.$name.keyring,/etc/ceph/$cluster.keyring,/etc/ceph/keyring,/etc/ceph/keyring.bin
 
 [mon]
+${files("$name")}
+mon cluster log file = /s/logs/$cluster.$channel.log
 mon data = /s/data/mon/$cluster-$id
 keyring = /s/data/mon/$cluster-$id/keyring
 mgr initial modules = iostat microceph nfs
 
 [mgr]
+${files("$name")}
 mgr data = /s/data/mgr/$cluster-$id
 keyring = $mgr_data/keyring
 public addr = 10.0.0.2
 
 [mds]
+${files("$name")}
 mds data = /s/data/mds/$cluster-$id
 keyring = $mds_data/keyring
 public addr = 10.0.0.2
 
 [osd]
+${files("$name")}
 osd data = /s/data/osd/$cluster-$id
 keyring = $osd_data/keyring
 crush location = root=default host=n2
 bdev aio poll ms = 25
 public addr = 10.0.0.2
 
+[client.rgw.n2]
+${files("$name.$pid")}
+
+[client.rbd-mirror.n2]
+${files("$name.$pid")}
+
+[client.cephfs-mirror.n2]
+${files("$name.$pid")}
+
 [client]
-admin socket = /s/run/$cluster-$name.$pid.asok
 `);
+  });
+
+  it("leaves the place of a file to an extra file that sets it for all", () => {
+    const extra = "[osd]\ncrash dir = /c\n[global]\n# run dir = /r\n log_file=/l/$name";
+    const text = renderCephConf({ ...input, extra });
+    expect(text).not.toContain("$name.log");
+    expect(text).toMatch(/run dir = \/s\/run.*crash dir = \/s\/data/s);
   });
 
   it("is the same whatever the order of the monitors", () => {
@@ -113,7 +132,7 @@ admin socket = /s/run/$cluster-$name.$pid.asok
     [
       "an extra file, whose sections come last and so win",
       { extra: "[osd]\nosd heartbeat grace = 4\n" },
-      ["asok\n\n# From the extra configuration file:\n[osd]\nosd heartbeat grace = 4\n"],
+      ["[client]\n\n# From the extra configuration file:\n[osd]\nosd heartbeat grace = 4\n"],
       [],
     ],
   ])("knows %s", (_name, change, present, absent) => {

@@ -77,7 +77,7 @@ describe("what clients on a host are told", () => {
       client: { rbd_cache: "false" },
       paths: cephPaths("/var/lib/microceph"),
     });
-    expect(text).toMatch(/\[client\]\n.*\nrbd_cache = false\n/);
+    expect(text).toMatch(/\[client\]\nrbd_cache = false\n/);
     for (const [, key = ""] of text.matchAll(/^([a-z][a-z0-9 ]*) = /gm)) {
       const option = key.replaceAll(" ", "_");
       expect([option, optionsOfCephConf.has(option) || option === "rbd_cache"]).toEqual([option, true]);
