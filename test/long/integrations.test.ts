@@ -110,6 +110,8 @@ labSuite("programs that were written for MicroCeph", () => {
       `microceph cluster bootstrap --public-network ${subnet} --cluster-network ${subnet} --microceph-ip ${ip.n1}`,
       "Unable to initialize cluster: Database is online",
     );
+    await type("n2", "microceph cluster add n3");
+    await soon(() => type("n1", "microceph cluster token list")).toContain("n3");
     const token = await type("n1", "microceph cluster add n3");
     expect(await type("n1", "microceph cluster add n3")).toBe(token);
     await type(

@@ -8,9 +8,9 @@ import { hashOfToken, tokenIdOf, tokenPublicKey } from "../../mesh/identity/toke
 import { nearestFirst } from "../../node/interface-facts.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import { openTokens } from "../../node/member/token-use.ts";
 import { nodeSigner } from "../../node/node-signature.ts";
 import { parsePeer } from "../../node/static-peers.ts";
-import type { JoinToken } from "../../state/document/cluster-document.ts";
 import type { DocumentStore } from "../../state/document/document-store.ts";
 
 /** Most bytes of a token as text. */
@@ -62,8 +62,9 @@ export function writeToken(content: TokenContent): string {
 
 /**
  * Make a token by which one node joins under a name; asked again, this member gives the same one while half of the time
- * is left. What is remembered of it is a hash. That of a member that is there lets nobody in: its own `cluster join`
- * sees that all is done. Throws NAME_TAKEN where a member that is away has this name, or another member's token.
+ * is left. Another member gives its own; the first that is used ends the others. What is remembered of it is a hash.
+ * That of a member that is there lets nobody in: its own `cluster join` sees that all is done. Throws NAME_TAKEN where
+ * a member that is away has this name.
  */
 export function issueToken(
   cluster: MemberContext,
@@ -74,14 +75,9 @@ export function issueToken(
     const text = `a member that is away is called ${name}: microceph cluster remove ${shellWord(name)} --dead makes room for another`;
     throw new MicrocephError("NAME_TAKEN", text, { data: { name } });
   }
-  const open = openTokens(cluster.document, now).find(([, token]) => token.name === name);
-  if (open !== undefined) {
-    const [id, { expiresAt }] = open;
+  for (const [id, { expiresAt }] of openTokens(cluster.document, name, now)) {
     const secret = secretOf(cluster, name, expiresAt);
-    if (tokenIdOf(secret) !== id && member === undefined) {
-      const text = `another member has made a token for ${name}: use that, or first microceph cluster token revoke ${name}`;
-      throw new MicrocephError("NAME_TAKEN", text, { data: { name } });
-    }
+    if (tokenIdOf(secret) !== id) continue;
     if (Date.parse(expiresAt) - now >= (seconds * 1000) / 2) return issued(cluster, name, secret, expiresAt);
     cluster.document.setToken(id, null);
   }
@@ -134,16 +130,8 @@ function lobbiesOf(cluster: MemberContext): string[] {
   return [...new Set(all)].slice(0, maxAddresses);
 }
 
-type Tokens = Pick<DocumentStore, "view">;
-
-function openTokens(document: Tokens, now: number): [string, JoinToken][] {
-  return Object.entries(document.view().tokens).flatMap(([id, [token]]): [string, JoinToken][] =>
-    token !== undefined && token.used === null && Date.parse(token.expiresAt) > now ? [[id, token]] : [],
-  );
-}
-
 /** Those that may still be used, and those that were. */
-export function listTokens(document: Tokens): ShownToken[] {
+export function listTokens(document: Pick<DocumentStore, "view">): ShownToken[] {
   return Object.values(document.view().tokens)
     .flatMap(([token]) => (token === undefined ? [] : [token]))
     .map(({ name, expiresAt, used }) => ({ name, expiresAt, usedBy: used?.peer ?? null }))
@@ -152,7 +140,7 @@ export function listTokens(document: Tokens): ShownToken[] {
 
 /** Revoke an unused token. Throws NOT_FOUND. */
 export function revokeToken(cluster: MemberContext, name: string, now: number): void {
-  const found = openTokens(cluster.document, now).filter(([, token]) => token.name === name);
+  const found = openTokens(cluster.document, name, now);
   if (found.length === 0) throw new MicrocephError("NOT_FOUND", `there is no token for ${name} to revoke`);
   for (const [id] of found) cluster.document.setToken(id, null);
 }

@@ -64,9 +64,21 @@ export function honourToken(
   if (token.used !== null) return true;
   const { at: _at, by: _by, ...kept } = token;
   cluster.document.setToken(id, { ...kept, used: { peer, at: new Date(now).toISOString() } });
+  for (const [other] of openTokens(cluster.document, token.name, now)) cluster.document.setToken(other, null);
   cluster.document.setLabels(peer, { name: token.name });
   cluster.wake("token");
   return true;
+}
+
+/** Tokens for this name that may still be used, with their ids. */
+export function openTokens(
+  document: Pick<DocumentStore, "view">,
+  name: string,
+  now: number,
+): [string, JoinToken][] {
+  return Object.entries(document.view().tokens).flatMap(([id, [token]]): [string, JoinToken][] =>
+    token?.name === name && token.used === null && Date.parse(token.expiresAt) > now ? [[id, token]] : [],
+  );
 }
 
 function isRight(

@@ -213,15 +213,23 @@ describe("join tokens", () => {
     const first = make();
     now += 300_000;
     expect(make()).toEqual(first);
-    merge(one, two);
-    expect(() => issueToken(runtime(two), { name: "n3", seconds: 600, now })).toThrow(
-      /another member has made a token for n3: .* cluster token revoke n3/,
-    );
     now += 1;
     const second = make();
     expect(secretOf(second.token)).not.toBe(secretOf(first.token));
     expect(honour(one, peer(7), secretOf(first.token))).toBe(false);
     expect(honour(one, peer(7), secretOf(second.token))).toBe(true);
+  });
+
+  it.each([0, 1])("of two members for one name let one node in, by token %i", (used) => {
+    const first = make();
+    merge(one, two);
+    const second = issueToken(runtime(two), { name: "n3", seconds: 600, now });
+    merge(one, two);
+    const [shown, other] = used === 0 ? [first, second] : [second, first];
+    expect(honour(one, peer(7), secretOf(shown.token))).toBe(true);
+    merge(one, two);
+    expect(honour(two, peer(8), secretOf(other.token))).toBe(false);
+    expect(listTokens(two.document)).toMatchObject([{ usedBy: peer(7) }]);
   });
 
   it("are given by any member for a node that came in without the one that was made for it", () => {
