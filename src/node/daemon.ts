@@ -23,6 +23,7 @@ import { runProgram } from "../process/run-program.ts";
 import { warmUpDocument } from "../state/document/durable-document.ts";
 import type { LocalStore } from "../state/store/local-store.ts";
 import { productVersion } from "../version/version.ts";
+import { markChosen } from "./chosen-address.ts";
 import type { EventLog } from "./events/event-log.ts";
 import { InstanceLock } from "./instance-lock.ts";
 import { recentInterfaceFacts } from "./interface-facts.ts";
@@ -298,7 +299,7 @@ export class Daemon implements NodeContext {
     const facts = this.#readInterfaces();
     if (!this.#parts) return facts;
     const shared = sharedAddresses(this.#parts.store);
-    return shared.size === 0 ? facts : facts.filter(({ address }) => !shared.has(address));
+    return markChosen(this.#parts.store, facts).filter(({ address }) => !shared.has(address));
   }
 
   #cephNode(handle: Handle): CephNode {

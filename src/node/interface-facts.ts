@@ -68,12 +68,16 @@ export function recentInterfaceFacts(
   };
 }
 
-/** Own addresses that others may reach: no link-local ones, IPv4 first, expiring ones and those of inner bridges last. */
+/**
+ * Own addresses that others may reach: no link-local ones, the chosen one and IPv4 first, expiring ones and those of
+ * inner bridges last.
+ */
 export function reachableAddresses(interfaces: readonly InterfaceFact[]): string[] {
   return interfaces
     .filter(({ address }) => !/^fe[89ab]/i.test(address) && !address.startsWith("169.254."))
     .sort(
       (a, b) =>
+        Number(b.chosen ?? false) - Number(a.chosen ?? false) ||
         Number(a.hostOnly ?? false) - Number(b.hostOnly ?? false) ||
         Number(a.expiring ?? false) - Number(b.expiring ?? false) ||
         Number(a.address.includes(":")) - Number(b.address.includes(":")),
@@ -92,6 +96,12 @@ export function assertOwnAddress(interfaces: readonly InterfaceFact[], address: 
 export function nearestFirst(addresses: readonly string[], networks: string | null): string[] {
   const isNear = (address: string): boolean => networks !== null && addressIn([address], networks) !== null;
   return [...addresses.filter(isNear), ...addresses.filter((address) => !isNear(address))];
+}
+
+/** Own addresses as members are told them. Lists show the first: the chosen one, even outside of Ceph's networks. */
+export function publishedAddresses(interfaces: readonly InterfaceFact[], networks: string | null): string[] {
+  const chosen = interfaces.flatMap(({ address, chosen }) => (chosen ? address : []));
+  return [...new Set([...chosen, ...nearestFirst(reachableAddresses(interfaces), networks)])];
 }
 
 /** The first address that lies in one of these networks (CIDR, comma list); null when none does. */

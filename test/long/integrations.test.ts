@@ -110,6 +110,10 @@ labSuite("programs that were written for MicroCeph", () => {
       `microceph cluster bootstrap --public-network ${subnet} --cluster-network ${subnet} --microceph-ip ${ip.n1}`,
       "Unable to initialize cluster: Database is online",
     );
+    // Not the address that the host would take by itself.
+    const link = await type("n3", `ip -o address show to ${ip.n3} | cut -d' ' -f2`);
+    ip.n3 = `${ip.n3}`.replace(/\d+$/, "203");
+    await type("n3", `ip address add ${ip.n3}/24 dev ${link}`);
     await type("n2", "microceph cluster add n3");
     await soon(() => type("n1", "microceph cluster token list")).toContain("n3");
     const token = await type("n1", "microceph cluster add n3");
@@ -118,7 +122,7 @@ labSuite("programs that were written for MicroCeph", () => {
       "n3",
       `microceph cluster join ${token} --microceph-ip ${ip.n3}; microceph waitready --timeout 90`,
     );
-    expect(await type("n3", "microceph status")).toContain("- n3 (");
+    expect(await type("n3", "microceph status")).toContain(`- n3 (${ip.n3})`);
     await lab.disk("n3", "2G");
     const matching = `--osd-match "eq(@size,2GiB)" --wal-match "eq(@type,'nvme')" --wal-size 1GiB`;
     expect(await type("n3", `microceph disk add ${matching} 2>&1`)).toContain("proceeding without WAL");

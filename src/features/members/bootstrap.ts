@@ -4,6 +4,7 @@ import { canonicalAddress } from "../../ids/address.ts";
 import type { Json } from "../../ids/json.ts";
 import { checkNetworks, networkAlone, ownNetworks } from "../../mesh/membership/public-network.ts";
 import { untilFirstMonitor } from "../../node/ceph-wait.ts";
+import { chooseAddress } from "../../node/chosen-address.ts";
 import { defineJob, type NodeWork } from "../../node/define-job.ts";
 import { addressIn, assertOwnAddress, interfaceFacts } from "../../node/interface-facts.ts";
 import { foundingRequestKey } from "../../node/member/genesis.ts";
@@ -134,6 +135,7 @@ function found(daemon: NodeContext, request: BootstrapRequest, ofCeph: Record<st
     v2Only: request.v2Only ?? false,
     ...ofCeph,
   });
+  chooseAddress(store, request.microcephIp);
   try {
     membership.bootstrapAlone({
       ...(request.name === undefined ? {} : { clusterName: request.name }),
@@ -141,6 +143,7 @@ function found(daemon: NodeContext, request: BootstrapRequest, ofCeph: Record<st
     });
   } catch (error) {
     store.delete(foundingRequestKey);
+    chooseAddress(store, undefined);
     throw error;
   }
 }

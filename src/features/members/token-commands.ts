@@ -35,7 +35,7 @@ export function addTokenCommands(cluster: Command, io: CliIo): void {
     .command("join")
     .description("Join a cluster with a token")
     .argument("<token>", "as `microceph cluster add` has printed it on a member")
-    .option("--microceph-ip <address>", "an address of this node; Ceph uses the one in the cluster's network")
+    .option("--microceph-ip <address>", "address of this node; Ceph's, too, if it is in the public network")
     .option("--availability-zone <zone>", "zone of this node: voters and monitors are spread over zones")
     .option(
       "--defer-ceph",

@@ -1,5 +1,6 @@
 import { z } from "zod";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
+import { chooseAddress } from "../../node/chosen-address.ts";
 import { defineJob, type NodeWork } from "../../node/define-job.ts";
 import { assertOwnAddress, interfaceFacts } from "../../node/interface-facts.ts";
 import type { JobTools } from "../../node/jobs.ts";
@@ -54,7 +55,10 @@ export const tokenJoinJob = defineJob({
   run: joinByToken,
 });
 
-async function joinByToken({ token, availabilityZone }: TokenJoin, tools: NodeWork): Promise<object> {
+async function joinByToken(
+  { token, microcephIp, availabilityZone }: TokenJoin,
+  tools: NodeWork,
+): Promise<object> {
   const { daemon } = tools;
   const content = readToken(token);
   const { membership, staticPeers } = daemon;
@@ -68,6 +72,7 @@ async function joinByToken({ token, availabilityZone }: TokenJoin, tools: NodeWo
     for (const peer of added) staticPeers.remove(peer);
     membership.refreshStaticPeers();
   };
+  if (microcephIp !== undefined) chooseAddress(daemon.store, microcephIp);
   if (membership.lifecycle.state !== "member") {
     tools.remember({ added });
     // Until it is a member, where no multicast goes.
@@ -80,6 +85,7 @@ async function joinByToken({ token, availabilityZone }: TokenJoin, tools: NodeWo
       // It is as if nobody had asked: neither bound to that cluster nor looking for it.
       if (isMicrocephError(error, "TOKEN_REFUSED")) {
         forget();
+        chooseAddress(daemon.store, undefined);
         membership.joinAny();
       }
       throw error;
@@ -100,6 +106,7 @@ async function joinByToken({ token, availabilityZone }: TokenJoin, tools: NodeWo
   if (availabilityZone !== undefined) {
     cluster.document.setLabels(daemon.identity.peerId, { zone: availabilityZone });
   }
+  await cluster.upkeep.settleFacts();
   return { cluster: content.cluster, name: content.name };
 }
 

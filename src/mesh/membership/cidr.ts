@@ -13,6 +13,8 @@ export interface InterfaceFact {
   readonly hostOnly?: boolean;
   /** A deprecated or a privacy address of IPv6: a daemon that binds it loses it within days. */
   readonly expiring?: boolean;
+  /** The operator has named it as the node's address. */
+  readonly chosen?: boolean;
 }
 
 /** A subnet in canonical form (10.0.0.0/24) with the bytes of its network address. */

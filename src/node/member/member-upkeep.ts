@@ -13,7 +13,7 @@ import { giveMemoryBack } from "../../process/give-memory-back.ts";
 import type { NodeFacts } from "../../state/document/cluster-document.ts";
 import { fitFacts } from "../../state/document/fit-facts.ts";
 import { productVersion } from "../../version/version.ts";
-import { nearestFirst, reachableAddresses } from "../interface-facts.ts";
+import { publishedAddresses } from "../interface-facts.ts";
 import { fetchAccess } from "./ceph-access.ts";
 import type { MemberContext } from "./member-context.ts";
 import { dropMonitor } from "./own-monitor.ts";
@@ -187,7 +187,7 @@ export class MemberUpkeep {
     const osds = await cephNode.osds();
     const facts: NodeFacts = {
       name: settings.name,
-      addresses: nearestFirst(reachableAddresses(interfaces()), this.#runtime.publicNetwork()),
+      addresses: publishedAddresses(interfaces(), this.#runtime.publicNetwork()),
       meshPort: this.#runtime.mesh.port,
       lobbyPort: settings.lobbyPort,
       version: productVersion,

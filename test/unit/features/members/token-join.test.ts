@@ -19,11 +19,13 @@ let state: string;
 let answer: () => "honoured" | "refused" | "closed" | "unreachable";
 let now: number;
 let memory: Json;
+const stored = new Map<string, Json>();
 
 const daemon = (): Daemon =>
   ({
     settled: async () => undefined,
     settings: { lobbyPort: 7443 },
+    store: { put: stored.set.bind(stored), delete: stored.delete.bind(stored) },
     staticPeers: {
       list: () => peers,
       add: (peer: StaticPeer) => void peers.push(peer),
@@ -50,6 +52,7 @@ const daemon = (): Daemon =>
     },
     cluster: {
       self: "me",
+      upkeep: { settleFacts: async () => undefined },
       options: { cluster: { id: cluster } },
       journal: { members: () => new Map([["me", { handle: "n3", name: "n3" }]]) },
       document: { view: () => ({ nodes: {}, labels: {} }) },
@@ -82,6 +85,7 @@ beforeEach(() => {
   answer = () => "honoured";
   now = 0;
   memory = null;
+  stored.clear();
 });
 
 describe("a node that joins by a token", () => {
@@ -102,6 +106,15 @@ describe("a node that joins by a token", () => {
       code: "TOKEN_REFUSED",
     });
     expect([peers, spec]).toEqual([[another], null]);
+  });
+
+  it.each([
+    ["honoured", ["fd00::3"]],
+    ["refused", []],
+  ] as const)("keeps the address that was chosen only if it joins: %s", async (outcome, kept) => {
+    answer = () => outcome;
+    await Promise.allSettled([tokenJoinJob.run(daemon(), { token, microcephIp: "FD00:0::3" }, tools())]);
+    expect([...stored.values()]).toEqual(kept);
   });
 
   it("is told at once that the cluster takes nobody in, and is as before", async () => {
