@@ -206,7 +206,8 @@ function parseEveryBodyAsJson(app: FastifyInstance): void {
   });
   app.addHook("preValidation", async (request) => {
     if (request.method !== "GET" && (request.body === undefined || request.body === null)) request.body = {};
-    request.body = ownFields(request.method, request.routeOptions.url ?? "", request.body);
+    const { target } = request.query as Record<string, unknown>;
+    request.body = ownFields(request.method, request.routeOptions.url ?? "", request.body, target);
   });
 }
 

@@ -16,8 +16,6 @@ const gatewayFields: Readonly<Record<string, string>> = {
 /** Our name for a field of MicroCeph's; null for one that says nothing here, or what the path says already. */
 type FieldNames = Readonly<Record<string, string | null>>;
 const fieldsByCall = new Map<string, FieldNames>([
-  // Every gateway takes another certificate over at once.
-  ["PUT /1.0/certificates/rgw", { restart: null }],
   [
     "DELETE /1.0/disks/:osdid",
     {
@@ -36,7 +34,12 @@ const fieldsByCall = new Map<string, FieldNames>([
  * A request's body with our fields where MicroCeph's client library sent its own; any other stays as it is. Go sends
  * what nobody set as 0, "" or null. Throws USAGE.
  */
-export function ownFields(method: string, path: string, body: unknown): unknown {
+export function ownFields(method: string, path: string, body: unknown, target?: unknown): unknown {
+  if (path === "/1.0/certificates/rgw") {
+    // `?target=` names the gateway, which takes another certificate over at once.
+    const gateway = target === undefined ? {} : { node: target };
+    return renamed({ ...gateway, ...settings.safeParse(body).data }, { restart: null });
+  }
   const names = fieldsByCall.get(`${method} ${path}`);
   if (names !== undefined) return renamed(body, names);
   if (path === "/1.0/disks" && settings.safeParse(body).data?.path === null)

@@ -19,7 +19,13 @@ const nfsCluster = nfsSettings.omit({ bind: true });
 /** What the gateways of one NFS cluster id have in common. */
 export type NfsCluster = z.output<typeof nfsCluster>;
 const specs = {
-  rgw: z.object({ ...where, port: port.nullable(), tls: gatewayTls.optional() }),
+  rgw: z.object({
+    ...where,
+    port: port.nullable(),
+    tls: gatewayTls.optional(),
+    /** What the gateways of these members show instead. */
+    certificates: z.record(z.string(), gatewayTls.shape.certificate).optional(),
+  }),
   nfs: nfsSettings.extend({
     ...where,
     /** Where the gateways of these members listen instead. */
@@ -43,8 +49,12 @@ const specs = {
 } as const;
 export type Spec<Service extends PlacedService> = z.output<(typeof specs)[Service]>;
 
-/** What the daemon of one member is told: an NFS gateway may have an address and a cluster of its own. */
+/** What the daemon of one member is told: a gateway may have its own certificate, or address and NFS cluster. */
 export function specOn(spec: Spec<PlacedService>, peer: PeerId): Spec<PlacedService> {
+  if ("certificates" in spec && spec.tls !== undefined) {
+    const { certificates, ...told } = spec;
+    return { ...told, tls: { ...spec.tls, certificate: certificates?.[peer] ?? spec.tls.certificate } };
+  }
   if (!("cluster" in spec)) return spec;
   const { binds, others: _, ...told } = spec;
   return { ...told, ...nfsClusterOn(spec, peer), bind: binds?.[peer] ?? told.bind };

@@ -316,6 +316,26 @@ labSuite("S3 gateways", () => {
     );
     await writeFile(join(folder, "enough"), "");
     expect(new Set((await loop).trim().split("\n"))).toEqual(new Set(["ok"]));
+
+    // As MicroCeph's users do it: host by host.
+    const third = await certificate("third");
+    const hosts = await placedOn("n1");
+    const places = await Promise.all(hosts.map(async (host) => `${(await lab.node(host)).ip}:8443`));
+    const subjects = async (): Promise<string> =>
+      (await Promise.all([...places, `${vip}:443`].map(shown))).map((line) => /\w+$/.exec(line)).join(" ");
+    await cluster.run("n2", "certificate", "set", "rgw", ...third, "--target", `${hosts[0]}`);
+    expect(await subjects()).toBe("third second second");
+    const encoded = (kind: string): Promise<string> => client("n1", `base64 -w0 ${folder}/third.${kind}`);
+    const body = {
+      ssl_certificate: await encoded("crt"),
+      ssl_private_key: await encoded("key"),
+      restart: true,
+    };
+    const put = (host: unknown) => lab.api("n2", "PUT", `/1.0/certificates/rgw?target=${host}`, body);
+    expect((await put(three.find((host) => !hosts.includes(host)))).status).toBe(404);
+    await put(hosts[1]);
+    await expect.poll(subjects, { timeout: 120_000, interval: 500 }).toBe("third third third");
+
     const wrong = await cluster.cli(
       "n1",
       "certificate",

@@ -182,16 +182,26 @@ export function addServiceCommands(program: Command, io: CliIo): void {
     .addArgument(new Argument("<service>", "whose").choices(["rgw"]))
     .requiredOption(...certificateOption)
     .requiredOption(...keyOption)
-    .option("--target <node>", "as in MicroCeph; all gateways have the same certificate")
+    .option("--target <node>", "member whose gateway shows it (all)")
     .option("--restart", "has no effect; accepted for MicroCeph's scripts")
-    .action(async (_service: string, options: CertificateOptions, command: Command) => {
-      const session = new Session(io, command);
-      const client = session.client.withoutTarget();
-      const { ssl_certificate = "", ssl_private_key = "" } = await pairOf(options);
-      const job = await client.setGatewayCertificate({ ssl_certificate, ssl_private_key });
-      await session.finish(job, client);
-      await session.print(await client.gateways(), (report) => placedText(report, noneOf.rgw));
-    });
+    .action(
+      async (
+        _service: string,
+        options: CertificateOptions & { readonly target?: string },
+        command: Command,
+      ) => {
+        const session = new Session(io, command);
+        const client = session.client.withoutTarget();
+        const { ssl_certificate = "", ssl_private_key = "" } = await pairOf(options);
+        const job = await client.setGatewayCertificate({
+          ssl_certificate,
+          ssl_private_key,
+          node: options.target,
+        });
+        await session.finish(job, client);
+        await session.print(await client.gateways(), (report) => placedText(report, noneOf.rgw));
+      },
+    );
 
   const disable = program.command("disable").description("Disable services");
   for (const daemon of ["mon", "mgr", "mds"] as const) {

@@ -21,7 +21,11 @@ export const enableGatewayRequest = z.strictObject({
   ssl_certificate: pem.optional(),
   ssl_private_key: pem.optional(),
 });
-export const certificateRequest = z.strictObject({ ssl_certificate: pem, ssl_private_key: pem });
+export const certificateRequest = z.strictObject({
+  ssl_certificate: pem,
+  ssl_private_key: pem,
+  node: nodeReference.optional().describe("member whose gateway shows it; all when it is left out"),
+});
 export const enableIngressRequest = z.strictObject({
   vip: z
     .union([z.cidrv4(), z.cidrv6(), z.ipv4(), z.ipv6()], {

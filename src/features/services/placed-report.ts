@@ -52,6 +52,14 @@ function placedOn(cluster: MemberContext, service: PlacedService): [NamedMember,
     .sort(([a], [b]) => (a.name < b.name ? -1 : 1));
 }
 
+/** Members that have a service, or were named for it. */
+export function hostsOf(cluster: MemberContext, service: PlacedService): PeerId[] {
+  const named = specOf(cluster, service)?.targets ?? [];
+  return placedOn(cluster, service).flatMap(([{ id }, one]) =>
+    one !== undefined || named.includes(id) ? id : [],
+  );
+}
+
 /** What is wanted of a service, and where it is. */
 export function placedReport(cluster: MemberContext, service: PlacedService): PlacedReport {
   const spec = specOf(cluster, service);

@@ -26,7 +26,14 @@ import type {
   enableIngressRequest,
   enableMirrorRequest,
 } from "./contract.ts";
-import { defaultNfsPort, defaultPort, type FollowedService, namesOf, specOf } from "./placed-report.ts";
+import {
+  defaultNfsPort,
+  defaultPort,
+  type FollowedService,
+  hostsOf,
+  namesOf,
+  specOf,
+} from "./placed-report.ts";
 
 const secretMs = 20_000;
 const roomMs = 20_000;
@@ -73,21 +80,22 @@ async function gatewaysOn(
   if (port === tlsPort && (pair !== null || before.tls !== undefined)) {
     throw new MicrocephError("USAGE", `port ${port} cannot be with and without TLS`);
   }
-  // Kept before it is wanted: whoever places a gateway reads it.
-  const digest =
-    pair === null
-      ? before.tls?.certificate
-      : await keepCertificate(commandsOf(cluster), parseCertificate(pair, daemon.now()), {
-          deadlineMs: secretMs,
-          signal,
-        });
+  const digest = pair === null ? before.tls?.certificate : await keep(daemon, pair, signal);
+  const certificates = pair === null ? before.certificates : undefined;
   return putSpec(cluster, "rgw", {
     port,
     targets: [...targets],
     count: asked.count ?? before.count,
     ...zoneOf(asked.zone, before.zone),
     ...(digest === undefined ? {} : { tls: { port: tlsPort, certificate: digest } }),
+    ...(certificates === undefined ? {} : { certificates }),
   });
+}
+
+/** Before a spec names it: whoever places a gateway reads it. @returns its digest */
+function keep(daemon: NodeContext, pair: CertificatePair, signal: AbortSignal): Promise<string> {
+  const call = { deadlineMs: secretMs, signal };
+  return keepCertificate(commandsOf(runtimeOf(daemon)), parseCertificate(pair, daemon.now()), call);
 }
 
 /** A certificate and its key as they were given, unread; null where none was. Throws USAGE for one alone. */
@@ -101,18 +109,41 @@ export function givenPair({
   return certificate === undefined || key === undefined ? null : { certificate, key };
 }
 
-/** Have all gateways show another certificate. Throws NOT_FOUND where none is wanted, USAGE. */
+/** Have the gateway of one member, or all, show another certificate. Throws NOT_FOUND where none is wanted, USAGE. */
 export async function setCertificate(
   daemon: NodeContext,
-  asked: Shape<typeof certificateRequest>,
+  { node, ...pair }: Shape<typeof certificateRequest>,
   signal: AbortSignal,
 ): Promise<FollowedService> {
-  const before = specOf(runtimeOf(daemon), "rgw");
-  if (before === null) throw new MicrocephError("NOT_FOUND", "no rgw is configured");
-  const { ssl_certificate, ssl_private_key } = asked;
-  const port = before.port === null ? {} : { port: before.port };
-  const pair = { ssl_certificate, ssl_private_key };
-  return gatewaysOn(daemon, before.targets, { targets: [], ...port, ...pair }, signal);
+  const cluster = runtimeOf(daemon);
+  const current = (): Spec<"rgw"> => {
+    const spec = specOf(cluster, "rgw");
+    if (spec === null) throw new MicrocephError("NOT_FOUND", "no rgw is configured");
+    return spec;
+  };
+  const { port, targets, tls } = current();
+  const hosts = hostsOf(cluster, "rgw");
+  const host = node === undefined ? undefined : resolveNode(node, namedMembers(cluster));
+  if (host !== undefined && !hosts.includes(host.id)) {
+    throw new MicrocephError("NOT_FOUND", `${host.name} has no S3 gateway: microceph status lists them`);
+  }
+  // Gateways speak TLS all or none, so the first certificate is everyone's.
+  if (host === undefined || tls === undefined) {
+    return gatewaysOn(daemon, targets, { targets: [], ...(port === null ? {} : { port }), ...pair }, signal);
+  }
+  const certificate = await keep(
+    daemon,
+    { certificate: pair.ssl_certificate, key: pair.ssl_private_key },
+    signal,
+  );
+  const { certificates: others, ...spec } = current();
+  const certificates = { ...others, [host.id]: certificate };
+  // Renewed host by host, it becomes the common one, which the ingress and new gateways show.
+  const isCommon = hosts.every((peer) => certificates[peer] === certificate);
+  return putSpec(cluster, "rgw", {
+    ...spec,
+    ...(isCommon ? { tls: { ...tls, certificate } } : { certificates }),
+  });
 }
 
 /**

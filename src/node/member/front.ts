@@ -3,7 +3,6 @@ import { nfsRanks } from "../../ceph/plan/nfs-ranks.ts";
 import { type Panel, panelPorts } from "../../ceph/plan/panels.ts";
 import { placedDaemons } from "../../control/placed-daemons.ts";
 import { specFor } from "../../control/placed-spec.ts";
-import { compareNumbers } from "../../state/journal/numbers.ts";
 import type { MemberContext } from "./member-context.ts";
 
 /** What stands behind the common address: gateways that are placed, and managers that have something to show. */
@@ -31,9 +30,7 @@ export function frontOf(member: MemberContext): Front {
     };
     return [...shown("dashboard", dashboard), ...shown("prometheus", prometheus)];
   });
-  // While they take another one over in turn it is the one of the latest decision.
-  const certified = placed.filter(({ certificate }) => certificate !== null);
-  const [latest] = certified.sort((a, b) => compareNumbers(b.number, a.number));
+  const isCertified = placed.some(({ certificate }) => certificate !== null);
   const used = backends.flatMap(({ rank }) => rank ?? []);
   const spec = specFor("nfs", services);
   const wanted = spec === null ? 0 : Math.max(spec.count, spec.targets.length);
@@ -41,6 +38,7 @@ export function frontOf(member: MemberContext): Front {
     backends,
     s3: isFronted("rgw"),
     ranks: ingress?.nfsPort === undefined ? [] : nfsRanks(new Set(used), wanted),
-    certificate: latest?.certificate ?? null,
+    // The common one: that of a single gateway need not name the common address.
+    certificate: isCertified ? (specFor("rgw", services)?.tls?.certificate ?? null) : null,
   };
 }
