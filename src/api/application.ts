@@ -18,7 +18,7 @@ import type { ForwardRequest, RequestContext, Served } from "./handlers.ts";
 import { bodyLimitBytes, type ConnectionLimits, connectionLimits } from "./limits.ts";
 import { ownFields } from "./microceph-fields.ts";
 import { outcomeReply, wantsSteps } from "./microceph-replies.ts";
-import { addMicrocluster } from "./microcluster.ts";
+import { addMicrocluster, type Successor } from "./microcluster.ts";
 import { describeRoutes } from "./openapi.ts";
 import { callerOf, lookSeconds, outcome, ownOutcome, patienceMs, wantsOutcome } from "./outcome.ts";
 import { type Route, waitingMs } from "./route.ts";
@@ -40,6 +40,7 @@ export interface RoutesOptions {
 
 export interface RoutesDeps extends Served {
   readonly streams: EventStreams;
+  readonly successor: Successor;
   readonly log: Logger;
 }
 
@@ -61,7 +62,7 @@ export async function buildRoutes(options: RoutesOptions, deps: RoutesDeps): Pro
   answerFaults(app, deps.log);
   await describeRoutes(app, options.version);
   for (const name of Object.keys(routes) as RouteName[]) addRoute(app, name, options, deps);
-  addMicrocluster(app, deps.handlers);
+  addMicrocluster(app, deps.handlers, deps.successor);
   addEventStream(app, deps);
   addMetrics(app, deps);
   app.get("/1.0/openapi.json", { schema: { hide: true } }, async () => JSON.stringify(app.swagger()));

@@ -1,6 +1,7 @@
+import { finished } from "node:stream/promises";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { z } from "zod";
-import { MicrocephError } from "../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
 import { adoptRequest } from "../features/adopt/contract.ts";
 import type { bootstrapRequest, ClusterMember } from "../features/members/contract.ts";
 import { defaultTokenSeconds, tokenRequest } from "../features/members/token-contract.ts";
@@ -47,19 +48,22 @@ const fewestNanoseconds = 1e8;
 /** Milliseconds that nothing of microcluster's may take but a job. */
 const quickMs = 1_900;
 
+/** The handlers of the fresh node that this one becomes by a reset. The caller's connection stays until `answered`. */
+export type Successor = (answered: Promise<unknown>) => Promise<Handlers>;
+
 /**
  * The calls of microcluster's client library, with which MicroCloud and others drive MicroCeph: each answers once it is
  * done. What they have in common with ours is answered there (`aliases` of the endpoints).
  */
-export function addMicrocluster(app: FastifyInstance, handlers: Handlers): void {
+export function addMicrocluster(app: FastifyInstance, handlers: Handlers, successor: Successor): void {
   const route = (
     method: "GET" | "POST" | "DELETE",
     url: string,
-    answer: (request: FastifyRequest, context: RequestContext) => Promise<unknown>,
+    answer: (request: FastifyRequest, context: RequestContext, reply: FastifyReply) => Promise<unknown>,
   ): void => {
     app.route({
       ...{ method, url, schema: { hide: true } },
-      handler: async (request, reply) => syncReply(await answer(request, contextOf(reply))),
+      handler: async (request, reply) => syncReply(await answer(request, contextOf(reply), reply)),
     });
   };
 
@@ -90,7 +94,7 @@ export function addMicrocluster(app: FastifyInstance, handlers: Handlers): void 
     throw new MicrocephError("NOT_READY", `Daemon is not ready yet: ${waitingFor ?? "starting"}`);
   });
 
-  route("POST", "/core/control", async (request, context) => {
+  route("POST", "/core/control", async (request, context, reply) => {
     const asked = read(control, request.body);
     const server = await handlers.server({}, context);
     if (asked.bootstrap === (asked.join_token !== "")) {
@@ -103,24 +107,26 @@ export function addMicrocluster(app: FastifyInstance, handlers: Handlers): void 
       throw new MicrocephError("ALREADY_INITIALIZED", "Unable to initialize cluster: Database is online");
     }
     const settings = bootstrapOf(asked);
-    if (asked.bootstrap && asked.config?.AdoptFSID) {
-      const request = read(adoption, { ...asked.config, ...settings });
-      await ended(await handlers.adoptCluster(request, context), context);
-      return {};
+    if (!asked.bootstrap) {
+      const { microcephIp, availabilityZone } = settings;
+      const joining = { token: asked.join_token, microcephIp, availabilityZone };
+      const join = async (node: Handlers): Promise<object> =>
+        ownOutcome(await node.joinByToken(joining, context), node, context);
+      await join(handlers).catch(async (error: unknown) => {
+        if (!isMicrocephError(error, "ALREADY_INITIALIZED") || error.data.state !== "removed") throw error;
+        // Its key is barred for good. The reset is refused while the node has an OSD.
+        await handlers.reset({ keep_disks: false }, context);
+        reply.header("connection", "close");
+        await join(await successor(finished(reply.raw).catch(() => undefined)));
+      });
+    } else if (asked.config?.AdoptFSID) {
+      await ended(
+        await handlers.adoptCluster(read(adoption, { ...asked.config, ...settings }), context),
+        context,
+      );
+    } else {
+      await ended(await handlers.bootstrap(settings, context), context);
     }
-    await ended(
-      asked.bootstrap
-        ? await handlers.bootstrap(settings, context)
-        : await handlers.joinByToken(
-            {
-              token: asked.join_token,
-              microcephIp: settings.microcephIp,
-              availabilityZone: settings.availabilityZone,
-            },
-            context,
-          ),
-      context,
-    );
     return {};
   });
 

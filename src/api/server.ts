@@ -4,7 +4,7 @@ import type { Json } from "../ids/json.ts";
 import { buildRoutes, forwardedHeader } from "./application.ts";
 import { type ControlSocket, openControlSocket } from "./control-socket.ts";
 import { EventStreams } from "./event-stream.ts";
-import type { ForwardReply, ForwardRequest, Served } from "./handlers.ts";
+import type { ForwardReply, ForwardRequest, Handlers, Served } from "./handlers.ts";
 import type { ConnectionLimits } from "./limits.ts";
 
 export interface ApiServerOptions {
@@ -25,6 +25,9 @@ export class ApiServer {
   readonly #options: ApiServerOptions;
   readonly #deps: ApiServerDeps;
   readonly #streams = new EventStreams();
+  readonly #successor = Promise.withResolvers<Handlers>();
+  /** Resolves when the request that has reset the node is answered; null while there is none. */
+  #outliving: Promise<unknown> | null = null;
   #app: FastifyInstance | undefined;
   #socket: ControlSocket | undefined;
 
@@ -35,7 +38,14 @@ export class ApiServer {
 
   /** Throws DAEMON_RUNNING when another daemon answers on the socket, PORT_IN_USE when the path is taken. */
   async start(): Promise<void> {
-    const app = await buildRoutes(this.#options, { ...this.#deps, streams: this.#streams });
+    const app = await buildRoutes(this.#options, {
+      ...this.#deps,
+      streams: this.#streams,
+      successor: (answered) => {
+        this.#outliving = answered;
+        return this.#successor.promise;
+      },
+    });
     await app.ready();
     this.#socket = await openControlSocket(this.#options.socketPath, async (path) => {
       await app.listen({ path });
@@ -47,8 +57,17 @@ export class ApiServer {
   async stop(): Promise<void> {
     this.#streams.end();
     await this.#socket?.remove();
-    await this.#app?.close();
+    const app = this.#app;
     this.#app = undefined;
+    if (this.#outliving === null) return app?.close();
+    // It ends the connections that are idle.
+    app?.server.close();
+    void this.#outliving.then(() => app?.close());
+  }
+
+  /** The node was reset, and this is the server of the fresh one. */
+  handOver(next: ApiServer): void {
+    this.#successor.resolve(next.#deps.handlers);
   }
 
   /** Answer a request that another member forwarded. It goes no further: a second `target` is refused. */

@@ -66,7 +66,7 @@ export class Daemon implements NodeContext {
   /** What touches a disk of this node does so one at a time for each disk. */
   readonly diskTurns = new Exclusive();
   readonly log: Logger;
-  readonly #onReset: () => void;
+  readonly #onReset: () => Promise<Daemon>;
   readonly #startedAt = Date.now();
   readonly #readInterfaces: () => InterfaceFact[];
   #lock: InstanceLock | undefined;
@@ -79,11 +79,14 @@ export class Daemon implements NodeContext {
   #stopping: Promise<void> | null = null;
 
   /** `onReset`: this daemon is to be stopped, and another one started in its place. */
-  constructor(settings: DaemonSettings, deps: { readonly log: Logger; readonly onReset?: () => void }) {
+  constructor(
+    settings: DaemonSettings,
+    deps: { readonly log: Logger; readonly onReset: () => Promise<Daemon> },
+  ) {
     this.settings = settings;
     this.#readInterfaces = recentInterfaceFacts(settings.interfaces, () => this.steadyNow());
     this.log = deps.log;
-    this.#onReset = deps.onReset ?? (() => undefined);
+    this.#onReset = deps.onReset;
     this.#life = new MemberLife({
       ...{ settings, log: deps.log, node: this },
       cephNode: (handle) => this.#cephNode(handle),
@@ -334,7 +337,7 @@ export class Daemon implements NodeContext {
     await checkReset(this, options);
     await this.#life.reset();
     // The answer to who asked for it goes out first.
-    setImmediate(this.#onReset);
+    setImmediate(async () => this.#require().api.handOver((await this.#onReset()).#require().api));
   }
 
   #announce(): void {

@@ -44,14 +44,11 @@ async function main(): Promise<void> {
   let daemon = new Daemon(settings, { log, onReset });
 
   /** A node that was reset is another one: nothing of the former is left in memory either. */
-  function onReset(): void {
-    daemon
-      .stop()
-      .then(() => {
-        daemon = new Daemon(settings, { log, onReset });
-        return daemon.start();
-      })
-      .catch(fail);
+  async function onReset(): Promise<Daemon> {
+    await daemon.stop().catch(fail);
+    daemon = new Daemon(settings, { log, onReset });
+    await daemon.start().catch(fail);
+    return daemon;
   }
 
   const stop = (signal: string): void => {

@@ -302,4 +302,23 @@ print(len(ask("quorum_status")["quorum_names"]), user[0]["entity"])`;
     await cloud("n1", "DELETE /core/1.0/cluster/n3?force=1");
     expect(await cloud("n1", "GET /core/1.0/cluster")).toHaveLength(2);
   });
+
+  it("MicroCloud joins the host that it has removed, and its disk comes and goes", async () => {
+    await cluster.removed("n3");
+    const join_token = await cloud("n1", "POST /core/control/tokens", { name: "n3", expire_after: 3.6e12 });
+    // In a network for management, which Ceph does not use.
+    await type(
+      "n3",
+      "ip address add 192.0.2.3/24 dev $(ip -o -4 address show scope global | awk '{ print $2; exit }')",
+    );
+    await cloud("n3", "POST /core/control", { name: "n3", address: "192.0.2.3:7443", join_token });
+    await soon(() => cloud("n1", "GET /core/1.0/cluster")).toContainEqual(
+      expect.objectContaining({ name: "n3", address: "192.0.2.3:7444", status: "ONLINE" }),
+    );
+    await cloud("n3", "POST /1.0/disks", { path: ["loop,1G,1"] });
+    await soon(() => osds("n1")).toEqual([1, 2, 3]);
+    const flags = { bypass_safety: false, confirm_downgrade: true, prohibit_crush_scaledown: false };
+    await cloud("n1", "DELETE /1.0/disks/3", { osdid: 3, timeout: 1800, ...flags });
+    expect(await type("n1", "microceph.ceph osd ls; microceph.rbd ls lxd")).toBe("1\n2\ncontainer_c1");
+  });
 });

@@ -274,7 +274,12 @@ test("every path keeps its method and the name by which generated clients call i
   const stub = new StubOperations();
   const app = await buildRoutes(
     { version: "0.1.0" },
-    { ...stub.served(), log: silent, streams: new EventStreams() },
+    {
+      ...stub.served(),
+      log: silent,
+      streams: new EventStreams(),
+      successor: () => Promise.reject(new Error("no reset")),
+    },
   );
   await app.ready();
   const named = Object.entries(app.swagger().paths ?? {}).flatMap(([path, methods]) =>
