@@ -31,6 +31,9 @@ labSuite("a cluster that is founded without Ceph", () => {
     expect(await lab.get("n2", "/1.0/placement")).toMatchObject({ bootstrap_state: "not_bootstrapped" });
     expect((await put({ n1: { control: true } })).status).toBe(400);
     expect((await addDisk("n1")).stderr).toContain("bootstrap-ceph");
+    for (const service of ["rgw", "mon"]) {
+      expect((await cluster.cli("n1", "enable", service)).stderr, service).toContain("bootstrap-ceph");
+    }
     expect([...cluster.daemons("n1"), ...cluster.daemons("n2")]).toEqual([]);
   });
 

@@ -1,9 +1,14 @@
 import { deferredText, isDeferred } from "../../control/origin.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import type { Call } from "../../node/call.ts";
 import type { Feature } from "../../node/feature.ts";
 import { bootstrapCephJob, checkCephBootstrap } from "./bootstrap-ceph.ts";
 import { placementEndpoints } from "./contract.ts";
 import { applyPolicy, placementJob, placementStatus, policyService, requireStorageRole } from "./policy.ts";
+
+function requireCeph(_request: unknown, { cluster }: Call): void {
+  if (isDeferred(cluster.journal.entries())) throw new MicrocephError("NOT_READY", deferredText);
+}
 
 /** For an orchestrator such as the Juju charm: members first, Ceph later, and each member's roles in one document. */
 export const placement: Feature<typeof placementEndpoints> = {
@@ -14,10 +19,16 @@ export const placement: Feature<typeof placementEndpoints> = {
       ? [{ code: "CEPH_DEFERRED", severity: "warning", text: deferredText }]
       : [],
   guards: {
-    addDisks: (_, { cluster }) => {
-      if (isDeferred(cluster.journal.entries())) throw new MicrocephError("NOT_READY", deferredText);
-      requireStorageRole(cluster);
+    addDisks: (request, call) => {
+      requireCeph(request, call);
+      requireStorageRole(call.cluster);
     },
+    enableCounted: requireCeph,
+    enableGateway: requireCeph,
+    enableIngress: requireCeph,
+    enableMirror: requireCeph,
+    enableFileMirror: requireCeph,
+    enableNfs: requireCeph,
   },
   handlers: {
     capabilities: () => ({
