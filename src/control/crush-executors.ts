@@ -49,8 +49,16 @@ export function crushExecutors({ ceph, callMs }: CrushExecutorDeps): Record<stri
   };
 
   const poolProfile: Executor = async (entry, signal) => {
-    const { size, minSize, most = Number.POSITIVE_INFINITY } = poolProfileBody.parse(entry.body);
+    const { size, minSize, only, most = Number.POSITIVE_INFINITY } = poolProfileBody.parse(entry.body);
     const call = callOf(signal);
+    if (only !== undefined) {
+      for (const pool of await ceph().pools(call)) {
+        if (!only.includes(pool.name) || pool.size > size) continue;
+        await ceph().setPool(pool.name, "size", String(size), call);
+        await ceph().setPool(pool.name, "min_size", String(minSize), call);
+      }
+      return done(`${only.join(", ")}: ${size} copies`);
+    }
     // Single copies are allowed with the profile that needs them; what a user allows under another one stays.
     if (Math.min(size, most) === 1) await ceph().configSet("global", "mon_allow_pool_size_one", "true", call);
     else if ((await ceph().configGet("global", "osd_pool_default_size", call)) === "1")

@@ -2,7 +2,7 @@ import type { CallOptions } from "../ceph/command/commands.ts";
 import { cephsTries, triesNeeded } from "../ceph/plan/choose-tries.ts";
 import { allowedBytes, crushSettings, parseDomainSpec } from "../ceph/plan/crush-spec.ts";
 import { isNarrower, planFailureDomain } from "../ceph/plan/failure-domain.ts";
-import { fullSize, planPoolProfile } from "../ceph/plan/pool-profile.ts";
+import { fullSize, minSizeFor, planPoolProfile } from "../ceph/plan/pool-profile.ts";
 import { planTopology } from "../ceph/plan/topology.ts";
 import type { Json } from "../ids/json.ts";
 import type { Entry } from "../state/journal/types.ts";
@@ -116,11 +116,17 @@ export function crushPlanner(options: PlannerOptions, deps: PlannerDeps): Planne
 
   const profile: Plan = async (state) => {
     const chosen = state.chosenSize;
-    if (chosen !== undefined && chosen !== lastSize(deps.entries())) {
-      deps.explain("pool-profile", [`the default of ${chosen} copies is not ours`]);
-      return [];
-    }
+    const ours = lastSize(deps.entries());
     const osds = stayingOsds(state.live, deps.removals()).length;
+    const ourPools = state.cephPools.filter((pool) => isCephsOwn(pool.name, pool.applications));
+    if (chosen !== undefined && chosen !== ours) {
+      deps.explain("pool-profile", [`the default of ${chosen} copies is not ours`]);
+      // Made while there was one OSD, they have a single copy that nobody asked for.
+      const only = ourPools.flatMap(({ name, size }) => (size === 1 && ours === 1 ? name : []));
+      if (only.length === 0 || chosen === 1 || osds < chosen) return [];
+      const body = { size: chosen, minSize: minSizeFor(chosen), only };
+      return [crushProposal(kinds.poolProfile, body, `${osds} OSDs can keep ${chosen} copies`)];
+    }
     const plan = planPoolProfile(
       {
         members: deps.members().length,
@@ -129,7 +135,7 @@ export function crushPlanner(options: PlannerOptions, deps: PlannerDeps): Planne
         stableMs: steadyOsds.forMs(String(osds), deps.now()),
         // Ceph's own default of osd_pool_default_size is the full number.
         defaultSize: chosen ?? fullSize,
-        ourPools: state.cephPools.filter((pool) => isCephsOwn(pool.name, pool.applications)),
+        ourPools,
       },
       options.settleMs,
     );
@@ -198,6 +204,6 @@ function crushProposal(kind: string, body: Json, reason: string): Proposal {
 
 /** Copies that the last decision gave to new pools; null before the first. Another number is a user's choice. */
 function lastSize(entries: readonly Entry[]): number | null {
-  const last = entries.findLast(({ kind, state }) => kind === kinds.poolProfile && state === "done");
-  return last === undefined ? null : poolProfileBody.parse(last.body).size;
+  const made = entries.filter(({ kind, state }) => kind === kinds.poolProfile && state === "done");
+  return made.map(({ body }) => poolProfileBody.parse(body)).findLast(({ only }) => !only)?.size ?? null;
 }

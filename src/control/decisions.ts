@@ -165,6 +165,8 @@ export const poolProfileBody = z.object({
   minSize: z.int().min(1).max(10),
   /** Copies that pools of Ceph's own keep at most from now on, because other OSDs go. */
   most: z.int().min(1).max(10).optional(),
+  /** The default is a user's and stays: only these pools are raised to it. */
+  only: z.array(z.string()).optional(),
 });
 
 /** How often CRUSH looks for a place of a copy. */

@@ -86,6 +86,8 @@ labSuite("programs that were written for MicroCeph", () => {
       cloud("n2", `POST /1.0/disks?target=${node}`, { ...unset, path, wipe: true });
     for (const node of ["n2", "n1"]) {
       expect(await add(node, await lab.disk(node, "2G"))).toMatchObject({ report: [{ report: "Success" }] });
+      // Disks that come slowly: Ceph makes its first pool with a single copy.
+      await soon(() => type("n1", "microceph.ceph osd pool ls")).toBe(".mgr");
     }
     expect(await add("n1", ["/dev/nosuch"])).toMatchObject({ report: [{ report: "Failure" }] });
     await soon(() => cloud("n1", "GET /1.0/disks")).toHaveLength(2);

@@ -794,6 +794,19 @@ describe("failure domain and pool profile", () => {
       expect(reasons.get("pool-profile")).toEqual([`the default of ${size} copies is not ours`]);
     });
 
+    it("raises Ceph's own single copies to a user's default, which stays the user's", async () => {
+      settings.set("global osd_pool_default_size", "2");
+      entries.push(entry(kinds.poolProfile, { size: 1, minSize: 1 }));
+      pools = [pool("rbd", { size: 1 }), pool(".mgr", { size: 1, applications: ["mgr"] })];
+      expect(await settled()).toEqual([]);
+      hosts = ["n0", "n0", "n0"];
+      const body = { size: 2, minSize: 1, only: [".mgr"] };
+      expect(await settled()).toMatchObject([{ body }]);
+      entries.push(entry(kinds.poolProfile, body));
+      pools = [pool(".mgr", { size: 2, applications: ["mgr"] })];
+      expect(await settled()).toEqual([]);
+    });
+
     it("looks at Ceph's own pools only: a user's stay as they are", async () => {
       settings.set("global osd_pool_default_size", "1");
       entries.push(entry(kinds.poolProfile, { size: 1, minSize: 1 }));
