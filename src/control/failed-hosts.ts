@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "../ceph/command/commands.ts";
-import { answersAt, type Listens } from "../ceph/daemons/listens.ts";
+import { answersAt, greets, type Listens } from "../ceph/daemons/listens.ts";
 import { hostOf } from "../ceph/plan/moves.ts";
 import type { CountedDaemon } from "../ceph/plan/service-daemons.ts";
 import type { Handle } from "../ids/ids.ts";
@@ -57,14 +57,14 @@ async function soonest(ceph: CephCommands, words: readonly string[], call: CallO
 
 export interface FailedHostsDeps
   extends Pick<PlannerDeps, "ceph" | "entries" | "members" | "isAway" | "later" | "explain" | "now"> {
-  /** Whether something takes connections there; default by trying. */
+  /** Whether a daemon answers there; default by trying. */
   readonly listens?: Listens;
 }
 
 /**
  * Tells Ceph what the mesh knows after some seconds: a host has failed. Ceph itself waits for twenty seconds, and writes
  * stand still as long; a metadata server that takes over waits five minutes for an NFS gateway that died with the former
- * one. What takes connections lives, on a host whose daemon alone has ended, and is left to Ceph.
+ * one. What answers lives, on a host whose daemon alone has ended, and is left to Ceph.
  */
 export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
   /** When a host is looked at again. */
@@ -74,11 +74,11 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
   /** What Ceph was told, until the host is back. */
   const told = new Map<Handle, string>();
 
-  /** Whether there are such daemons, and none of them takes connections. */
+  /** Whether there are such daemons, and none of them answers. */
   async function isGone(addresses: readonly string[]): Promise<boolean> {
     return (
       addresses.length > 0 &&
-      !(await Promise.all(addresses.map((one) => answersAt(one, deps.listens)))).includes(true)
+      !(await Promise.all(addresses.map((one) => answersAt(one, deps.listens ?? greets)))).includes(true)
     );
   }
 

@@ -57,7 +57,7 @@ export async function inflict(lab: Lab, fault: Fault, vip: string): Promise<() =
       return () => lab.heal();
     case "pause":
       await lab.pause(host);
-      for (const program of ["ceph-mon", "ceph-osd"]) await lab.pause(host, program);
+      for (const program of ["ceph-mon", "ceph-osd", "ceph-mgr", "ceph-mds"]) await lab.pause(host, program);
       return () => lab.resume(host);
     case "clock":
       return stepClock(lab, host, fault.offsetSeconds);

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { Json } from "../../ids/json.ts";
 import { parseMonStatus } from "../command/schemas.ts";
-import { answersAt, type Listens } from "./listens.ts";
+import { answersAt, greets, type Listens } from "./listens.ts";
 
 /** Seconds for which monitors wait in this election for the one that is gone; five by default. */
 const electionSeconds = "1";
@@ -10,7 +10,7 @@ const timer = "mon_election_timeout";
 export interface ElectDeps {
   /** Ask this node's monitor over its admin socket. */
   readonly ask: (request: Readonly<Record<string, Json>> & { readonly prefix: string }) => Promise<Json>;
-  /** Whether something takes connections there; default by trying. */
+  /** Whether a daemon answers there; default by trying. */
   readonly listens?: Listens;
   /** Milliseconds after which later elections take as long as usual. */
   readonly electionMs?: number;
@@ -20,10 +20,10 @@ export interface ElectDeps {
 /**
  * Have this node's monitor elect when another one's host is silent. By themselves monitors notice it after ten
  * seconds and elect for five; until then no map changes, and nothing takes over what else died there. Nothing is done
- * when the other monitor takes connections, or is no part of the quorum any more. True when an election was called.
+ * when the other monitor answers, or is no part of the quorum any more. True when an election was called.
  */
 export async function electWithout(failed: string, deps: ElectDeps): Promise<boolean> {
-  const { ask, signal, listens, electionMs = 10_000 } = deps;
+  const { ask, signal, listens = greets, electionMs = 10_000 } = deps;
   const status = async () => parseMonStatus(await ask({ prefix: "mon_status" }));
   const { monMap, quorum } = await status();
   const other = monMap.monitors.find(({ name }) => name === failed);

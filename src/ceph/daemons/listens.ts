@@ -2,16 +2,32 @@ import { connect, type NetConnectOpts } from "node:net";
 import { hostOf } from "../plan/moves.ts";
 
 const answerMs = 1_000;
+const bannerMs = 2_000;
 
 /** Whether something takes connections there. */
 export function listens(place: NetConnectOpts): Promise<boolean> {
+  return gets("connect", place);
+}
+
+/**
+ * Whether a Ceph daemon sends its banner there, which it does unasked (Ceph doc: msgr2 protocol). The kernel takes
+ * connections for a frozen one, too.
+ */
+export function greets(place: NetConnectOpts): Promise<boolean> {
+  return gets("data", place);
+}
+
+function gets(event: "connect" | "data", place: NetConnectOpts): Promise<boolean> {
   const { promise, resolve } = Promise.withResolvers<boolean>();
   const socket = connect({ ...place, timeout: answerMs });
   const end = (answer: boolean) => (): void => {
     socket.destroy();
     resolve(answer);
   };
-  socket.once("connect", end(true)).once("error", end(false)).once("timeout", end(false));
+  socket.once("connect", () => socket.setTimeout(bannerMs));
+  socket.once(event, end(true)).once("end", end(true)).once("error", end(false));
+  // After one more poll: this process may have been the slow one.
+  socket.once("timeout", () => setImmediate(end(false)));
   return promise;
 }
 
