@@ -59,7 +59,7 @@ export const bench: Bench = {
           title: `three nodes to HEALTH_OK, without the ${quietWindowSeconds} s in which they wait for more`,
           unit: "s",
           reference: "the parallel script",
-          aim: 1.25,
+          aim: 1.1,
           ours,
           theirs: byHand,
         },

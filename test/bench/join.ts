@@ -5,7 +5,7 @@ import { nodeStateDir } from "../../scripts/lab/layout.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import type { Bench } from "./bench.ts";
-import { reference } from "./ceph/hosts.ts";
+import { reference, tunedConf } from "./ceph/hosts.ts";
 
 /** A cluster of one node with an OSD, and a bare host beside it. */
 async function turn(act: (lab: Lab, cluster: LabCluster) => Promise<unknown>): Promise<number> {
@@ -50,7 +50,7 @@ const byHand = (): Promise<number> =>
     cpSync(join(conf, "ceph.client.admin.keyring"), join(work, "keyring"));
     const address = lab.hosts.node("n2").record.address.split("/")[0] ?? "";
     const inNode = join(nodeStateDir, "by-hand");
-    await lab.run("n2", ["sh", join(reference, "join.sh"), inNode, address], minutes(2));
+    await lab.run("n2", ["sh", join(reference, "join.sh"), inNode, address, tunedConf], minutes(2));
     rmSync(work, { recursive: true, force: true });
   });
 
@@ -66,6 +66,7 @@ export const bench: Bench = {
           title: "second node, until its OSD is up",
           unit: "s",
           reference: "the script",
+          aim: 1.5,
           ours,
           theirs: byHand,
         },

@@ -31,6 +31,9 @@ export function daemonEnvironment(): Readonly<Record<string, string>> {
   return { ...programEnvironment(), TCMALLOC_MAX_TOTAL_THREAD_CACHE_BYTES: "134217728" };
 }
 
+/** An OSD does not measure its disk for mClock; as a default, so that an operator's setting wins. */
+export const skipBenchmark = "--default-osd-mclock-skip-benchmark=true";
+
 /** What runs a daemon in the foreground; the same arguments always give the same spec. */
 export function daemonSpec(
   paths: CephPaths,
@@ -42,7 +45,7 @@ export function daemonSpec(
   return {
     argv: [`ceph-${type}`, "-f", "-i", String(id), "-c", paths.cephConf, ...extra],
     // An OSD whose disk measured outside mClock's thresholds measures it again at each start, writing 400 MiB.
-    ...(type === "osd" ? { afterOutage: ["--default-osd-mclock-skip-benchmark=true"] } : {}),
+    ...(type === "osd" ? { afterOutage: [skipBenchmark] } : {}),
     env: { ...daemonEnvironment(), ...env },
     cwd: "/",
     stopSeconds: type === "osd" || type === "mon" ? 60 : 20,

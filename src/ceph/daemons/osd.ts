@@ -2,10 +2,11 @@ import { readdir, readFile, readlink, stat } from "node:fs/promises";
 import { isAbsolute, join, resolve } from "node:path";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { readFileIfPresent } from "../../files/atomic-file.ts";
+import { exists } from "../../files/exists.ts";
 import { isOsdId, type OsdId, osdId } from "../../ids/ids.ts";
 import { askAdminSocket } from "../command/admin-socket.ts";
 import { slowDown, useBuildTimers } from "./build-pace.ts";
-import { type DaemonDeps, startDaemon, unitName } from "./deps.ts";
+import { type DaemonDeps, skipBenchmark, startDaemon, unitName } from "./deps.ts";
 import { bringDevices } from "./osd-devices.ts";
 import { partsIn } from "./osd-parts.ts";
 import { type WaitOptions, waitUntil } from "./wait-until.ts";
@@ -83,7 +84,8 @@ export async function startOsd(deps: DaemonDeps, osd: OsdId): Promise<void> {
   }
   const uuid = (await readFile(join(home, "fsid"), "utf8").catch(() => "")).trim();
   await bringDevices(deps, osd, uuid);
-  await startDaemon(deps, "osd", osd);
+  // In a file it would measure a disk that it shares with others, and fill 400 MiB of it for good.
+  await startDaemon(deps, "osd", osd, (await exists(join(home, backingFile))) ? [skipBenchmark] : []);
 }
 
 /** Stop an OSD; its data stays. Idempotent. */
