@@ -42,7 +42,7 @@ import type { NodeContext, Resident, ResidentKind } from "./node-context.ts";
 import { NodeDisks } from "./node-disks.ts";
 import { type NodeParts, openParts } from "./node-parts.ts";
 import { checkReset, finishReset } from "./node-reset.ts";
-import { type ProgramVersions, programVersions } from "./program-versions.ts";
+import { type ProgramVersions, recentVersions } from "./program-versions.ts";
 import { Residents } from "./residents.ts";
 import type { DaemonSettings } from "./settings.ts";
 import { SnapRefresh } from "./snap-refresh.ts";
@@ -72,6 +72,7 @@ export class Daemon implements NodeContext {
   #lock: InstanceLock | undefined;
   #parts: Parts | undefined;
   #versions: ProgramVersions = { ceph: "", etcd: "" };
+  readonly #readVersions = recentVersions(() => this.steadyNow());
   #stopped = false;
   readonly #cephAhead = new CephAhead();
   readonly #residents = new Residents();
@@ -100,9 +101,7 @@ export class Daemon implements NodeContext {
           decisions: features.flatMap(({ decisions = [] }) => decisions),
         };
       },
-      lookForPrograms: async () => {
-        this.#versions = await programVersions();
-      },
+      lookForPrograms: () => this.#lookForPrograms(),
       announce: () => this.#announce(),
     });
     const onChange = (): void => this.#parts?.health.lookSoon();
@@ -228,12 +227,12 @@ export class Daemon implements NodeContext {
       .catch((error) => log.error({ error: messageOf(error) }, "not all of the cluster is gone"));
     await assertPortFree(settings.meshPort);
     await lobby.start();
+    const looked = this.#lookForPrograms();
     await api.start();
     await discovery.start();
     membership.start();
     this.#announce();
-    this.#versions = await programVersions();
-    await this.disks.start();
+    await Promise.all([looked, this.disks.start()]);
     jobs.resume();
     health.start();
     this.loop.start();
@@ -288,7 +287,7 @@ export class Daemon implements NodeContext {
   }
 
   async availableDisks(): Promise<readonly AvailableDisk[]> {
-    await Promise.all([this.disks.look(), this.#lookForPrograms()]);
+    await Promise.all([this.disks.look(), this.#versions.ceph === "" && this.#lookForPrograms()]);
     return this.disks.available;
   }
 
@@ -369,7 +368,7 @@ export class Daemon implements NodeContext {
 
   /** Installed since the start, they are found at the next look. */
   async #lookForPrograms(): Promise<void> {
-    if (this.#versions.ceph === "") this.#versions = await programVersions();
+    this.#versions = await this.#readVersions();
   }
 }
 

@@ -35,3 +35,17 @@ export async function programVersions(): Promise<ProgramVersions> {
   const [ceph, etcd] = await Promise.all([versionOf("ceph-mon", ["--version"]), etcdVersion()]);
   return { ceph, etcd };
 }
+
+/** Milliseconds for which an answer holds: a node that joins or starts as a member asks again within moments. */
+const freshMs = 10_000;
+
+/** `programVersions`, not asked again so soon where both are installed. */
+export function recentVersions(steadyNow: () => number): () => Promise<ProgramVersions> {
+  let last: { readonly at: number; readonly asked: Promise<ProgramVersions> } | undefined;
+  return async () => {
+    const recent = last !== undefined && steadyNow() - last.at < freshMs ? await last.asked : undefined;
+    if (recent?.ceph && recent.etcd) return recent;
+    last = { at: steadyNow(), asked: programVersions() };
+    return last.asked;
+  };
+}
