@@ -150,7 +150,7 @@ export class CephView {
    * once more.
    */
   refresh(): void {
-    if (this.#asking === null) this.#lookIn(this.#lookedAt + gapMs - this.#deps.steadyNow());
+    if (this.#asking === null) this.#lookIn(this.#lookedAt + this.#gapMs() - this.#deps.steadyNow());
     else this.#again = true;
   }
 
@@ -164,6 +164,11 @@ export class CephView {
     await promise;
     clearTimeout(timer);
     this.#waiting.delete(waiting);
+  }
+
+  /** No pause before the first look, nor before one that somebody waits for. */
+  #gapMs(): number {
+    return this.#looks === 0 || [...this.#waiting].some(({ look }) => look > this.#looks) ? 0 : gapMs;
   }
 
   #lookIn(ms: number): void {
@@ -190,7 +195,7 @@ export class CephView {
         }
         this.#lookedAt = this.#deps.steadyNow();
         const period = this.#answersNow ? periodMs.answering : periodMs.silent;
-        this.#lookIn(this.#again ? gapMs : period);
+        this.#lookIn(this.#again ? this.#gapMs() : period);
       });
   }
 

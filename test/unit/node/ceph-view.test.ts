@@ -79,8 +79,6 @@ it("waits for a look that began after it was asked for one, or as long as it may
   });
   // The look under way is of before.
   await settle();
-  expect([asked.filter((one) => one === "status").length, ended]).toEqual([1, false]);
-  await vi.advanceTimersByTimeAsync(250);
   expect([asked.filter((one) => one === "status").length, ended]).toEqual([2, true]);
   await renewed;
   hangs = true;
