@@ -31,7 +31,7 @@ export interface CephViewDeps {
 
 /**
  * Milliseconds between two looks when nothing says that there is something to see: for what no event tells of
- * (used bytes, the clocks of the monitors), and while Ceph does not answer.
+ * (used bytes, the clocks of the monitors), and while Ceph does not answer or has no manager.
  */
 const periodMs = { answering: 15_000, silent: 3_000 };
 /** Milliseconds between two looks at least: while a cluster is built, there is something to see all the time. */
@@ -194,7 +194,8 @@ export class CephView {
           if (this.#looks >= look) resolve();
         }
         this.#lookedAt = this.#deps.steadyNow();
-        const period = this.#answersNow ? periodMs.answering : periodMs.silent;
+        const isKnown = this.#answersNow && !this.#health?.checks.some(({ code }) => code === "MGR_DOWN");
+        const period = isKnown ? periodMs.answering : periodMs.silent;
         this.#lookIn(this.#again ? this.#gapMs() : period);
       });
   }
@@ -285,10 +286,21 @@ function silentHealth({ recovery: _, ...last }: CephHealth): CephHealth {
   };
 }
 
-function healthOf(status: CephStatus, now: number): CephHealth {
+/** For two minutes new monitors do not miss a manager, and nobody else looks at OSDs and placement groups. */
+function checkedHealth({ health, mgr }: CephStatus): CephStatus["health"] {
+  if (health.status !== "HEALTH_OK" || mgr.available) return health;
+  const message = "no manager is active yet: the state of the data is not known";
   return {
-    status: status.health.status,
-    checks: status.health.checks
+    status: "HEALTH_WARN",
+    checks: [{ code: "MGR_DOWN", severity: "HEALTH_WARN", message, muted: false }],
+  };
+}
+
+function healthOf(status: CephStatus, now: number): CephHealth {
+  const health = checkedHealth(status);
+  return {
+    status: health.status,
+    checks: health.checks
       // For whom older keys are accepted is a condition of ours.
       .filter(({ code, muted }) => !muted && !olderKeyChecks.test(code))
       .map(({ code, severity, message }) => ({ code, severity, summary: message })),

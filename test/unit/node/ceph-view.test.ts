@@ -14,6 +14,7 @@ let quorum: string[];
 let lost: string[];
 let changes: number;
 let up: number;
+let hasManager: boolean;
 let looks: unknown[];
 let view: CephView;
 
@@ -26,7 +27,7 @@ const status = () => ({
   osds: { total: 1, up, in: 1 },
   pgs: { total: 1, states: {}, pools: 1, objects: 0 },
   bytes: { data: 0, used: 0, available: 0, total: 0 },
-  mgr: { available: true, standbys: 0 },
+  mgr: { available: hasManager, standbys: 0 },
 });
 const ceph = {
   status: async () => {
@@ -50,7 +51,7 @@ beforeEach(() => {
   vi.useFakeTimers();
   asked = [];
   looks = [];
-  [epoch, answers, up] = [7, true, 1];
+  [epoch, answers, up, hasManager] = [7, true, 1, true];
   [hangs, changes, quorum, minSize, lost] = [false, 0, ["n1"], 1, []];
   view = new CephView({
     ceph: () => ceph,
@@ -195,4 +196,14 @@ it("counts no monitor whose host has failed, though the others have not noticed 
   expect(view.health).toMatchObject({ status: "HEALTH_OK", monitors: { total: 3, inQuorum: 2 } });
   lost = ["n2", "n3"];
   expect(view.health).toMatchObject({ status: "HEALTH_ERR", answers: false, monitors: { inQuorum: 0 } });
+});
+
+it("does not repeat a HEALTH_OK that no manager has checked", async () => {
+  hasManager = false;
+  view.start();
+  await settle();
+  expect(view.health).toMatchObject({ status: "HEALTH_WARN", checks: [{ code: "MGR_DOWN" }] });
+  hasManager = true;
+  await vi.advanceTimersByTimeAsync(3_000);
+  expect(view.health).toMatchObject({ status: "HEALTH_OK", checks: [] });
 });
