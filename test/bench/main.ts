@@ -19,6 +19,7 @@ const benches: Readonly<Record<string, () => Promise<{ readonly bench: Bench }>>
   join: () => import("./join.ts"),
   lease: () => import("./lease.ts"),
   memory: () => import("./memory.ts"),
+  throughput: () => import("./throughput.ts"),
 };
 
 const settings = readFileSync(process.env.MICROCEPH_LAB_CEPH_CONFIG ?? labConfig, "utf8");

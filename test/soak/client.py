@@ -104,8 +104,11 @@ class Bucket:
         return self.ask("GET", key)
 
 
+KINDS = {"rados": Objects, "rbd": Image, "cephfs": Files, "s3": Bucket}
+
+
 def main():
-    kind = {"rados": Objects, "rbd": Image, "cephfs": Files, "s3": Bucket}[sys.argv[1]]
+    kind = KINDS[sys.argv[1]]
     store = None
     with contextlib.ExitStack() as stack:
         for line in sys.stdin:
@@ -121,4 +124,5 @@ def main():
                 print("error", repr(error), flush=True)
 
 
-main()
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,75 @@
+// What clients get of Ceph while microcephd runs, is frozen or is killed, against a Ceph made by hand on another host.
+import { join } from "node:path";
+import { nodeStateDir } from "../../scripts/lab/layout.ts";
+import { minutes } from "../lab/support/cluster.ts";
+import { Lab } from "../lab/support/lab.ts";
+import type { Bench, Comparison } from "./bench.ts";
+import { reference, sharedConf, tunedConf } from "./ceph/hosts.ts";
+
+const byHand = join(nodeStateDir, "by-hand");
+const confs = { n1: join(nodeStateDir, "conf", "ceph.conf"), n2: join(byHand, "ceph.conf") };
+type Host = keyof typeof confs;
+
+/** On both sides. No placement group splits while clients are measured. */
+const forClients = `ceph osd pool set noautoscale
+ceph osd pool create data 8
+rbd pool init data
+rbd create data/soak --size 16M`;
+const s3User =
+  "radosgw-admin user create --uid bench --display-name bench --access-key access --secret-key secret";
+
+export const bench: Bench = {
+  name: "throughput",
+  about: "RADOS, RBD and S3 with the daemon running, stopped and killed, against a cluster made by hand",
+  runs: 9,
+  warmUps: 1,
+  async open() {
+    process.env.MICROCEPH_LAB_CEPH_CONFIG = sharedConf;
+    const lab = await Lab.up("bench-io", { nodes: 2, bare: true, expect: 3 });
+    const run = (host: Host, ...command: string[]): Promise<string> =>
+      lab.run(host, ["env", `CEPH_CONF=${confs[host]}`, ...command], minutes(5));
+    const onBoth = (lines: string) =>
+      Promise.all([run("n1", "sh", "-ec", lines), run("n2", "sh", "-ec", lines)]);
+    try {
+      await lab.start("n1");
+      const { ip } = await lab.node("n2");
+      await run("n2", "sh", join(reference, "one-node-tuned.sh"), byHand, ip, sharedConf, tunedConf);
+      await run("n1", "sh", "-ec", "microceph cluster bootstrap; microceph disk add loop,4G,3");
+      await onBoth(forClients);
+      await Promise.all([
+        run("n1", "microceph", "enable", "rgw"),
+        run("n2", "sh", join(reference, "gateway.sh"), byHand),
+      ]);
+      await onBoth(s3User);
+    } catch (error) {
+      await lab.down();
+      throw error;
+    }
+
+    const client = join(import.meta.dirname, "ceph", "write-and-read.py");
+    const measure = async (host: Host, kind: string): Promise<number> =>
+      Number(await run(host, "python3", "-B", client, kind, "127.0.0.1", "access", "secret"));
+    let killed: Promise<unknown> | undefined;
+    const states = {
+      running: () => lab.resume("n1"),
+      stopped: () => lab.pause("n1"),
+      killed: () => (killed ??= lab.kill("n1", "daemon")),
+    };
+    const comparisons = Object.entries(states).flatMap(([state, enter]) =>
+      ["rados", "rbd", "s3"].map(
+        (kind): Comparison => ({
+          title: `${kind}, daemon ${state}`,
+          unit: "MB/s",
+          reference: "the cluster made by hand",
+          ours: () => enter().then(() => measure("n1", kind)),
+          theirs: async () => {
+            // The hosts share their processors.
+            if (killed === undefined) await lab.pause("n1");
+            return measure("n2", kind);
+          },
+        }),
+      ),
+    );
+    return { comparisons, dispose: async () => void (await lab.down()) };
+  },
+};
