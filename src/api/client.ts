@@ -42,7 +42,7 @@ export interface CallOptions {
 
 export interface EventOptions {
   /** First those kept after this number. */
-  readonly since?: number;
+  readonly since?: number | undefined;
   /** Default true. */
   readonly follow?: boolean;
   readonly signal?: AbortSignal;

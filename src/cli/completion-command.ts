@@ -1,16 +1,12 @@
-import { Argument, type Command } from "commander";
+import { command } from "./command.ts";
 import { completionScripts, type Shell } from "./completion-scripts.ts";
-import type { CliIo } from "./io.ts";
-import { Session } from "./session.ts";
 
-/** `microceph completion` */
-export function addCompletionCommand(program: Command, io: CliIo): void {
-  program
-    .command("completion")
-    .description("Print a shell's completion script: . <(microceph completion bash)")
-    .addArgument(new Argument("<shell>", "which").choices(Object.keys(completionScripts)))
-    .action(async (shell: Shell, _options: object, command: Command) => {
-      const lines = completionScripts[shell].split("\n");
-      new Session(io, command).tell(lines, (clean) => clean.join("\n"), io.stdout);
-    });
-}
+export const completionCommand = command(
+  "completion",
+  "Print a shell's completion script: . <(microceph completion bash)",
+)
+  .argument("<shell>", "which", Object.keys(completionScripts) as Shell[])
+  .run(({ io, tell }, shell) => {
+    const lines = completionScripts[shell].split("\n");
+    tell(lines, (clean) => clean.join("\n"), io.stdout);
+  });

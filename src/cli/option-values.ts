@@ -34,3 +34,5 @@ export function portNumber(text: string): number {
   if (port <= 65_535) return port;
   throw new MicrocephError("USAGE", `--port takes a number up to 65535, not "${text.slice(0, 40)}"`);
 }
+
+export const nodeHelp = "name, or PeerId prefix of six or more characters";

@@ -1,12 +1,16 @@
 import { Command, CommanderError, Option } from "commander";
 import { type ExitCode, isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
-import { commands } from "../features/commands.ts";
+import { commands as ofFeatures } from "../features/commands.ts";
 import { installedVersions } from "../version/installed.ts";
 import { candidates } from "./completion.ts";
+import { completionCommand } from "./completion-command.ts";
 import { reportFailure } from "./failure.ts";
+import { sortForHelp } from "./help-order.ts";
 import type { CliIo } from "./io.ts";
 import { line } from "./render/words.ts";
 import { formats, Session } from "./session.ts";
+
+const commands = [...ofFeatures, completionCommand];
 
 /**
  * The command line: with all commands for help, for the reference page and where the arguments name none of them;
@@ -34,15 +38,21 @@ export function buildProgram(io: CliIo, args: readonly string[] = []): Command {
       writeErr: () => undefined,
     });
   const word = commandWord(program, args);
-  const isNamed = ({ words = [], below }: (typeof commands)[number]): boolean =>
-    word !== undefined && (below === word || words.includes(word));
-  for (const { below, add } of commands.some(isNamed) ? commands.filter(isNamed) : commands) {
-    add(program.commands.find((command) => command.name() === below) ?? program, io);
-  }
+  const named = commands.filter(({ path }) => path.split(" ", 1)[0] === word);
+  for (const one of named.length > 0 ? named : commands)
+    one.describe(one.path.split(" ").reduce(below, program), io);
   for (const command of [program, ...program.commands]) {
+    sortForHelp(command);
     if (command.commands.length > 0) command.usage("[options] COMMAND");
   }
   return program;
+}
+
+/** The command of this word; whoever names it first makes it. */
+function below(parent: Command, word: string): Command {
+  const isDefault = word.startsWith("[");
+  const name = isDefault ? word.slice(1, -1) : word;
+  return parent.commands.find((one) => one.name() === name) ?? parent.command(name, { isDefault });
 }
 
 /** The word at which commander will look for a command: the first that is neither an option nor an option's value. */

@@ -24,6 +24,7 @@ const defaultStateDir = "/var/lib/microceph";
 interface GlobalOptions {
   readonly stateDir?: string;
   readonly format?: Format;
+  readonly f?: Format;
   readonly verbose?: boolean;
   readonly debug?: boolean;
   readonly target?: string;
@@ -38,15 +39,11 @@ export class Session {
   readonly paint: Paint;
 
   /** `lists`: the command prints one list, in any format. Throws USAGE, PATH_TOO_LONG. */
-  constructor(
-    io: CliIo,
-    command: Command,
-    own: { readonly format?: Format | undefined; readonly lists?: true } = {},
-  ) {
+  constructor(io: CliIo, command: Command, { lists = false } = {}) {
     const options: GlobalOptions = command.optsWithGlobals();
     this.io = io;
-    this.format = own.format ?? options.format ?? "table";
-    if ((this.format === "csv" || this.format === "compact") && !own.lists) {
+    this.format = options.f ?? options.format ?? "table";
+    if ((this.format === "csv" || this.format === "compact") && !lists) {
       throw new MicrocephError(
         "USAGE",
         `--format ${this.format} is for plain lists: use table, json or yaml`,
@@ -69,11 +66,12 @@ export class Session {
    * Print data as the format asks; text and tables are made of data without control characters. `shown`: what JSON and
    * YAML carry of it, where that is not all.
    */
-  async print<T>(
-    data: T,
+  readonly print = async <T>(
+    answer: T | Promise<T>,
     render: (clean: T) => string | Table,
     shown: (data: T) => unknown = (same) => same,
-  ): Promise<void> {
+  ): Promise<void> => {
+    const data = await answer;
     if (this.format === "json") return this.io.stdout.write(`${printableJson(shown(data), 2)}\n`);
     if (this.format === "yaml") return this.io.stdout.write(yamlText(shown(data)));
     const rendered = render(printableData(data));
@@ -83,10 +81,16 @@ export class Session {
     const { header, rows } = isTTY && columns !== undefined ? fitted(rendered, columns) : rendered;
     const table = this.format === "compact" ? compactTable : borderedTable;
     this.io.stdout.write(table(header, rows));
-  }
+  };
+
+  /** Follow a job to its end, and print its result. The daemon is trusted with the type of that. */
+  readonly printResult = async <T>(
+    job: Job | Promise<Job>,
+    render: (clean: T) => string | Table,
+  ): Promise<void> => this.print((await this.finish(await job)).result as T, render);
 
   /** Show it once, or, `watched`, again every two seconds until Ctrl-C; what fails later is said, and tried again. */
-  async show(watched: boolean | undefined, once: () => Promise<void>): Promise<void> {
+  readonly show = async (watched: boolean | undefined, once: () => Promise<void>): Promise<void> => {
     await once();
     if (!watched) return;
     // Whoever asks for the signal takes Ctrl-C upon himself.
@@ -97,25 +101,24 @@ export class Session {
       if (stdout.isTTY) stdout.write("\u001b[H\u001b[2J");
       await once().catch((error: unknown) => this.tell(messageOf(error), (clean) => `${clean}\n`));
     }
-  }
+  };
 
   /** Print data as one line of JSON, whatever the format. */
-  printLine(data: unknown, before = ""): void {
+  readonly printLine = (data: unknown, before = ""): void => {
     this.io.stdout.write(`${before}${printableJson(data)}\n`);
-  }
+  };
 
   /** Tell people something, whatever the format, beside what is printed; made of data without control characters. */
-  tell<T>(data: T, render: (clean: T) => string, to: Output = this.io.stderr): void {
+  readonly tell = <T>(data: T, render: (clean: T) => string, to: Output = this.io.stderr): void => {
     to.write(render(printableData(data)));
-  }
+  };
 
   /**
    * Follow a job to its end with its progress on standard error; `label` tells it from others that are followed
    * at the same time. Throws the job's error when it failed.
    */
-  finish(job: Job, client: ApiClient = this.client, label?: string): Promise<Job> {
-    return followJob(client, job, this.io, { label, silent: this.format !== "table" });
-  }
+  readonly finish = (job: Job, client: ApiClient = this.client, label?: string): Promise<Job> =>
+    followJob(client, job, this.io, { label, silent: this.format !== "table" });
 
   /** The same, but no longer than so many seconds; the job goes on. Throws DEADLINE_EXCEEDED with what `goesOn` says. */
   async finishWithin(job: Job, seconds: number, goesOn: string): Promise<Job> {

@@ -1,15 +1,11 @@
 import { readFileSync } from "node:fs";
-import type { Command } from "commander";
+import { command } from "../../cli/command.ts";
 import type { CliIo } from "../../cli/io.ts";
-import { Session } from "../../cli/session.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { AdoptRequest, TakeOverPlan } from "./contract.ts";
+import type { TakeOverPlan } from "./contract.ts";
 
-/** `microceph cluster adopt` and `microceph cluster take-over` */
-export function addAdoptCommands(cluster: Command, io: CliIo): void {
-  cluster
-    .command("adopt")
-    .description("Found a cluster for a Ceph that runs already; nothing in that Ceph changes")
+export const commands = [
+  command("cluster adopt", "Found a cluster for a Ceph that runs already; nothing in that Ceph changes")
     .argument("<keyfile>", "key or keyring of client.admin; - reads standard input")
     .requiredOption("--fsid <uuid>", "as `ceph fsid` prints it")
     .requiredOption(
@@ -21,29 +17,27 @@ export function addAdoptCommands(cluster: Command, io: CliIo): void {
     .option("--public-network <cidr>", "network of Ceph's clients (as Ceph has it)")
     .option("--cluster-network <cidr>", "network between the OSDs (as Ceph has it)")
     .option("--availability-zone <zone>", "zone of this node")
-    .action(async (file: string, options: Omit<AdoptRequest, "adminKey">, command: Command) => {
-      const session = new Session(io, command);
-      const job = await session.client.adoptCluster({ ...options, adminKey: await keyText(file, io) });
-      const { result } = await session.finish(job);
-      await session.print(result, () => "Ceph is adopted, and unchanged. Next: microceph status\n");
-    });
+    .run(async ({ client, io, printResult }, file, options) => {
+      const job = await client.adoptCluster({ ...options, adminKey: await keyText(file, io) });
+      await printResult(job, () => "Ceph is adopted, and unchanged. Next: microceph status\n");
+    }),
 
-  cluster
-    .command("take-over")
-    .description("Let the cluster manage an adopted Ceph by itself, once members run all its daemons")
+  command(
+    "cluster take-over",
+    "Let the cluster manage an adopted Ceph by itself, once members run all its daemons",
+  )
     .option("--dry-run", "only show what changes, and what is in the way")
     .option("--yes", "do it: there is no way back")
-    .action(async ({ dryRun, yes }: { readonly dryRun?: true; readonly yes?: true }, command: Command) => {
-      const session = new Session(io, command);
-      const plan = await session.client.planTakeOver();
-      await session.print(plan, planText);
+    .run(async ({ client, finish, print }, { dryRun, yes }) => {
+      const plan = await client.planTakeOver();
+      await print(plan, planText);
       if (dryRun || plan.steps.length === 0) return;
       if (!yes && plan.obstacles.length > 0)
         throw new MicrocephError("CEPH_NOT_OURS", plan.obstacles.join("; "));
       if (!yes) throw new MicrocephError("CONSENT_NEEDED", "there is no way back: confirm with --yes");
-      await session.finish(await session.client.takeOver());
-    });
-}
+      await finish(await client.takeOver());
+    }),
+];
 
 function planText({ steps, obstacles }: TakeOverPlan): string {
   if (steps.length === 0) return "The cluster manages its Ceph already.\n";

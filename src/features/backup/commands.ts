@@ -1,15 +1,10 @@
 import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
-import type { Command } from "commander";
+import { command } from "../../cli/command.ts";
 import type { CliIo } from "../../cli/io.ts";
-import { Session } from "../../cli/session.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { savedText } from "../../files/saved-text.ts";
 import type { BackupReply, RestoreReply } from "./contract.ts";
-
-interface PassphraseOptions {
-  readonly passphraseFile?: string;
-}
 
 const variable = "MICROCEPH_PASSPHRASE";
 const passphraseOption = [
@@ -17,40 +12,41 @@ const passphraseOption = [
   `file whose first line is the passphrase; -: standard input (else $${variable})`,
 ] as const;
 
-/** `microceph cluster backup` and `microceph cluster restore` */
-export function addBackupCommands(cluster: Command, io: CliIo): void {
-  cluster
-    .command("backup <file>")
-    .description("Write the cluster, but for its data, into a file that only a passphrase opens; on a voter")
+export const commands = [
+  command(
+    "cluster backup",
+    "Write the cluster, but for its data, into a file that only a passphrase opens; on a voter",
+  )
+    .argument("<file>")
     .option(...passphraseOption)
-    .action(async (file: string, options: PassphraseOptions, command: Command) => {
-      const session = new Session(io, command);
-      const [passphrase] = await passphraseOf(io, options);
-      const reply = await session.client.backup({ path: resolve(file), passphrase });
-      await session.print(reply, writtenText);
-    });
-  cluster
-    .command("restore <file>")
-    .description("Make this fresh node the only voter of the cluster in a backup: when no voter is left")
+    .run(async ({ client, io, print }, file, options) => {
+      const [passphrase] = await passphraseOf(io, options.passphraseFile);
+      const reply = await client.backup({ path: resolve(file), passphrase });
+      await print(reply, writtenText);
+    }),
+
+  command(
+    "cluster restore",
+    "Make this fresh node the only voter of the cluster in a backup: when no voter is left",
+  )
+    .argument("<file>")
     .option(...passphraseOption)
-    .action(async (file: string, options: PassphraseOptions, command: Command) => {
-      const session = new Session(io, command);
-      const [meant, undecoded = meant] = await passphraseOf(io, options);
-      const restore = (passphrase: string) => session.client.restore({ path: resolve(file), passphrase });
+    .run(async ({ client, io, print }, file, options) => {
+      const [meant, undecoded = meant] = await passphraseOf(io, options.passphraseFile);
+      const restore = (passphrase: string) => client.restore({ path: resolve(file), passphrase });
       const reply = await restore(meant).catch((error: unknown) => {
         if (undecoded === meant || !isMicrocephError(error, "BACKUP_REFUSED")) throw error;
         return restore(undecoded);
       });
-      await session.print(reply, restoredText);
-    });
-}
+      await print(reply, restoredText);
+    }),
+];
 
 /**
  * Never an argument: those are seen by every user of the host. Of a file also its bytes taken for UTF-8, byte-order mark
  * included: earlier versions sealed backups with that. Throws USAGE.
  */
-async function passphraseOf(io: CliIo, options: PassphraseOptions): Promise<[string, string?]> {
-  const { passphraseFile: file } = options;
+async function passphraseOf(io: CliIo, file: string | undefined): Promise<[string, string?]> {
   if (file === "-") return [(await io.ask("")) ?? ""];
   if (file !== undefined) {
     const bytes = await readFile(file).catch((error: unknown) => {

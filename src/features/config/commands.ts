@@ -1,17 +1,10 @@
-import type { Command } from "commander";
 import type { Job } from "../../api/contract/jobs.ts";
-import type { CliIo } from "../../cli/io.ts";
+import { command } from "../../cli/command.ts";
 import type { Table } from "../../cli/render/table.ts";
-import { Session } from "../../cli/session.ts";
+import type { Session } from "../../cli/session.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { ClientKeyReply } from "./client-keys-contract.ts";
 import type { ClientConfigRow, ClientOption, ConfigOption, ConfigReply, ConfigRow } from "./contract.ts";
-
-interface ChangeOptions {
-  readonly section?: string;
-  readonly wait?: true;
-  readonly skipRestart?: true;
-}
 
 const sectionOption = ["--section <who>", "section: global, osd, osd.3, client.rgw, … (global)"] as const;
 const waitOption = ["--wait", "wait until the restarts have finished"] as const;
@@ -20,61 +13,108 @@ const skipOption = [
   "restart nothing; what is read only at the start waits for it",
 ] as const;
 
-/** `microceph cluster config …` */
-export function addConfigCommands(cluster: Command, io: CliIo): void {
-  const config = cluster.command("config").description("Get and set any Ceph option");
+const hostOption = ["--target <node>", "only on this member's host (all)"] as const;
+/** The daemon refuses other keys. */
+const clientOption = (text: string) => text as ClientOption;
 
-  config
-    .command("list")
-    .description("List the options that are set")
-    .action(async (_options: object, command: Command) => {
-      const session = new Session(io, command, { lists: true });
-      await session.print(await session.client.config(), configTable);
-    });
+export const commands = [
+  command("cluster config", "Get and set any Ceph option"),
 
-  config
-    .command("get")
-    .description("Show what an option is set to, and what it may be")
+  command("cluster config list", "List the options that are set").list(({ client, print }) =>
+    print(client.config(), configTable),
+  ),
+
+  command("cluster config get", "Show what an option is set to, and what it may be")
     .argument("<key>", "such as osd_memory_target")
-    .action(async (key: string, _options: object, command: Command) => {
-      const session = new Session(io, command);
-      await session.print(await session.client.configOption({ key }), optionText);
-    });
+    .run(({ client, print }, key) => print(client.configOption({ key }), optionText)),
 
-  config
-    .command("set")
-    .description("Set an option; daemons that read it only at their start are restarted in turn")
+  command(
+    "cluster config set",
+    "Set an option; daemons that read it only at their start are restarted in turn",
+  )
     .argument("<key>", "such as osd_memory_target")
     .argument("<value>")
     .option(...sectionOption)
     .option(...waitOption)
     .option(...skipOption)
-    .action(async (key: string, value: string, options: ChangeOptions, command: Command) => {
-      const session = new Session(io, command);
-      await follow(session, options, await session.client.changeConfig({ key, value, ...asked(options) }));
-    });
+    .run(async (session, key, value, { section, wait, skipRestart: skip_restart }) =>
+      follow(session, wait, await session.client.changeConfig({ key, value, section, skip_restart })),
+    ),
 
-  config
-    .command("reset")
-    .description("Unset an option: Ceph's default holds again")
+  command("cluster config reset", "Unset an option: Ceph's default holds again")
     .argument("<key>", "such as osd_memory_target")
     .option(...sectionOption)
     .option(...waitOption)
     .option(...skipOption)
-    .action(async (key: string, options: ChangeOptions, command: Command) => {
-      const session = new Session(io, command);
-      await follow(session, options, await session.client.resetConfig({ key, ...asked(options) }));
-    });
-}
+    .run(async (session, key, { section, wait, skipRestart: skip_restart }) =>
+      follow(session, wait, await session.client.resetConfig({ key, section, skip_restart })),
+    ),
 
-function asked({ section, skipRestart }: ChangeOptions): { section?: string; skip_restart: boolean } {
-  return { ...(section === undefined ? {} : { section }), skip_restart: skipRestart ?? false };
-}
+  command("client", "Keys of Ceph's clients, and options of those on the members' hosts"),
+
+  command("client rekey", "Give a client outside the cluster another key; its former one stops working")
+    .argument("<name>", "such as client.laptop")
+    .option(
+      "--older",
+      "a key that kernels before Linux 7.0 and Ceph 18 can use; Ceph accepts such keys while one is there",
+    )
+    .run(({ client, print }, name, { older = false }) =>
+      print(client.rekeyClient({ client: name, older }), keyringText),
+    ),
+
+  command("client config", "The client's part of ceph.conf: rbd_cache and its sizes"),
+
+  command("client config list", "List the options that are set")
+    .option(...hostOption)
+    .list((session, { target }) => session.print(hosts(session, target), clientTable)),
+
+  command("client config get", "Show one option")
+    .argument("<key>")
+    .option(...hostOption)
+    .list(async (session, key, { target }) => {
+      const rows = (await hosts(session, target)).filter((row) => row.key === key);
+      if (rows.length === 0) throw new MicrocephError("NOT_FOUND", `${key} is not set`);
+      await session.print(rows, clientTable);
+    }),
+
+  command("client config set", "Set an option, on all hosts or on one")
+    .argument("<key>", "", clientOption)
+    .argument("<value>")
+    .option(...hostOption)
+    .option("--wait [bool]", "as in MicroCeph; it is written at once")
+    .run(async (session, key, value, { target }) => {
+      const client = session.client.withoutTarget();
+      await session.print(client.setClientConfig({ key, value, host: target ?? "*" }), () => "");
+    }),
+
+  command("client config reset", "Unset an option")
+    .argument("<key>", "", clientOption)
+    .option(...hostOption)
+    .option("--wait [bool]", "as in MicroCeph; it is written at once")
+    .option("--yes-i-really-mean-it", "confirm it")
+    .run(async (session, key, options) => {
+      if (!options.yesIReallyMeanIt) {
+        throw new MicrocephError("USAGE", "to reset a client's option give --yes-i-really-mean-it");
+      }
+      const client = session.client.withoutTarget();
+      await session.print(client.resetClientConfig({ key, host: options.target ?? "*" }), () => "");
+    }),
+
+  command("log", "How much this node's daemon logs"),
+
+  command("log set-level", "Set the daemon's log level; it lasts over restarts")
+    .argument("<level>", "0 to 6, or panic, fatal, error, warning, info, debug, trace")
+    .run(({ client, print }, level) => print(client.setLogLevel({ level }), () => "")),
+
+  command("log get-level", "Show the daemon's log level: 0 (panic) to 6 (trace)").run(({ client, print }) =>
+    print(client.logLevel(), ({ level }) => `${level}\n`),
+  ),
+];
 
 /** Whether Ceph took the value is known within seconds; restarts may take their time. */
 const settingSeconds = 10;
 
-async function follow(session: Session, { wait }: ChangeOptions, job: Job): Promise<void> {
+async function follow(session: Session, wait: true | undefined, job: Job): Promise<void> {
   if (!wait) {
     const seen = await session.client.waitForJob({ id: job.id, timeout: settingSeconds });
     if (seen.state === "running") {
@@ -82,8 +122,7 @@ async function follow(session: Session, { wait }: ChangeOptions, job: Job): Prom
       return session.print(seen, () => "");
     }
   }
-  const { result } = await session.finish(job);
-  await session.print(result as unknown as ConfigReply, replyText);
+  await session.printResult(job, replyText);
 }
 
 function replyText({ restarted, pending }: ConfigReply): string {
@@ -111,86 +150,6 @@ function optionText(option: ConfigOption): string {
   return `${lines.join("\n")}\n`;
 }
 
-interface HostOptions {
-  readonly target?: string;
-  readonly wait?: boolean;
-  readonly yesIReallyMeanIt?: true;
-}
-const hostOption = ["--target <node>", "only on this member's host (all)"] as const;
-
-/** `microceph client config …` */
-export function addClientCommands(program: Command, io: CliIo): void {
-  const client = program
-    .command("client")
-    .description("Keys of Ceph's clients, and options of those on the members' hosts");
-  client
-    .command("rekey")
-    .description("Give a client outside the cluster another key; its former one stops working")
-    .argument("<name>", "such as client.laptop")
-    .option(
-      "--older",
-      "a key that kernels before Linux 7.0 and Ceph 18 can use; Ceph accepts such keys while one is there",
-    )
-    .action(async (name: string, { older = false }: { readonly older?: boolean }, command: Command) => {
-      const session = new Session(io, command);
-      await session.print(await session.client.rekeyClient({ client: name, older }), keyringText);
-    });
-
-  const config = client
-    .command("config")
-    .description("The client's part of ceph.conf: rbd_cache and its sizes");
-
-  config
-    .command("list")
-    .description("List the options that are set")
-    .option(...hostOption)
-    .action(async ({ target }: HostOptions, command: Command) => {
-      const session = new Session(io, command, { lists: true });
-      await session.print(await hosts(session, target), clientTable);
-    });
-
-  config
-    .command("get")
-    .description("Show one option")
-    .argument("<key>")
-    .option(...hostOption)
-    .action(async (key: string, { target }: HostOptions, command: Command) => {
-      const session = new Session(io, command, { lists: true });
-      const rows = (await hosts(session, target)).filter((row) => row.key === key);
-      if (rows.length === 0) throw new MicrocephError("NOT_FOUND", `${key} is not set`);
-      await session.print(rows, clientTable);
-    });
-
-  config
-    .command("set")
-    .description("Set an option, on all hosts or on one")
-    .argument("<key>")
-    .argument("<value>")
-    .option(...hostOption)
-    .option("--wait [bool]", "as in MicroCeph; it is written at once")
-    .action(async (key: ClientOption, value: string, { target }: HostOptions, command: Command) => {
-      const session = new Session(io, command);
-      const client = session.client.withoutTarget();
-      await session.print(await client.setClientConfig({ key, value, host: target ?? "*" }), () => "");
-    });
-
-  config
-    .command("reset")
-    .description("Unset an option")
-    .argument("<key>")
-    .option(...hostOption)
-    .option("--wait [bool]", "as in MicroCeph; it is written at once")
-    .option("--yes-i-really-mean-it", "confirm it")
-    .action(async (key: ClientOption, options: HostOptions, command: Command) => {
-      const session = new Session(io, command);
-      if (!options.yesIReallyMeanIt) {
-        throw new MicrocephError("USAGE", "to reset a client's option give --yes-i-really-mean-it");
-      }
-      const client = session.client.withoutTarget();
-      await session.print(await client.resetClientConfig({ key, host: options.target ?? "*" }), () => "");
-    });
-}
-
 /** As it stands in the client's keyring file. */
 function keyringText({ entity, key }: ClientKeyReply): string {
   return `[${entity}]\n    key = ${key}\n`;
@@ -207,26 +166,4 @@ function clientTable(rows: readonly ClientConfigRow[]): Table {
     header: ["#", "KEY", "VALUE", "HOST"],
     rows: rows.map(({ key, value, host }, index) => [String(index), key, value, host]),
   };
-}
-
-/** `microceph log …` */
-export function addLogCommands(program: Command, io: CliIo): void {
-  const log = program.command("log").description("How much this node's daemon logs");
-
-  log
-    .command("set-level")
-    .description("Set the daemon's log level; it lasts over restarts")
-    .argument("<level>", "0 to 6, or panic, fatal, error, warning, info, debug, trace")
-    .action(async (level: string, _options: object, command: Command) => {
-      const session = new Session(io, command);
-      await session.print(await session.client.setLogLevel({ level }), () => "");
-    });
-
-  log
-    .command("get-level")
-    .description("Show the daemon's log level: 0 (panic) to 6 (trace)")
-    .action(async (_options: object, command: Command) => {
-      const session = new Session(io, command);
-      await session.print(await session.client.logLevel(), ({ level }) => `${level}\n`);
-    });
 }

@@ -62,35 +62,34 @@ const size = z.string().max(32);
 const device = z.string().max(1024).nullable();
 
 /** MicroCeph's body keys, and `all_available`. The job's result is a `diskReport`. */
-const addDisksRequest = z
-  .strictObject({
-    path: z
-      .union([z.string(), z.array(z.string().min(1)).max(1000)], "it takes a path, or a list of up to 1000")
-      .default([])
-      .describe("block devices, or one loop,SIZE,COUNT"),
-    all_available: z.boolean().default(false).describe("every disk that is available"),
-    wipe: z.boolean().default(false).describe("erase what is on the devices; refused while in use"),
-    encrypt: z.boolean().default(false),
-    waldev: device.default(null).describe("device for the write-ahead log of the one OSD"),
-    walwipe: z.boolean().default(false),
-    walencrypt: z.boolean().default(false),
-    dbdev: device.default(null).describe("device for the database of the one OSD"),
-    dbwipe: z.boolean().default(false),
-    dbencrypt: z.boolean().default(false),
-    osd_match: match.default("").describe("expression that chooses the disks"),
-    wal_match: match.default("").describe("expression that chooses disks for partitions of write-ahead logs"),
-    wal_size: size.default("").describe("size of each, 4GiB"),
-    db_match: match.default("").describe("expression that chooses disks for partitions of databases"),
-    db_size: size.default("").describe("size of each, 60GiB"),
-    dry_run: z.boolean().default(false).describe("only say what would be made"),
-  })
-  .superRefine((request, context) => {
-    try {
-      checkDiskRequest(request);
-    } catch (error) {
-      context.addIssue({ code: "custom", message: messageOf(error) });
-    }
-  });
+export const diskRequestFields = z.strictObject({
+  path: z
+    .union([z.string(), z.array(z.string().min(1)).max(1000)], "it takes a path, or a list of up to 1000")
+    .default([])
+    .describe("block devices, or one loop,SIZE,COUNT"),
+  all_available: z.boolean().default(false).describe("every disk that is available"),
+  wipe: z.boolean().default(false).describe("erase what is on the devices; refused while in use"),
+  encrypt: z.boolean().default(false),
+  waldev: device.default(null).describe("device for the write-ahead log of the one OSD"),
+  walwipe: z.boolean().default(false),
+  walencrypt: z.boolean().default(false),
+  dbdev: device.default(null).describe("device for the database of the one OSD"),
+  dbwipe: z.boolean().default(false),
+  dbencrypt: z.boolean().default(false),
+  osd_match: match.default("").describe("expression that chooses the disks"),
+  wal_match: match.default("").describe("expression that chooses disks for partitions of write-ahead logs"),
+  wal_size: size.default("").describe("size of each, 4GiB"),
+  db_match: match.default("").describe("expression that chooses disks for partitions of databases"),
+  db_size: size.default("").describe("size of each, 60GiB"),
+  dry_run: z.boolean().default(false).describe("only say what would be made"),
+});
+const addDisksRequest = diskRequestFields.superRefine((request, context) => {
+  try {
+    checkDiskRequest(request);
+  } catch (error) {
+    context.addIssue({ code: "custom", message: messageOf(error) });
+  }
+});
 
 const plannedPartition = z.object({
   kind: z.enum(["wal", "db"]),

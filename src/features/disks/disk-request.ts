@@ -1,25 +1,10 @@
+import type { Draft } from "../../api/contract/shape.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import type { diskRequestFields } from "./contract.ts";
 import { parseDiskSpecs } from "./disk-spec.ts";
 
 /** What `disk add` asks for, in MicroCeph's keys. No schema library: the CLI uses it too. */
-export interface DiskRequest {
-  readonly path?: string | readonly string[] | undefined;
-  readonly all_available?: boolean | undefined;
-  readonly wipe?: boolean | undefined;
-  readonly encrypt?: boolean | undefined;
-  readonly waldev?: string | null | undefined;
-  readonly walwipe?: boolean | undefined;
-  readonly walencrypt?: boolean | undefined;
-  readonly dbdev?: string | null | undefined;
-  readonly dbwipe?: boolean | undefined;
-  readonly dbencrypt?: boolean | undefined;
-  readonly osd_match?: string | undefined;
-  readonly wal_match?: string | undefined;
-  readonly wal_size?: string | undefined;
-  readonly db_match?: string | undefined;
-  readonly db_size?: string | undefined;
-  readonly dry_run?: boolean | undefined;
-}
+export type DiskRequest = Draft<typeof diskRequestFields>;
 
 export function pathsOf({ path }: Pick<DiskRequest, "path">): readonly string[] {
   if (path === undefined || path === "") return [];

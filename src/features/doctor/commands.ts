@@ -1,22 +1,15 @@
-import type { Command } from "commander";
-import type { CliIo } from "../../cli/io.ts";
+import { command } from "../../cli/command.ts";
 import type { Paint, Style } from "../../cli/render/paint.ts";
 import { counted, line } from "../../cli/render/words.ts";
-import { Session } from "../../cli/session.ts";
 import type { Examination, Finding } from "./contract.ts";
 
 const styles: Readonly<Record<Finding["severity"], Style>> = { error: "red", warning: "yellow", info: "dim" };
 
-/** `microceph doctor` */
-export function addDoctorCommand(program: Command, io: CliIo): void {
-  program
-    .command("doctor")
-    .description("Look for what is wrong on all members and between them, and say what helps")
-    .action(async (_options: object, command: Command) => {
-      const session = new Session(io, command);
-      await session.print(await session.client.examine(), (report) => reportText(report, session.paint));
-    });
-}
+export const commands = [
+  command("doctor", "Look for what is wrong on all members and between them, and say what helps").run(
+    ({ client, paint, print }) => print(client.examine(), (report) => reportText(report, paint)),
+  ),
+];
 
 function reportText({ examined, silent, findings }: Examination, paint: Paint): string {
   const absent = silent.length === 0 ? "" : `; no answer from ${silent.join(", ")}`;

@@ -1,10 +1,8 @@
-import { Argument, type Command } from "commander";
-import type { Job } from "../../api/contract/jobs.ts";
 import type { Draft } from "../../api/contract/shape.ts";
-import type { CliIo } from "../../cli/io.ts";
+import { command } from "../../cli/command.ts";
+import { nodeHelp } from "../../cli/option-values.ts";
 import type { Table } from "../../cli/render/table.ts";
 import { bytes as bytesText, counted } from "../../cli/render/words.ts";
-import { Session } from "../../cli/session.ts";
 import type {
   FailureDomainReport,
   failureDomainRequest,
@@ -16,99 +14,57 @@ import type {
 type Level = Draft<typeof failureDomainRequest>["level"];
 const levels: readonly Level[] = ["auto", "osd", "host", "rack"];
 
-/** `microceph cluster failure-domain …` and `microceph cluster zone …` */
-export function addFailureDomainCommands(cluster: Command, io: CliIo): void {
-  const domain = cluster
-    .command("failure-domain")
-    .description("Spread the copies of data over disks, hosts or racks");
+export const commands = [
+  command("cluster failure-domain", "Spread the copies of data over disks, hosts or racks"),
 
-  domain
-    .command("show")
-    .description("Show the failure domain and what is planned")
-    .action(async (_options: object, command: Command) => {
-      const session = new Session(io, command);
-      await session.print(await report(session, await session.client.planFailureDomain({})), domainText);
-    });
+  command("cluster failure-domain show", "Show the failure domain and what is planned").run(
+    ({ client, printResult }) => printResult(client.planFailureDomain({}), domainText),
+  ),
 
-  domain
-    .command("plan")
-    .description("Show what another failure domain would move, and change nothing")
-    .addArgument(
-      new Argument("<level>", "osd, host or rack; auto: what would come by itself").choices(levels),
-    )
-    .action(async (level: Level, _options: object, command: Command) => {
-      const session = new Session(io, command);
-      await session.print(
-        await report(session, await session.client.planFailureDomain({ level })),
-        (clean) => domainText(clean) + confirmationText(clean),
-      );
-    });
+  command("cluster failure-domain plan", "Show what another failure domain would move, and change nothing")
+    .argument("<level>", "osd, host or rack; auto: what would come by itself", levels)
+    .run(({ client, printResult }, level) =>
+      printResult(
+        client.planFailureDomain({ level }),
+        (clean: FailureDomainReport) => domainText(clean) + confirmationText(clean),
+      ),
+    ),
 
-  domain
-    .command("set")
-    .description("Set the failure domain, or let it grow by itself again")
-    .addArgument(new Argument("<level>", "auto, osd, host or rack").choices(levels))
+  command("cluster failure-domain set", "Set the failure domain, or let it grow by itself again")
+    .argument("<level>", "auto, osd, host or rack", levels)
     .option("--yes", "accept the planned data movement, however large")
     .option(
       "--confirm-failure-domain-downgrade",
       "confirm a narrower domain: copies may then share a host or rack",
     )
-    .action(async (level: Level, options: SetOptions, command: Command) => {
-      const session = new Session(io, command);
-      const job = await session.client.setFailureDomain({
-        level,
-        consent: options.yes ?? false,
-        confirmDowngrade: options.confirmFailureDomainDowngrade ?? false,
-      });
-      await session.print(await report(session, job), domainText);
-    });
+    .run(({ client, printResult }, level, { yes, confirmFailureDomainDowngrade: confirmDowngrade }) =>
+      printResult(client.setFailureDomain({ level, consent: yes, confirmDowngrade }), domainText),
+    ),
 
-  const zone = cluster.command("zone").description("Zones of the members: racks, rooms or power feeds");
+  command("cluster zone", "Zones of the members: racks, rooms or power feeds"),
 
-  zone
-    .command("list")
-    .description("List the members' zones")
-    .action(async (_options: object, command: Command) => {
-      const session = new Session(io, command, { lists: true });
-      await session.print(await session.client.zones(), zoneTable);
-    });
+  command("cluster zone list", "List the members' zones").list(({ client, print }) =>
+    print(client.zones(), zoneTable),
+  ),
 
-  zone
-    .command("set")
-    .description("Set a member's zone; its host moves below the zone's rack in Ceph")
-    .argument("<node>", "name, or PeerId prefix of six or more characters")
+  command("cluster zone set", "Set a member's zone; its host moves below the zone's rack in Ceph")
+    .argument("<node>", nodeHelp)
     .argument("<zone>", "letters, digits, '.', '_' and '-'")
     .option("--yes", "accept the data movement, however large")
-    .action(async (node: string, name: string, options: { readonly yes?: boolean }, command: Command) => {
-      await setZone(new Session(io, command), node, name, options.yes ?? false);
-    });
+    .run(({ client, printResult }, node, zone, { yes }) =>
+      printResult(client.setZone({ node, zone, consent: yes }), zoneText),
+    ),
 
-  zone
-    .command("unset")
-    .description("Remove a member from its zone")
-    .argument("<node>", "name, or PeerId prefix of six or more characters")
+  command("cluster zone unset", "Remove a member from its zone")
+    .argument("<node>", nodeHelp)
     .option("--yes", "accept the data movement, however large")
-    .action(async (node: string, options: { readonly yes?: boolean }, command: Command) => {
-      await setZone(new Session(io, command), node, null, options.yes ?? false);
-    });
-}
+    .run(({ client, printResult }, node, { yes }) =>
+      printResult(client.setZone({ node, zone: null, consent: yes }), zoneText),
+    ),
+];
 
-/** What the job found out, once it has ended. */
-async function report(session: Session, job: Job): Promise<FailureDomainReport> {
-  return (await session.finish(job)).result as unknown as FailureDomainReport;
-}
-
-interface SetOptions {
-  readonly yes?: boolean;
-  readonly confirmFailureDomainDowngrade?: boolean;
-}
-
-async function setZone(session: Session, node: string, zone: string | null, consent: boolean): Promise<void> {
-  const { result } = await session.finish(await session.client.setZone({ node, zone, consent }));
-  await session.print(result as unknown as ZoneReply, (clean) => {
-    const where = clean.zone === null ? "in no zone" : `in zone ${clean.zone}`;
-    return `${clean.name} stands ${where}. ${movedText(clean.moved)}\n`;
-  });
+function zoneText({ name, zone, moved }: ZoneReply): string {
+  return `${name} stands ${zone === null ? "in no zone" : `in zone ${zone}`}. ${movedText(moved)}\n`;
 }
 
 function domainText(report: FailureDomainReport): string {

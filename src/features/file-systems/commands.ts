@@ -1,51 +1,32 @@
-import type { Command } from "commander";
-import type { CliIo } from "../../cli/io.ts";
+import { command } from "../../cli/command.ts";
 import { confirmOption, numberFromOne } from "../../cli/option-values.ts";
 import type { Table } from "../../cli/render/table.ts";
 import { bytes as bytesText } from "../../cli/render/words.ts";
-import { Session } from "../../cli/session.ts";
 import type { FileSystemRow } from "./contract.ts";
 
-interface CreateOptions {
-  readonly size?: number;
-  readonly yesIReallyMeanIt?: true;
-}
+export const commands = [
+  command("fs", "File systems (CephFS)"),
 
-/** `microceph fs …` */
-export function addFileSystemCommands(program: Command, io: CliIo): void {
-  const fs = program.command("fs").description("File systems (CephFS)");
-
-  fs.command("list")
+  command("fs list", "List the file systems, and who serves them")
     .alias("ls")
-    .description("List the file systems, and who serves them")
-    .action(async (_options: object, command: Command) => {
-      const session = new Session(io, command, { lists: true });
-      await session.print(await session.client.fileSystems(), fileSystemTable);
-    });
+    .list(({ client, print }) => print(client.fileSystems(), fileSystemTable)),
 
-  fs.command("create")
-    .description("Make a file system, with the two pools it is kept in")
+  command("fs create", "Make a file system, with the two pools it is kept in")
     .argument("<name>", "letters, digits, '.', '_' and '-'")
     .option("--size <n>", "copies (what new pools get)", numberFromOne)
     .option(confirmOption, "confirm a single copy")
-    .action(async (name: string, options: CreateOptions, command: Command) => {
-      const session = new Session(io, command);
-      const { size, yesIReallyMeanIt: confirmed = false } = options;
-      const request = { name, confirmed, ...(size === undefined ? {} : { size }) };
-      await session.print(await session.client.createFileSystem(request), madeText);
-    });
+    .run(async ({ client, print }, name, { size, yesIReallyMeanIt: confirmed }) => {
+      const request = { name, confirmed, size };
+      await print(client.createFileSystem(request), madeText);
+    }),
 
-  fs.command("remove")
-    .description("Remove a file system, its pools and all files")
+  command("fs remove", "Remove a file system, its pools and all files")
     .argument("<name>")
     .option(confirmOption, "confirm that all files are deleted")
-    .action(async (name: string, options: { readonly yesIReallyMeanIt?: true }, command: Command) => {
-      const session = new Session(io, command);
-      const { yesIReallyMeanIt: confirmed = false } = options;
-      const { result } = await session.finish(await session.client.removeFileSystem({ name, confirmed }));
-      await session.print(result, () => `${name} is removed.\n`);
-    });
-}
+    .run(({ client, printResult }, name, { yesIReallyMeanIt: confirmed }) =>
+      printResult(client.removeFileSystem({ name, confirmed }), () => `${name} is removed.\n`),
+    ),
+];
 
 function fileSystemTable(rows: readonly FileSystemRow[]): Table {
   return {

@@ -1,53 +1,41 @@
-import { type Command, Option } from "commander";
 import type { Job } from "../../api/contract/jobs.ts";
-import type { CliIo } from "../../cli/io.ts";
+import { command, shortFormat } from "../../cli/command.ts";
 import type { Table } from "../../cli/render/table.ts";
 import { line, moment } from "../../cli/render/words.ts";
-import { type Format, formats, Session } from "../../cli/session.ts";
+import type { Session } from "../../cli/session.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { refusalOf } from "./refusal.ts";
 
-/** `microceph jobs …` */
-export function addJobCommands(program: Command, io: CliIo): void {
-  const jobs = program.command("jobs").description("Long operations of this node");
+export const commands = [
+  command("jobs", "Long operations of this node"),
 
-  jobs
-    .command("list")
-    .description("List the jobs of this node, oldest first")
+  command("jobs list", "List the jobs of this node, oldest first")
     .option("--target <node>", "those of another member")
-    .addOption(new Option("-f <format>", "short for --format").choices(formats))
-    .action(async (options: { readonly f?: Format }, command: Command) => {
-      const session = new Session(io, command, { format: options.f, lists: true });
-      await session.print(await session.client.jobs(), jobTable);
-    });
+    .with(shortFormat)
+    .list(({ client, print }) => print(client.jobs(), jobTable)),
 
-  jobs
-    .command("show")
-    .description("Show one job, and follow it while it runs")
+  command("jobs show", "Show one job, and follow it while it runs")
     .argument("<id>", "its beginning is enough")
     .option("--target <node>", "of another member")
-    .action(async (id: string, _options: object, command: Command) => {
-      const session = new Session(io, command);
+    .run(async (session, id) => {
       const found = await jobNamed(session, id);
       await session.print(found.state === "running" ? await session.finish(found) : found, jobText);
-    });
+    }),
 
-  jobs
-    .command("cancel")
-    .description(
-      "Stop a removal, a move, an upgrade or restarts in turn at the next safe step, and show how the job ended",
-    )
+  command(
+    "jobs cancel",
+    "Stop a removal, a move, an upgrade or restarts in turn at the next safe step, and show how the job ended",
+  )
     .argument("<id>", "its beginning is enough")
     .option("--target <node>", "of another member")
-    .action(async (id: string, _options: object, command: Command) => {
-      const session = new Session(io, command);
+    .run(async (session, id) => {
       const job = await session.client.cancelJob({ id: (await jobNamed(session, id)).id });
       await session.finish(job).catch((error: unknown) => {
-        if (io.signal.aborted || !isMicrocephError(error, "CANCELLED")) throw error;
+        if (session.io.signal.aborted || !isMicrocephError(error, "CANCELLED")) throw error;
       });
-      await session.print(await session.client.job({ id: job.id }), jobText);
-    });
-}
+      await session.print(session.client.job({ id: job.id }), jobText);
+    }),
+];
 
 /** Throws NOT_FOUND, USAGE. */
 async function jobNamed({ client }: Session, id: string): Promise<Job> {

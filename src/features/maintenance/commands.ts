@@ -1,64 +1,47 @@
-import type { Command } from "commander";
-import type { CliIo } from "../../cli/io.ts";
-import { truth } from "../../cli/option-values.ts";
+import { command } from "../../cli/command.ts";
+import { nodeHelp, truth } from "../../cli/option-values.ts";
 import { warningLines } from "../../cli/render/words.ts";
-import { Session } from "../../cli/session.ts";
+import type { Session } from "../../cli/session.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { MaintenanceReport } from "./contract.ts";
 
-interface EnterOptions {
-  readonly force?: true;
-  readonly dryRun?: true;
-  readonly setNoout: boolean;
-  readonly stopOsds: boolean;
-  readonly checkOnly?: true;
-  readonly ignoreCheck?: true;
-}
-type ExitOptions = Pick<EnterOptions, "dryRun" | "checkOnly" | "ignoreCheck">;
+export const commands = [
+  command("cluster maintenance", "Take a member out of service for a while, and back"),
 
-/** `microceph cluster maintenance …`, with MicroCeph's options. */
-export function addMaintenanceCommands(cluster: Command, io: CliIo): void {
-  const maintenance = cluster
-    .command("maintenance")
-    .description("Take a member out of service for a while, and back");
-
-  maintenance
-    .command("enter")
-    .description(
-      "Prepare a member for maintenance: its data is not moved, what is active there is handed over",
-    )
-    .argument("<node>", "name, or PeerId prefix of six or more characters")
+  command(
+    "cluster maintenance enter",
+    "Prepare a member for maintenance: its data is not moved, what is active there is handed over",
+  )
+    .argument("<node>", nodeHelp)
     .option("--force", "go on although a check fails")
     .option("--dry-run", "only say what would be done")
-    .option("--set-noout [bool]", "Ceph does not move the data of this host meanwhile", truth, true)
-    .option("--stop-osds [bool]", "stop the host's OSDs", truth, false)
+    .preset("--set-noout [bool]", "Ceph does not move the data of this host meanwhile", truth, true)
+    .preset("--stop-osds [bool]", "stop the host's OSDs", truth, false)
     .option("--check-only", "only check")
     .option("--ignore-check", "do not check")
-    .action(async (node: string, options: EnterOptions, command: Command) => {
-      await run(new Session(io, command), {
+    .run((session, node, options) =>
+      run(session, {
         node,
         status: "maintenance",
         ...flags(options),
-        force: options.force ?? false,
+        force: options.force,
         set_noout: options.setNoout,
         stop_osds: options.stopOsds,
-      });
-    });
+      }),
+    ),
 
-  maintenance
-    .command("exit")
-    .description("Bring a member back into service: what maintenance has changed is put back")
-    .argument("<node>", "name, or PeerId prefix of six or more characters")
+  command(
+    "cluster maintenance exit",
+    "Bring a member back into service: what maintenance has changed is put back",
+  )
+    .argument("<node>", nodeHelp)
     .option("--dry-run", "only say what would be done")
     .option("--check-only", "only check")
     .option("--ignore-check", "do not check")
-    .action(async (node: string, options: ExitOptions, command: Command) => {
-      await run(new Session(io, command), { node, status: "non-maintenance", ...flags(options) });
-    });
-}
+    .run((session, node, options) => run(session, { node, status: "non-maintenance", ...flags(options) })),
+];
 
-function flags(options: ExitOptions): { dry_run: boolean; check_only: boolean; ignore_check: boolean } {
-  const { dryRun = false, checkOnly = false, ignoreCheck = false } = options;
+function flags({ dryRun = false, checkOnly = false, ignoreCheck = false }) {
   return { dry_run: dryRun, check_only: checkOnly, ignore_check: ignoreCheck };
 }
 

@@ -1,8 +1,7 @@
-import type { Command } from "commander";
-import type { CliIo } from "../../cli/io.ts";
+import { command } from "../../cli/command.ts";
 import { printable } from "../../cli/render/sanitize.ts";
 import { line } from "../../cli/render/words.ts";
-import { Session } from "../../cli/session.ts";
+import type { Session } from "../../cli/session.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { AvailableDisk, DiskReport } from "../disks/contract.ts";
 import type { MeshStatus } from "../mesh/contract.ts";
@@ -10,16 +9,10 @@ import type { MeshStatus } from "../mesh/contract.ts";
 /** Milliseconds between two looks at whether the cluster has taken this node. */
 const lookMs = 1_000;
 
-/** `microceph init`: asks what is needed for a first set-up, and does it. */
-export function addInitCommand(program: Command, io: CliIo): void {
-  program
-    .command("init")
-    .description("Guided first set-up: found or join a cluster, tokens for further nodes, disks")
-    .action(async (_options: object, command: Command) => {
-      const guide = new Guide(new Session(io, command));
-      await guide.run();
-    });
-}
+export const initCommand = command(
+  "init",
+  "Guided first set-up: found or join a cluster, tokens for further nodes, disks",
+).run((session) => new Guide(session).run());
 
 /** Questions on standard error, answers from standard input, one line each; what it does is what commands do. */
 class Guide {

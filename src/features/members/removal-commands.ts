@@ -1,6 +1,6 @@
-import type { Command } from "commander";
-import type { CliIo } from "../../cli/io.ts";
-import { Session } from "../../cli/session.ts";
+import { command } from "../../cli/command.ts";
+import { nodeHelp } from "../../cli/option-values.ts";
+import type { Session } from "../../cli/session.ts";
 import { MicrocephError, refuse } from "../../errors/microceph-error.ts";
 import type { RemovalPlan, RemovalReply } from "./removal-contract.ts";
 
@@ -24,12 +24,9 @@ const scaledownOption = [
   "where too few hosts or racks are left, keep the rule and have fewer copies",
 ] as const;
 
-/** `microceph cluster remove` and `microceph cluster leave` */
-export function addRemovalCommands(cluster: Command, io: CliIo): void {
-  cluster
-    .command("remove")
-    .description("Move what a member carries to the others, then forget it")
-    .argument("<node>", "name, or PeerId prefix of six or more characters")
+export const removalCommands = [
+  command("cluster remove", "Move what a member carries to the others, then forget it")
+    .argument("<node>", nodeHelp)
     .option("--dead", "it failed and does not come back: the others act without it")
     .option("-f, --force", "as --dead if it has failed")
     .option(
@@ -40,39 +37,30 @@ export function addRemovalCommands(cluster: Command, io: CliIo): void {
     .option("--cancel", "call a removal off; what has moved stays where it is")
     .option(...downgradeOption)
     .option(...scaledownOption)
-    .action(async (node: string, options: RemoveOptions, command: Command) => {
-      const session = new Session(io, command);
+    .run(async (session, node, options) => {
       if (options.cancel) return cancel(session, node, options);
       await remove(session, node, options);
-    });
+    }),
 
-  cluster
-    .command("leave")
-    .description("Move what this node carries to the others, then leave the cluster")
+  command("cluster leave", "Move what this node carries to the others, then leave the cluster")
     .option("--dry-run", "only say what would be done")
     .option(...downgradeOption)
     .option(...scaledownOption)
-    .action(async (options: RemoveOptions, command: Command) => {
-      const session = new Session(io, command);
-      await remove(session, (await session.client.mesh()).self.id, options);
-    });
-}
+    .run(async (session, options) => remove(session, (await session.client.mesh()).self.id, options)),
+];
 
 async function cancel(session: Session, node: string, options: RemoveOptions): Promise<void> {
   if (options.dead || options.force || options.dryRun) {
     throw new MicrocephError("USAGE", "--cancel goes with no other option");
   }
-  await session.print(
-    await session.client.cancelRemoval({ node }),
-    ({ name }) => `${name} stays a member.\n`,
-  );
+  await session.print(session.client.cancelRemoval({ node }), ({ name }) => `${name} stays a member.\n`);
 }
 
 async function remove(session: Session, node: string, options: RemoveOptions): Promise<void> {
   const request = {
-    ...{ node, dead: options.dead ?? false, force: options.force ?? false, revoke: options.revoke ?? false },
-    confirm_crush_downgrade: options.confirmFailureDomainDowngrade ?? false,
-    prohibit_crush_scaledown: options.prohibitCrushScaledown ?? false,
+    ...{ node, dead: options.dead, force: options.force, revoke: options.revoke },
+    confirm_crush_downgrade: options.confirmFailureDomainDowngrade,
+    prohibit_crush_scaledown: options.prohibitCrushScaledown,
   };
   const plan = await session.client.planRemoval(request);
   if (options.dryRun) {
@@ -83,8 +71,7 @@ async function remove(session: Session, node: string, options: RemoveOptions): P
   refuse(plan.refused);
   // What is about to happen is said before it does, and not among the results.
   session.tell(plan, planText);
-  const { result } = await session.finish(await session.client.removeMember(request));
-  await session.print(result as unknown as RemovalReply, replyText);
+  await session.printResult(session.client.removeMember(request), replyText);
   if (request.revoke) session.tell(plan, otherKeysText);
 }
 

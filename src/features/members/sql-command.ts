@@ -1,7 +1,5 @@
-import type { Command } from "commander";
 import type { ApiClient } from "../../api/client.ts";
-import type { CliIo } from "../../cli/io.ts";
-import { Session } from "../../cli/session.ts";
+import { command } from "../../cli/command.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { type SqlValue, sqlTables } from "./sql-tables.ts";
 
@@ -10,21 +8,18 @@ interface SqlAnswer {
   readonly rows: readonly (readonly SqlValue[])[];
 }
 
-/** `microceph cluster sql`: scripts for MicroCeph have it. */
-export function addSqlCommand(cluster: Command, io: CliIo): void {
-  cluster
-    .command("sql")
-    .description("Answer a SELECT on MicroCeph's tables, which are filled from the cluster's state")
-    .argument("<query>", "a SELECT, or .schema")
-    .action(async (query: string, _options: object, command: Command) => {
-      const session = new Session(io, command, { lists: true });
-      const select = query === ".schema" ? "SELECT sql FROM sqlite_master" : query;
-      await session.print(await answer(select, session.client), ({ columns, rows }) => ({
-        header: columns,
-        rows: rows.map((row) => row.map((value) => String(value ?? ""))),
-      }));
-    });
-}
+export const sqlCommand = command(
+  "cluster sql",
+  "Answer a SELECT on MicroCeph's tables, which are filled from the cluster's state",
+)
+  .argument("<query>", "a SELECT, or .schema")
+  .list(async ({ client, print }, query) => {
+    const select = query === ".schema" ? "SELECT sql FROM sqlite_master" : query;
+    await print(answer(select, client), ({ columns, rows }) => ({
+      header: columns,
+      rows: rows.map((row) => row.map((value) => String(value ?? ""))),
+    }));
+  });
 
 /** Runs in this process, on a copy in memory. Throws NOT_FOUND for what is no question, USAGE. */
 async function answer(query: string, client: ApiClient): Promise<SqlAnswer> {

@@ -1,11 +1,11 @@
-import { Argument, type Command, Option } from "commander";
+import { command } from "../../cli/command.ts";
 import { parseDuration } from "../../cli/duration.ts";
-import type { CliIo } from "../../cli/io.ts";
-import { watchOption } from "../../cli/option-values.ts";
+import { nodeHelp, watchOption } from "../../cli/option-values.ts";
+import type { Table } from "../../cli/render/table.ts";
 import { line } from "../../cli/render/words.ts";
-import { Session } from "../../cli/session.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { hostPort } from "../../ids/host-port.ts";
+import type { Settings } from "../status/contract.ts";
 import { admissionText } from "./admission-text.ts";
 import type {
   AdmissionMode,
@@ -14,143 +14,107 @@ import type {
   SelfStatus,
   StaticPeerReply,
 } from "./contract.ts";
-import { addSettingCommands } from "./setting-commands.ts";
 import { meshStatusText } from "./status-text.ts";
 
-/** `microceph mesh …` */
-export function addMeshCommands(program: Command, io: CliIo): void {
-  const mesh = program.command("mesh").description("Nodes that find each other: see, approve, refuse");
+export const commands = [
+  command("mesh", "Nodes that find each other: see, approve, refuse"),
 
-  mesh
-    .command("status")
-    .description("Show the cluster, its members, who may decide, and who waits for approval")
+  command("mesh status", "Show the cluster, its members, who may decide, and who waits for approval")
     .option(...watchOption)
-    .action(async ({ watch }: { readonly watch?: true }, command: Command) => {
-      const session = new Session(io, command);
-      await session.show(watch, async () =>
-        session.print(await session.client.mesh(), (status) => meshStatusText(status, session.paint)),
-      );
-    });
+    .run(({ client, paint, print, show }, { watch }) =>
+      show(watch, () => print(client.mesh(), (status) => meshStatusText(status, paint))),
+    ),
 
-  mesh
-    .command("approve")
-    .description("Let pending nodes into the cluster")
+  command("mesh approve", "Let pending nodes into the cluster")
     .argument("[node...]", "names, or PeerId prefixes of six or more characters")
     .option("--all", "every node that is pending now")
-    .action(async (nodes: string[], options: { readonly all?: boolean }, command: Command) => {
+    .run(async ({ client, print, tell }, nodes, options) => {
       const all = options.all ?? false;
       if (all === nodes.length > 0)
         throw new MicrocephError("USAGE", "name the nodes to approve, or give --all");
-      const session = new Session(io, command);
-      const approved = await session.client.approve({ nodes, all });
-      await session.print(approved, (list) => named(list, "Approved", "Nothing is pending."));
-      if (approved.length > 0 && (await session.client.admission()).mode === "closed") {
-        session.tell(
-          "Admission is closed: they are taken once `microceph mesh admission approve` is set.",
-          line,
-        );
+      const approved = await client.approve({ nodes, all });
+      await print(approved, (list) => named(list, "Approved", "Nothing is pending."));
+      if (approved.length > 0 && (await client.admission()).mode === "closed") {
+        tell("Admission is closed: they are taken once `microceph mesh admission approve` is set.", line);
       }
-    });
+    }),
 
-  mesh
-    .command("add")
-    .description("Greet a node by its address, where no multicast goes; it is found as by mDNS then")
+  command("mesh add", "Greet a node by its address, where no multicast goes; it is found as by mDNS then")
     .argument("<address>", "ADDRESS, ADDRESS:PORT or [ADDRESS]:PORT")
     .option("--remove", "stop greeting it")
-    .action(async (address: string, options: { readonly remove?: true }, command: Command) => {
-      const session = new Session(io, command);
+    .run(async ({ client, print }, address, options) => {
       const peers = options.remove
-        ? await session.client.removeStaticPeer({ address })
-        : await session.client.addStaticPeer({ address });
-      await session.print(peers, peerLines);
-    });
+        ? await client.removeStaticPeer({ address })
+        : await client.addStaticPeer({ address });
+      await print(peers, peerLines);
+    }),
 
-  mesh
-    .command("peers")
-    .description("List the addresses that this node greets by unicast")
-    .action(async (_options: object, command: Command) => {
-      const session = new Session(io, command);
-      await session.print(await session.client.staticPeers(), peerLines);
-    });
+  command("mesh peers", "List the addresses that this node greets by unicast").run(({ client, print }) =>
+    print(client.staticPeers(), peerLines),
+  ),
 
-  mesh
-    .command("deny")
-    .description("Refuse a pending node until it is approved again")
-    .argument("<node>", "name, or PeerId prefix of six or more characters")
-    .action(async (node: string, _options: object, command: Command) => {
-      const session = new Session(io, command);
-      await session.print(await session.client.deny({ node }), (list) =>
-        named(list, "Denied", "Nothing was denied."),
-      );
-    });
+  command("mesh deny", "Refuse a pending node until it is approved again")
+    .argument("<node>", nodeHelp)
+    .run(({ client, print }, node) =>
+      print(client.deny({ node }), (list) => named(list, "Denied", "Nothing was denied.")),
+    ),
 
-  mesh
-    .command("admission")
-    .description("Show or set how the cluster takes fresh nodes")
-    .addArgument(
-      new Argument("[mode]", "auto: claim every fresh node seen; approve: ask; closed: take none").choices([
-        "auto",
-        "approve",
-        "closed",
-      ]),
-    )
-    .addOption(
-      new Option("--for <duration>", "how long auto lasts: 90s, 30m, 12h, 7d (24h)").argParser(
-        durationArgument,
-      ),
-    )
+  command("mesh admission", "Show or set how the cluster takes fresh nodes")
+    .argument("[mode]", "auto: claim every fresh node seen; approve: ask; closed: take none", [
+      "auto",
+      "approve",
+      "closed",
+    ])
+    .option("--for <duration>", "how long auto lasts: 90s, 30m, 12h, 7d (24h)", parseDuration)
     .option("--forever", "auto without end")
-    .action(async (mode: AdmissionMode | undefined, options: AdmissionOptions, command: Command) => {
+    .run(async ({ client, print }, mode, options) => {
       checkAdmission(mode, options);
-      const session = new Session(io, command);
       const admission = mode
-        ? await session.client.setAdmission({
-            mode,
-            ...(options.for === undefined ? {} : { forSeconds: options.for }),
-            ...(options.forever ? { forever: true } : {}),
-          })
-        : await session.client.admission();
+        ? await client.setAdmission({ mode, forSeconds: options.for, forever: options.forever })
+        : await client.admission();
       const asOf = new Date().toISOString();
-      await session.print(admission, (clean) => `${admissionText(clean, asOf)}\n`);
-    });
+      await print(admission, (clean) => `${admissionText(clean, asOf)}\n`);
+    }),
 
-  addSettingCommands(mesh, io);
+  command("mesh setting", "Settings of the cluster: grace times, and who may vote"),
 
-  mesh
-    .command("fingerprint")
-    .description("Show the words to compare before you approve this node")
-    .action(async (_options: object, command: Command) => {
-      const session = new Session(io, command);
-      await session.print(await session.client.fingerprint(), fingerprintText);
-    });
+  command("mesh setting list", "List the settings that are set").list(({ client, print }) =>
+    print(client.settings(), settingTable),
+  ),
 
-  mesh
-    .command("join")
-    .description("Open this fresh node's window, so that a cluster may claim it")
+  command("mesh setting get", "Show one setting")
+    .argument("<key>")
+    .run(({ client, print }, key) => print(client.setting({ key }), ({ value }) => `${value}\n`)),
+
+  command(
+    "mesh setting set",
+    "Change a setting: grace.monitor and grace.service take seconds, voters the hosts that may vote",
+  )
+    .argument("<key>")
+    .argument("<value>")
+    .run(({ client, print }, key, value) => print(client.setSetting({ key, value }), () => "")),
+
+  command("mesh setting reset", "Unset a setting: its default holds again")
+    .argument("<key>")
+    .run(({ client, print }, key) => print(client.resetSetting({ key }), () => "")),
+
+  command("mesh fingerprint", "Show the words to compare before you approve this node").run(
+    ({ client, print }) => print(client.fingerprint(), fingerprintText),
+  ),
+
+  command("mesh join", "Open this fresh node's window, so that a cluster may claim it")
     .argument("[cluster]", "id, or unique name, of the only cluster that may")
-    .action(async (cluster: string | undefined, _options: object, command: Command) => {
-      const session = new Session(io, command);
-      const self = await session.client.join(cluster === undefined ? {} : { cluster });
-      await session.print(self, (clean) => selfText(clean, `${clean.name} may be claimed now.`));
-    });
+    .run(async ({ client, print }, cluster) => {
+      const self = await client.join({ cluster });
+      await print(self, (clean) => selfText(clean, `${clean.name} may be claimed now.`));
+    }),
 
-  mesh
-    .command("release")
-    .description("Free this node from a claim that was not completed")
-    .action(async (_options: object, command: Command) => {
-      const session = new Session(io, command);
-      await session.print(await session.client.release(), (clean) =>
-        selfText(clean, `${clean.name} is ${clean.state}.`),
-      );
-    });
-}
+  command("mesh release", "Free this node from a claim that was not completed").run(({ client, print }) =>
+    print(client.release(), (clean) => selfText(clean, `${clean.name} is ${clean.state}.`)),
+  ),
+];
 
-interface AdmissionOptions {
-  readonly for?: number;
-  readonly forever?: boolean;
-}
-
-function checkAdmission(mode: AdmissionMode | undefined, options: AdmissionOptions): void {
+function checkAdmission(mode: AdmissionMode | undefined, options: { for?: number; forever?: true }): void {
   if (options.for !== undefined && options.forever) {
     throw new MicrocephError("USAGE", "--for and --forever exclude each other");
   }
@@ -162,10 +126,6 @@ function checkAdmission(mode: AdmissionMode | undefined, options: AdmissionOptio
 function peerLines(peers: readonly StaticPeerReply[]): string {
   if (peers.length === 0) return "No node is greeted by its address.\n";
   return peers.map(({ address, port }) => `${hostPort(address, port)}\n`).join("");
-}
-
-function durationArgument(text: string): number {
-  return parseDuration(text);
 }
 
 function named(nodes: NamedNodes, done: string, none: string): string {
@@ -185,4 +145,13 @@ function fingerprintText(report: FingerprintReport): string {
 
 function selfText(self: SelfStatus, headline: string): string {
   return `${headline}\n${self.waitingFor === null ? "" : `Waiting: ${self.waitingFor}\n`}`;
+}
+
+function settingTable(settings: Settings): Table {
+  return {
+    header: ["KEY", "VALUE"],
+    rows: Object.entries(settings)
+      .sort()
+      .map(([key, value]) => [key, value]),
+  };
 }

@@ -1,51 +1,31 @@
-import type { Command } from "commander";
-import type { CliIo } from "../../cli/io.ts";
+import { command } from "../../cli/command.ts";
 import { borderedTable } from "../../cli/render/table.ts";
-import { Session } from "../../cli/session.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { NetworksReply, NetworksShown } from "./contract.ts";
 
-interface SetOptions {
-  readonly public?: string;
-  readonly cluster?: string;
-  readonly skipRestart?: true;
-}
+export const commands = [
+  command("cluster network", "Ceph's public and cluster networks"),
 
-/** `microceph cluster network …` */
-export function addNetworkCommands(cluster: Command, io: CliIo): void {
-  const network = cluster.command("network").description("Ceph's public and cluster networks");
+  command("cluster network show", "Show the subnets, and each member's address in them").run(
+    ({ client, print }) => print(client.networks(), networksText),
+  ),
 
-  network
-    .command("show")
-    .description("Show the subnets, and each member's address in them")
-    .action(async (_options: object, command: Command) => {
-      const session = new Session(io, command);
-      await session.print(await session.client.networks(), networksText);
-    });
-
-  network
-    .command("set")
-    .description(
-      "Change Ceph's networks: ceph.conf is updated on all members, and OSDs restart in turn where they have to",
-    )
+  command(
+    "cluster network set",
+    "Change Ceph's networks: ceph.conf is updated on all members, and OSDs restart in turn where they have to",
+  )
     .option("--public <subnets>", "subnets (CIDR, comma list) of monitors, OSDs and clients")
     .option("--cluster <subnets>", "subnets for the OSDs among themselves; none: the public ones")
     .option("--skip-restart", "restart nothing; OSDs use another cluster network after their next start")
-    .action(async (options: SetOptions, command: Command) => {
-      const { public: publicNetwork, cluster: among, skipRestart } = options;
+    .run(async ({ client, printResult }, { public: publicNetwork, cluster: among, skipRestart }) => {
       if (publicNetwork === undefined && among === undefined) {
         throw new MicrocephError("USAGE", "give --public, --cluster, or both");
       }
-      const session = new Session(io, command);
-      const job = await session.client.changeNetworks({
-        ...(publicNetwork === undefined ? {} : { publicNetwork }),
-        ...(among === undefined ? {} : { clusterNetwork: among === "none" ? null : among }),
-        skip_restart: skipRestart ?? false,
-      });
-      const { result } = await session.finish(job);
-      await session.print(result as unknown as NetworksReply, replyText);
-    });
-}
+      const clusterNetwork = among === "none" ? null : among;
+      const request = { publicNetwork, clusterNetwork, skip_restart: skipRestart };
+      await printResult(client.changeNetworks(request), replyText);
+    }),
+];
 
 function networksText({ publicNetwork, clusterNetwork, members }: NetworksShown): string {
   const table = borderedTable(

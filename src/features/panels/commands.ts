@@ -1,26 +1,11 @@
-import type { Command } from "commander";
-import type { CliIo } from "../../cli/io.ts";
+import { command } from "../../cli/command.ts";
 import { portNumber } from "../../cli/option-values.ts";
-import { Session } from "../../cli/session.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import {
-  type CertificateOptions,
-  certificateOption,
-  keyOption,
-  pairOf,
-} from "../services/certificate-options.ts";
+import { certificateOption, keyOption, pairOf } from "../services/certificate-options.ts";
 import type { PanelReport } from "./contract.ts";
 
-interface DashboardOptions extends CertificateOptions {
-  readonly sslPort?: number;
-  readonly newPassword?: true;
-}
-
-/** `microceph enable dashboard` and `prometheus` */
-export function enablePanels(enable: Command, io: CliIo): void {
-  enable
-    .command("dashboard")
-    .description("Ceph's dashboard, with TLS and a user, on whichever manager is active")
+export const commands = [
+  command("enable dashboard", "Ceph's dashboard, with TLS and a user, on whichever manager is active")
     .option(
       "--ssl-port <port>",
       "where managers listen (8443, or as before); the ingress: the next one",
@@ -29,52 +14,27 @@ export function enablePanels(enable: Command, io: CliIo): void {
     .option(...certificateOption)
     .option(...keyOption)
     .option("--new-password", "give the user admin another password, and show it")
-    .action(async (options: DashboardOptions, command: Command) => {
-      const session = new Session(io, command);
-      const { sslPort, newPassword: new_password = false } = options;
-      const report = await session.client.enableDashboard({
-        ...{ new_password, ...(await pairOf(options)) },
-        ...(sslPort === undefined ? {} : { ssl_port: sslPort }),
-      });
-      await session.print(report, panelText);
-    });
+    .run(async ({ client, print }, { sslPort, newPassword, ...files }) => {
+      const request = { ssl_port: sslPort, new_password: newPassword, ...(await pairOf(files)) };
+      await print(client.enableDashboard(request), panelText);
+    }),
 
-  enable
-    .command("prometheus")
-    .description("Ceph's metrics for Prometheus, on whichever manager is active")
+  command("enable prometheus", "Ceph's metrics for Prometheus, on whichever manager is active")
     .option(
       "--port <port>",
       "where managers listen (9283, or as before); the ingress: the next one",
       panelPort,
     )
-    .action(async ({ port }: { readonly port?: number }, command: Command) => {
-      const session = new Session(io, command);
-      await session.print(
-        await session.client.enablePrometheus(port === undefined ? {} : { port }),
-        panelText,
-      );
-    });
-}
+    .run(({ client, print }, { port }) => print(client.enablePrometheus({ port }), panelText)),
 
-/** `microceph disable dashboard` and `prometheus` */
-export function disablePanels(disable: Command, io: CliIo): void {
-  for (const [panel, call] of [
-    ["dashboard", "disableDashboard"],
-    ["prometheus", "disablePrometheus"],
-  ] as const) {
-    disable
-      .command(panel)
-      .description(
-        panel === "dashboard"
-          ? "Stop Ceph's dashboard; its users and settings stay"
-          : "Stop serving Ceph's metrics",
-      )
-      .action(async (_options: object, command: Command) => {
-        const session = new Session(io, command);
-        await session.print(await session.client[call](), () => `${panel} is disabled.\n`);
-      });
-  }
-}
+  command("disable dashboard", "Stop Ceph's dashboard; its users and settings stay").run(
+    ({ client, print }) => print(client.disableDashboard(), () => "dashboard is disabled.\n"),
+  ),
+
+  command("disable prometheus", "Stop serving Ceph's metrics").run(({ client, print }) =>
+    print(client.disablePrometheus(), () => "prometheus is disabled.\n"),
+  ),
+];
 
 /** Of the two the ingress has the next one. */
 function panelPort(text: string): number {

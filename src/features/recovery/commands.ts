@@ -1,8 +1,7 @@
-import type { Command } from "commander";
-import type { CliIo } from "../../cli/io.ts";
+import { command } from "../../cli/command.ts";
 import { collect } from "../../cli/option-values.ts";
 import { borderedTable } from "../../cli/render/table.ts";
-import { Session } from "../../cli/session.ts";
+import type { Session } from "../../cli/session.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { RecoveryPlan, RecoveryReply } from "./contract.ts";
 import { freshSelf } from "./fresh-self.ts";
@@ -15,32 +14,25 @@ interface RecoverOptions {
   readonly yesIReallyMeanIt?: true;
 }
 
-/** `microceph cluster reset` and `microceph cluster recover` */
-export function addRecoveryCommands(cluster: Command, io: CliIo): void {
-  cluster
-    .command("reset")
-    .description("Make this node a fresh one with another key, unless a cluster still counts on it")
+export const commands = [
+  command("cluster reset", "Make this node a fresh one with another key, unless a cluster still counts on it")
     .option("--keep-disks", "forget its OSDs, and leave what is on their disks as it is")
-    .action(async (options: { readonly keepDisks?: true }, command: Command) => {
-      const session = new Session(io, command);
-      const { id } = await session.client.reset({ keep_disks: options.keepDisks ?? false });
+    .run(async (session, options) => {
+      const { id } = await session.client.reset({ keep_disks: options.keepDisks });
       const self = await freshSelf(session, id);
       await session.print(self, ({ name, window }) =>
         window.open
           ? `${name} is a fresh node now.\n`
           : `${name} is a fresh node now. No cluster takes it before \`microceph mesh join\` here.\n`,
       );
-    });
+    }),
 
-  cluster
-    .command("recover")
-    .description("Recover from the permanent loss of most voters; run it on a remaining voter")
-    .option("--lost <node>", "a voter that is gone for good; name each of them", collect, [])
+  command("cluster recover", "Recover from the permanent loss of most voters; run it on a remaining voter")
+    .preset("--lost <node>", "a voter that is gone for good; name each of them", collect, [])
     .option("--dry-run", "only show what each member last knew, and what would be done")
     .option("--monitors-from-osds", "all of Ceph's monitors are lost: rebuild one from the OSDs")
     .option("--yes-i-really-mean-it", "with --monitors-from-osds: do it")
-    .action(async (options: RecoverOptions, command: Command) => {
-      const session = new Session(io, command);
+    .run(async (session, options) => {
       if (options.monitorsFromOsds) return rebuild(session, options);
       const plan = await session.client.planRecovery();
       if (options.dryRun) await session.print(plan, planText);
@@ -55,10 +47,9 @@ export function addRecoveryCommands(cluster: Command, io: CliIo): void {
         );
       }
       const job = await session.client.recover({ lost: [...options.lost] });
-      const { result } = await session.finish(job);
-      await session.print(result as unknown as RecoveryReply, replyText);
-    });
-}
+      await session.printResult(job, replyText);
+    }),
+];
 
 /** The guided rebuilding of the monitors: the plan first, then with consent, and every lost host of OSDs named. */
 async function rebuild(session: Session, options: RecoverOptions): Promise<void> {
@@ -77,8 +68,7 @@ async function rebuild(session: Session, options: RecoverOptions): Promise<void>
       `${first}to do it: microceph cluster recover --monitors-from-osds ${flags}`,
     );
   }
-  const { result } = await session.finish(await client.rebuildMonitors({ lost: [...options.lost] }));
-  await session.print(result as unknown as RebuildReply, rebuiltText);
+  await session.printResult(client.rebuildMonitors({ lost: [...options.lost] }), rebuiltText);
 }
 
 function rebuildText({ refused, hosts, steps }: RebuildPlan): string {

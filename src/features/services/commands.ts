@@ -1,88 +1,129 @@
-import { Argument, type Command } from "commander";
-import type { CliIo } from "../../cli/io.ts";
+import type { ApiClient } from "../../api/client.ts";
+import type { Job } from "../../api/contract/jobs.ts";
+import { type CommandBuilder, command } from "../../cli/command.ts";
 import { collect, portNumber, truth } from "../../cli/option-values.ts";
 import { borderedTable } from "../../cli/render/table.ts";
-import { Session } from "../../cli/session.ts";
+import type { Session } from "../../cli/session.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import { type CertificateOptions, certificateOption, keyOption, pairOf } from "./certificate-options.ts";
+import { certificateOption, keyOption, pairOf } from "./certificate-options.ts";
 import type { PlacedReport } from "./contract.ts";
-
-interface EnableOptions {
-  readonly target: readonly string[];
-  readonly count?: number;
-  readonly zone?: string;
-  readonly port?: number;
-  readonly sslPort?: number;
-  readonly wait: boolean;
-}
-
-interface NfsOptions {
-  readonly clusterId: string;
-  readonly bindAddress?: string;
-  readonly bindPort?: number;
-  readonly v4MinVersion?: number;
-}
-
-interface IngressOptions {
-  readonly vip: string;
-  readonly service?: readonly Fronted[];
-  readonly nfsPort?: number;
-}
-
-interface DisableOptions {
-  /** Of NFS only. */
-  readonly clusterId?: string;
-  readonly target: readonly string[];
-  readonly all?: true;
-  readonly wait: boolean;
-}
 
 const fronted = ["rgw", "nfs", "dashboard"] as const;
 type Fronted = (typeof fronted)[number];
 
-const noneOf = {
-  rgw: "No S3 gateway configured.",
-  ingress: "No ingress configured.",
-  nfs: "No NFS gateway configured.",
-  mon: "No monitor runs.",
-  mgr: "No manager runs.",
-  mds: "No metadata server runs.",
-  "rbd-mirror": "No rbd-mirror configured.",
-  "cephfs-mirror": "No cephfs-mirror configured.",
-} as const;
+/** How each service is asked for, and what is said where there is none. */
+const reports = {
+  rgw: [(client) => client.gateways(), "No S3 gateway configured."],
+  ingress: [(client) => client.ingress(), "No ingress configured."],
+  nfs: [(client) => client.nfs(), "No NFS gateway configured."],
+  mon: [(client) => client.counted({ daemon: "mon" }), "No monitor runs."],
+  mgr: [(client) => client.counted({ daemon: "mgr" }), "No manager runs."],
+  mds: [(client) => client.counted({ daemon: "mds" }), "No metadata server runs."],
+  "rbd-mirror": [(client) => client.mirrors(), "No rbd-mirror configured."],
+  "cephfs-mirror": [(client) => client.fileMirrors(), "No cephfs-mirror configured."],
+} satisfies Record<string, [(client: ApiClient) => Promise<PlacedReport>, string]>;
 
-/** `microceph enable …`, `microceph disable …` and `microceph certificate set` */
-export function addServiceCommands(program: Command, io: CliIo): void {
-  const enable = program.command("enable").description("Enable services, and choose where they run");
-  enable
-    .command("rgw")
-    .description("S3 and Swift gateways: on this node, on others by name, or by count")
-    .option("--target <node>", "member that runs one; may be given again (this node)", collect, [])
-    .option("--count <n>", "total number; another member takes over when one is away for long", wholeNumber)
-    .option("--zone <zone>", "zone for those that --count places; '*': anywhere (as before)")
+/** Begin a job, wait for it, and show where the service runs. `--target` names hosts here, and no member to ask. */
+function changing<Options extends { readonly wait: boolean }>(
+  service: keyof typeof reports,
+  begin: (client: ApiClient, options: Options) => Promise<Job>,
+) {
+  return async (session: Session, options: Options): Promise<void> => {
+    const client = session.client.withoutTarget();
+    const job = await begin(client, options);
+    if (options.wait) await session.finish(job, client);
+    const [look, none] = reports[service];
+    await session.print(look(client), (report: PlacedReport) => placedText(report, none));
+  };
+}
+
+const targetOption = (help = "member that runs one; may be given again (this node)") =>
+  ["--target <node>", help, collect, [] as string[]] as const;
+const countOption = [
+  "--count <n>",
+  "total number; another member takes over when one is away for long",
+  wholeNumber,
+] as const;
+const zoneOption = [
+  "--zone <zone>",
+  "zone for those that --count places; '*': anywhere (as before)",
+] as const;
+const waitOption = (until: string) => ["--wait [bool]", `wait until ${until}`, truth, true] as const;
+
+const enableMirrors = (
+  service: keyof typeof reports,
+  call: "enableMirror" | "enableFileMirror",
+  what: string,
+) =>
+  command(`enable ${service}`, `${what}: on this node, on others, or by count`)
+    .preset(...targetOption())
+    .option(...countOption)
+    .option(...zoneOption)
+    .preset(...waitOption("they run"))
+    .run(changing(service, (client, options) => client[call](placing(options))));
+
+const enableCounted = (daemon: "mon" | "mgr" | "mds", what: string, others: string) =>
+  command(`enable ${daemon}`, `A ${what} on this node, or on others by name${others}`)
+    .preset(...targetOption())
+    .preset(...waitOption("it runs"))
+    .run(changing(daemon, (client, { target }) => client.enableCounted({ daemon, targets: target })));
+
+const disableCounted = (daemon: "mon" | "mgr" | "mds", what: string, instead: string) =>
+  command(`disable ${daemon}`, `Remove the ${what} from this node, or from others by name${instead}`)
+    .preset(...targetOption("member to remove it from; may be given again (this node)"))
+    .preset(...waitOption("it is removed"))
+    .run(changing(daemon, (client, { target }) => client.disableCounted({ daemon, targets: target })));
+
+function disablePlaced(
+  service: keyof typeof reports,
+  call: `disable${"Gateway" | "Nfs" | "Ingress" | "Mirror" | "FileMirror"}`,
+  what: string,
+  stays = "",
+) {
+  const description = `Stop ${what} on this node, on others by name, or everywhere${stays}`;
+  const begun: CommandBuilder<[], { clusterId?: string }> = command(`disable ${service}`, description);
+  if (service === "nfs") begun.option("--cluster-id <name>", "name of the service");
+  return begun
+    .preset(...targetOption("member that has one; may be given again (this node)"))
+    .option("--all", "everywhere")
+    .preset(...waitOption("they are removed"))
+    .run(
+      changing(service, (client, { target: targets, all, clusterId }) => {
+        if (all && targets.length > 0) throw new MicrocephError("USAGE", "--all goes without --target");
+        return client[call]({ targets, all, cluster_id: clusterId });
+      }),
+    );
+}
+
+export const commands = [
+  command("enable", "Enable services, and choose where they run"),
+
+  command("enable rgw", "S3 and Swift gateways: on this node, on others by name, or by count")
+    .preset(...targetOption())
+    .option(...countOption)
+    .option(...zoneOption)
     .option("--port <port>", "where they listen (80, or as before; with a certificate: only TLS)", portNumber)
     .option("--ssl-port <port>", "where they speak TLS (443, or as before)", portNumber)
     .option(...certificateOption)
     .option(...keyOption)
-    .option("--wait [bool]", "wait until they serve", truth, true)
-    .action(async (options: EnableOptions & CertificateOptions, command: Command) => {
-      const session = new Session(io, command);
-      const client = session.client.withoutTarget();
-      const job = await client.enableGateway({ ...asked(options), ...(await pairOf(options)) });
-      if (options.wait) await session.finish(job, client);
-      await session.print(await client.gateways(), (report) => placedText(report, noneOf.rgw));
-    });
+    .preset(...waitOption("they serve"))
+    .run(
+      changing("rgw", async (client, options) =>
+        client.enableGateway({ ...placing(options), ...ports(options), ...(await pairOf(options)) }),
+      ),
+    ),
 
-  enable
-    .command("ingress")
-    .description("One address in front of the gateways: haproxy and keepalived on at least two members")
+  command(
+    "enable ingress",
+    "One address in front of the gateways: haproxy and keepalived on at least two members",
+  )
     .requiredOption(
       "--vip <address>",
       "the common address: 192.0.2.10, or with the bits of its network: 192.0.2.10/24",
     )
-    .option("--target <node>", "member that serves it; may be given again", collect, [])
+    .preset(...targetOption("member that serves it; may be given again"))
     .option("--count <n>", "number of members that serve it (2)", wholeNumber)
-    .option("--zone <zone>", "zone for those that --count places; '*': anywhere (as before)")
+    .option(...zoneOption)
     .option("--port <port>", "where it listens (80, or as before)", portNumber)
     .option("--ssl-port <port>", "where it speaks TLS for the gateways (443, or as before)", portNumber)
     .option("--nfs-port <port>", "where it is the address of NFS gateways (2049, or as before)", portNumber)
@@ -91,23 +132,20 @@ export function addServiceCommands(program: Command, io: CliIo): void {
       "whose address it is: rgw, nfs, dashboard; may be given again (rgw and dashboard, or as before)",
       frontedServices,
     )
-    .option("--wait [bool]", "wait until it is served", truth, true)
-    .action(async (options: EnableOptions & IngressOptions, command: Command) => {
-      const session = new Session(io, command);
-      const client = session.client.withoutTarget();
-      const { vip, service, nfsPort } = options;
-      const job = await client.enableIngress({
-        ...{ vip, ...asked(options) },
-        ...(service === undefined ? {} : { services: [...new Set(service)] }),
-        ...(nfsPort === undefined || nfsPort === 0 ? {} : { nfs_port: nfsPort }),
-      });
-      if (options.wait) await session.finish(job, client);
-      await session.print(await client.ingress(), (report) => placedText(report, noneOf.ingress));
-    });
+    .preset(...waitOption("it is served"))
+    .run(
+      changing("ingress", (client, options) =>
+        client.enableIngress({
+          ...placing(options),
+          ...ports(options),
+          vip: options.vip,
+          services: options.service && [...new Set(options.service)],
+          nfs_port: options.nfsPort || undefined,
+        }),
+      ),
+    ),
 
-  enable
-    .command("nfs")
-    .description("NFS gateways to file systems: on this node, on others by name, or by count")
+  command("enable nfs", "NFS gateways to file systems: on this node, on others by name, or by count")
     .requiredOption("--cluster-id <name>", "name of the service; a host has the gateway of one")
     .option(
       "--bind-address <address>",
@@ -119,177 +157,63 @@ export function addServiceCommands(program: Command, io: CliIo): void {
       "lowest minor version of NFS 4: 0, 1 or 2 (1, or as before)",
       minorVersion,
     )
-    .option("--target <node>", "member that runs one; may be given again (this node)", collect, [])
-    .option("--count <n>", "total number; another member takes over when one is away for long", wholeNumber)
-    .option("--zone <zone>", "zone for those that --count places; '*': anywhere (as before)")
-    .option("--wait [bool]", "wait until they serve", truth, true)
-    .action(async (options: EnableOptions & NfsOptions, command: Command) => {
-      const session = new Session(io, command);
-      const client = session.client.withoutTarget();
-      const job = await client.enableNfs({ ...asked(options), ...nfsAsked(options) });
-      if (options.wait) await session.finish(job, client);
-      await session.print(await client.nfs(), (report) => placedText(report, noneOf.nfs));
-    });
+    .preset(...targetOption())
+    .option(...countOption)
+    .option(...zoneOption)
+    .preset(...waitOption("they serve"))
+    .run(
+      changing("nfs", (client, options) =>
+        client.enableNfs({
+          ...placing(options),
+          cluster_id: options.clusterId,
+          bind_address: options.bindAddress,
+          bind_port: options.bindPort || undefined,
+          v4_min_version: options.v4MinVersion,
+        }),
+      ),
+    ),
 
-  for (const [service, what] of [
-    ["rbd-mirror", "Copies the images of other sites to here"],
-    ["cephfs-mirror", "Copies folders from here to other sites"],
-  ] as const) {
-    enable
-      .command(service)
-      .description(`${what}: on this node, on others, or by count`)
-      .option("--target <node>", "member that runs one; may be given again (this node)", collect, [])
-      .option("--count <n>", "total number; another member takes over when one is away for long", wholeNumber)
-      .option("--zone <zone>", "zone for those that --count places; '*': anywhere (as before)")
-      .option("--wait [bool]", "wait until they run", truth, true)
-      .action(async (options: EnableOptions, command: Command) => {
-        const session = new Session(io, command);
-        const client = session.client.withoutTarget();
-        const [want, look] =
-          service === "rbd-mirror"
-            ? [client.enableMirror, client.mirrors]
-            : [client.enableFileMirror, client.fileMirrors];
-        const job = await want(asked(options));
-        if (options.wait) await session.finish(job, client);
-        await session.print(await look(), (report) => placedText(report, noneOf[service]));
-      });
-  }
+  enableMirrors("rbd-mirror", "enableMirror", "Copies the images of other sites to here"),
+  enableMirrors("cephfs-mirror", "enableFileMirror", "Copies folders from here to other sites"),
+  enableCounted("mon", "monitor", ", in place of an automatically placed one"),
+  enableCounted("mgr", "manager", "; up to three are placed automatically"),
+  enableCounted("mds", "metadata server", "; up to three are placed automatically"),
 
-  for (const [daemon, what] of [
-    ["mon", "A monitor on this node, or on others by name, in place of an automatically placed one"],
-    ["mgr", "A manager on this node, or on others by name; up to three are placed automatically"],
-    ["mds", "A metadata server on this node, or on others by name; up to three are placed automatically"],
-  ] as const) {
-    enable
-      .command(daemon)
-      .description(what)
-      .option("--target <node>", "member that runs one; may be given again (this node)", collect, [])
-      .option("--wait [bool]", "wait until it runs", truth, true)
-      .action(async (options: DisableOptions, command: Command) => {
-        const session = new Session(io, command);
-        const client = session.client.withoutTarget();
-        const job = await client.enableCounted({ daemon, targets: [...options.target] });
-        if (options.wait) await session.finish(job, client);
-        await session.print(await client.counted({ daemon }), (report) => placedText(report, noneOf[daemon]));
-      });
-  }
+  command("certificate", "Certificates of services"),
 
-  program
-    .command("certificate")
-    .description("Certificates of services")
-    .command("set")
-    .description("Give a service another certificate: it is taken over by one gateway after the other")
-    .addArgument(new Argument("<service>", "whose").choices(["rgw"]))
+  command(
+    "certificate set",
+    "Give a service another certificate: it is taken over by one gateway after the other",
+  )
+    .argument("<service>", "whose", ["rgw"])
     .requiredOption(...certificateOption)
     .requiredOption(...keyOption)
     .option("--target <node>", "member whose gateway shows it (all)")
     .option("--restart", "has no effect; accepted for MicroCeph's scripts")
-    .action(
-      async (
-        _service: string,
-        options: CertificateOptions & { readonly target?: string },
-        command: Command,
-      ) => {
-        const session = new Session(io, command);
-        const client = session.client.withoutTarget();
-        const { ssl_certificate = "", ssl_private_key = "" } = await pairOf(options);
-        const job = await client.setGatewayCertificate({
-          ssl_certificate,
-          ssl_private_key,
-          node: options.target,
-        });
-        await session.finish(job, client);
-        await session.print(await client.gateways(), (report) => placedText(report, noneOf.rgw));
-      },
-    );
+    .run(async (session, service, options) => {
+      const { ssl_certificate = "", ssl_private_key = "" } = await pairOf(options);
+      const request = { ssl_certificate, ssl_private_key, node: options.target };
+      await changing(service, (client) => client.setGatewayCertificate(request))(session, { wait: true });
+    }),
 
-  const disable = program.command("disable").description("Disable services");
-  for (const daemon of ["mon", "mgr", "mds"] as const) {
-    disable
-      .command(daemon)
-      .description(
-        daemon === "mon"
-          ? "Remove the monitor from this node, or from others by name, once another member has one"
-          : "Remove the daemon from this node, or from others by name; another member runs one instead, if there is one",
-      )
-      .option("--target <node>", "member to remove it from; may be given again (this node)", collect, [])
-      .option("--wait [bool]", "wait until it is removed", truth, true)
-      .action(async (options: DisableOptions, command: Command) => {
-        const session = new Session(io, command);
-        const client = session.client.withoutTarget();
-        const job = await client.disableCounted({ daemon, targets: [...options.target] });
-        if (options.wait) await session.finish(job, client);
-        await session.print(await client.counted({ daemon }), (report) => placedText(report, noneOf[daemon]));
-      });
-  }
-  for (const service of ["rgw", "nfs", "ingress", "rbd-mirror", "cephfs-mirror"] as const) {
-    const command = disable.command(service);
-    if (service === "nfs") command.option("--cluster-id <name>", "name of the service");
-    command
-      .description(
-        {
-          rgw: "Stop S3 gateways on this node, on others by name, or everywhere; users and buckets stay",
-          nfs: "Stop NFS gateways on this node, on others by name, or everywhere; exports stay",
-          ingress: "Stop serving the common address on this node, on others by name, or everywhere",
-          "rbd-mirror": "Stop rbd-mirror on this node, on others by name, or everywhere",
-          "cephfs-mirror": "Stop cephfs-mirror on this node, on others by name, or everywhere",
-        }[service],
-      )
-      .option("--target <node>", "member that has one; may be given again (this node)", collect, [])
-      .option("--all", "everywhere")
-      .option("--wait [bool]", "wait until they are removed", truth, true)
-      .action(async (options: DisableOptions, command: Command) => {
-        if (options.all && options.target.length > 0) {
-          throw new MicrocephError("USAGE", "--all goes without --target");
-        }
-        const session = new Session(io, command);
-        const client = session.client.withoutTarget();
-        const { clusterId } = options;
-        const request = { targets: [...options.target], all: options.all ?? false };
-        const named = clusterId === undefined ? request : { ...request, cluster_id: clusterId };
-        const calls = {
-          nfs: [() => client.disableNfs(named), client.nfs],
-          rgw: [client.disableGateway, client.gateways],
-          ingress: [client.disableIngress, client.ingress],
-          "rbd-mirror": [client.disableMirror, client.mirrors],
-          "cephfs-mirror": [client.disableFileMirror, client.fileMirrors],
-        } as const;
-        const [takeOff, look] = calls[service];
-        const job = await takeOff(request);
-        if (options.wait) await session.finish(job, client);
-        await session.print(await look(), (report) => placedText(report, noneOf[service]));
-      });
-  }
+  command("disable", "Disable services"),
+  disableCounted("mon", "monitor", ", once another member has one"),
+  disableCounted("mgr", "daemon", "; another member runs one instead, if there is one"),
+  disableCounted("mds", "daemon", "; another member runs one instead, if there is one"),
+  disablePlaced("rgw", "disableGateway", "S3 gateways", "; users and buckets stay"),
+  disablePlaced("nfs", "disableNfs", "NFS gateways", "; exports stay"),
+  disablePlaced("ingress", "disableIngress", "serving the common address"),
+  disablePlaced("rbd-mirror", "disableMirror", "rbd-mirror"),
+  disablePlaced("cephfs-mirror", "disableFileMirror", "cephfs-mirror"),
+];
+
+function placing({ target, count, zone }: { target: string[]; count?: number; zone?: string }) {
+  return { targets: target, count, zone };
 }
 
-function asked({ target, count, zone, port, sslPort }: EnableOptions): {
-  targets: string[];
-  count?: number;
-  zone?: string;
-  port?: number;
-  ssl_port?: number;
-} {
-  return {
-    targets: [...target],
-    ...(count === undefined ? {} : { count }),
-    ...(zone === undefined ? {} : { zone }),
-    ...(port === undefined || port === 0 ? {} : { port }),
-    ...(sslPort === undefined || sslPort === 0 ? {} : { ssl_port: sslPort }),
-  };
-}
-
-function nfsAsked({ clusterId, bindAddress, bindPort, v4MinVersion }: NfsOptions): {
-  cluster_id: string;
-  bind_address?: string;
-  bind_port?: number;
-  v4_min_version?: number;
-} {
-  return {
-    cluster_id: clusterId,
-    ...(bindAddress === undefined ? {} : { bind_address: bindAddress }),
-    ...(bindPort === undefined || bindPort === 0 ? {} : { bind_port: bindPort }),
-    ...(v4MinVersion === undefined ? {} : { v4_min_version: v4MinVersion }),
-  };
+/** Port 0 leaves it to the daemon. */
+function ports({ port, sslPort }: { port?: number; sslPort?: number }) {
+  return { port: port || undefined, ssl_port: sslPort || undefined };
 }
 
 function frontedServices(text: string, before: readonly Fronted[] = []): Fronted[] {

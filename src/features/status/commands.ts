@@ -1,23 +1,18 @@
-import type { Command } from "commander";
 import { notInitialized } from "../../api/not-initialized.ts";
-import type { CliIo } from "../../cli/io.ts";
+import { command } from "../../cli/command.ts";
 import { watchOption } from "../../cli/option-values.ts";
 import { line } from "../../cli/render/words.ts";
-import { Session } from "../../cli/session.ts";
+import type { Session } from "../../cli/session.ts";
 import { deploymentSummary, healthSummary } from "./deployment-summary.ts";
 import { statusOverview } from "./overview.ts";
+import { waitreadyCommand } from "./waitready-command.ts";
 
-/** `microceph status` */
-export function addStatusCommand(program: Command, io: CliIo): void {
-  program
-    .command("status")
-    .description("Show health, members, services and disks")
+export const commands = [
+  command("status", "Show health, members, services and disks")
     .option(...watchOption)
-    .action(async ({ watch }: { readonly watch?: true }, command: Command) => {
-      const session = new Session(io, command);
-      await session.show(watch, () => showStatus(session));
-    });
-}
+    .run((session, { watch }) => session.show(watch, () => showStatus(session))),
+  waitreadyCommand,
+];
 
 async function showStatus(session: Session): Promise<void> {
   const report = await session.client.status();

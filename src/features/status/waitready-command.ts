@@ -1,6 +1,6 @@
-import { type Command, InvalidArgumentError, Option } from "commander";
-import type { CliIo } from "../../cli/io.ts";
-import { Session } from "../../cli/session.ts";
+import { InvalidArgumentError } from "commander";
+import { command } from "../../cli/command.ts";
+import type { Session } from "../../cli/session.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 
 /** Seconds of one question: the daemon answers sooner when something changes. */
@@ -14,22 +14,13 @@ interface WaitOptions {
   readonly storage?: boolean;
 }
 
-/** `microceph waitready` */
-export function addWaitreadyCommand(program: Command, io: CliIo): void {
-  program
-    .command("waitready")
-    .description("Wait until the daemon answers, this node is a member and Ceph's monitors answer")
-    .addOption(
-      new Option("--timeout <seconds>", "give up after so many seconds; 0: never")
-        .default(0)
-        .argParser(secondsArgument),
-    )
-    .option("--storage", "wait also until enough OSDs are up for the largest pool")
-    .action(async (options: WaitOptions, command: Command) => {
-      const session = new Session(io, command);
-      await waitUntilReady(session, options);
-    });
-}
+export const waitreadyCommand = command(
+  "waitready",
+  "Wait until the daemon answers, this node is a member and Ceph's monitors answer",
+)
+  .preset("--timeout <seconds>", "give up after so many seconds; 0: never", secondsArgument, 0)
+  .option("--storage", "wait also until enough OSDs are up for the largest pool")
+  .run(waitUntilReady);
 
 async function waitUntilReady(session: Session, { timeout, storage }: WaitOptions): Promise<void> {
   const { io } = session;

@@ -1,77 +1,58 @@
-import type { Command } from "commander";
-import type { CliIo } from "../../cli/io.ts";
+import type { Job } from "../../api/contract/jobs.ts";
+import { command } from "../../cli/command.ts";
 import { borderedTable } from "../../cli/render/table.ts";
 import { warningLines } from "../../cli/render/words.ts";
-import { Session } from "../../cli/session.ts";
+import type { Session } from "../../cli/session.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { RotationReply, UpgradePlan, UpgradeReply } from "./contract.ts";
 import { refreshObstacles } from "./refresh-obstacles.ts";
 
-interface UpgradeOptions {
-  readonly all?: true;
-  readonly force?: true;
-  readonly yes?: true;
-}
+export const commands = [
+  command("cluster upgrade", "Restart Ceph's daemons with the installed version, one at a time"),
 
-/** `microceph cluster upgrade …` and `cluster rotate-keys` */
-export function addUpgradeCommands(cluster: Command, io: CliIo): void {
-  const upgrade = cluster
-    .command("upgrade")
-    .description("Restart Ceph's daemons with the installed version, one at a time");
-
-  upgrade
-    .command("plan")
-    .description(
-      "Show which daemons do not run what their node has installed, in the order of their restarts",
-    )
+  command(
+    "cluster upgrade plan",
+    "Show which daemons do not run what their node has installed, in the order of their restarts",
+  )
     .option("--all", "as if every daemon were to be restarted")
-    .action(async ({ all = false }: { readonly all?: boolean }, command: Command) => {
-      const session = new Session(io, command);
-      await session.print(await session.client.planUpgrade({ all: `${all}` }), planText);
-    });
+    .run(({ client, print }, { all = false }) => print(client.planUpgrade({ all: `${all}` }), planText)),
 
-  upgrade
-    .command("check")
-    .description(
-      "Say whether all data is whole and served, so that this node's programs may be replaced; exit code 4 if not",
-    )
-    .action(async (_options: object, command: Command) => {
-      const session = new Session(io, command);
-      const obstacles = refreshObstacles(await session.client.status());
-      if (obstacles.length > 0) throw new MicrocephError("UPGRADE_BLOCKED", obstacles.join("; "));
-      await session.print({ obstacles }, () => "Nothing is in the way.\n");
-    });
+  command(
+    "cluster upgrade check",
+    "Say whether all data is whole and served, so that this node's programs may be replaced; exit code 4 if not",
+  ).run(async ({ client, print }) => {
+    const obstacles = refreshObstacles(await client.status());
+    if (obstacles.length > 0) throw new MicrocephError("UPGRADE_BLOCKED", obstacles.join("; "));
+    await print({ obstacles }, () => "Nothing is in the way.\n");
+  }),
 
-  upgrade
-    .command("run")
-    .description("Restart outdated daemons one at a time, while all data stays available")
+  command("cluster upgrade run", "Restart outdated daemons one at a time, while all data stays available")
     .option("--all", "restart every daemon, also those that run what is installed")
     .option("--force", "go on where data is not served meanwhile, or is not whole")
     .option(
       "--yes",
       "shut out clients outside the cluster whose keys are of the older kind: each needs its new key then",
     )
-    .action(async (options: UpgradeOptions, command: Command) => {
-      const session = new Session(io, command);
-      const { all = false, force = false, yes = false } = options;
-      const request = { all, force, ...(yes ? { shut_out: true } : {}) };
-      const { result } = await session.finish(await session.client.upgrade(request));
-      const reply = result as unknown as UpgradeReply;
-      session.tell(reply.warnings, warningLines);
-      await session.print(reply, replyText);
-    });
+    .run((session, { all, force, yes }) =>
+      follow(session, session.client.upgrade({ all, force, shut_out: yes }), replyText),
+    ),
 
-  cluster
-    .command("rotate-keys")
-    .description("Replace the Ceph keys of all daemons, which restart in turn, and of client.admin")
+  command(
+    "cluster rotate-keys",
+    "Replace the Ceph keys of all daemons, which restart in turn, and of client.admin",
+  )
     .option("--force", "go on where a host is away, or data is not served meanwhile, or is not whole")
-    .action(async ({ force = false }: { readonly force?: boolean }, command: Command) => {
-      const session = new Session(io, command);
-      const { result } = await session.finish(await session.client.rotateKeys({ force }));
-      const reply = result as unknown as RotationReply;
-      session.tell(reply.warnings, warningLines);
-      await session.print(reply, rotationText);
-    });
+    .run((session, { force }) => follow(session, session.client.rotateKeys({ force }), rotationText)),
+];
+
+async function follow<T extends Pick<UpgradeReply, "warnings">>(
+  { finish, print, tell }: Session,
+  job: Promise<Job>,
+  render: (clean: T) => string,
+): Promise<void> {
+  const reply = (await finish(await job)).result as unknown as T;
+  tell(reply.warnings, warningLines);
+  await print(reply, render);
 }
 
 function rotationText({ renewed, left }: RotationReply): string {

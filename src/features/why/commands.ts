@@ -1,56 +1,33 @@
-import { type Command, Option } from "commander";
-import type { CliIo } from "../../cli/io.ts";
+import { command, shortFormat } from "../../cli/command.ts";
 import { numberFromOne, watchOption } from "../../cli/option-values.ts";
 import type { Table } from "../../cli/render/table.ts";
 import { line, moment } from "../../cli/render/words.ts";
-import { type Format, formats, Session } from "../../cli/session.ts";
 import type { ClusterPlan, Decision, Explanation } from "./contract.ts";
 import { shownSubject } from "./shown-subject.ts";
 
-/** `microceph explain`, `plan` and `history` */
-export function addWhyCommands(program: Command, io: CliIo): void {
-  addExplainCommand(program, io);
-
-  program
-    .command("plan")
-    .description("Say what the cluster does now, what it plans, and what that waits for")
+export const commands = [
+  command("plan", "Say what the cluster does now, what it plans, and what that waits for")
     .option(...watchOption)
-    .action(async ({ watch }: { readonly watch?: true }, command: Command) => {
-      const session = new Session(io, command);
-      await session.show(watch, async () => session.print(await session.client.plan(), planText));
-    });
+    .run(({ client, print, show }, { watch }) => show(watch, () => print(client.plan(), planText))),
 
-  program
-    .command("history")
-    .description("List what was decided, when, why and by whom")
+  command("history", "List what was decided, when, why and by whom")
     .argument("[name]", "only about a member, osd.3, mon.n1 or rgw")
     .option("--limit <n>", "number of decisions, the newest (50)", numberFromOne)
-    .addOption(new Option("-f <format>", "short for --format").choices(formats))
-    .action(
-      async (
-        name: string | undefined,
-        options: { readonly limit?: number; readonly f?: Format },
-        command: Command,
-      ) => {
-        const session = new Session(io, command, { format: options.f, lists: true });
-        await session.print(await session.client.history({ of: name, limit: options.limit }), historyTable);
-      },
-    );
-}
+    .with(shortFormat)
+    .list(({ client, print }, name, options) =>
+      print(client.history({ of: name, limit: options.limit }), historyTable),
+    ),
 
-/** `microceph explain`, and `microceph mesh explain`, as it was first called */
-export function addExplainCommand(to: Command, io: CliIo): void {
-  to.command("explain")
-    .description("Say why something is where and as it is, or is not there yet")
-    .argument(
-      "<name>",
-      "a member, osd.3, mon.n1, a pool or its rule, or what is planned: mon, rgw, departures …",
-    )
-    .action(async (subject: string, _options: object, command: Command) => {
-      const session = new Session(io, command);
-      await session.print(await session.client.explain({ subject }), explanationText);
-    });
-}
+  // The second is its first name.
+  ...["explain", "mesh explain"].map((path) =>
+    command(path, "Say why something is where and as it is, or is not there yet")
+      .argument(
+        "<name>",
+        "a member, osd.3, mon.n1, a pool or its rule, or what is planned: mon, rgw, departures …",
+      )
+      .run(({ client, print }, subject) => print(client.explain({ subject }), explanationText)),
+  ),
+];
 
 function explanationText({ reasons }: Explanation): string {
   return reasons.length === 0 ? "There is nothing to say of it.\n" : reasons.map(line).join("");

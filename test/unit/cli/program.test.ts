@@ -8,13 +8,12 @@ const all = names();
 
 describe("of all commands", () => {
   test.each(all)("%s is found by its own name", (name) => {
-    expect(names(name)).toContain(name);
-    expect(names(name).length).toBeLessThan(4);
+    expect(names(name)).toEqual([name]);
   });
 
   test.each([
     ["status", ["status"]],
-    ["enable rgw", ["enable", "certificate", "disable"]],
+    ["enable rgw", ["enable"]],
     ["--state-dir disk status", ["status"]],
     ["--format json -d status disk", ["status"]],
     ["-v cluster list --format disk", ["cluster"]],
