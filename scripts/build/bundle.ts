@@ -69,6 +69,17 @@ const noErrorPerPacket: Plugin = {
   },
 };
 
+/** The list of features awaits its imports. A function's text cannot, and need not: they are all in the bundle. */
+const listedAtOnce: Plugin = {
+  name: "listed-at-once",
+  setup({ onLoad }) {
+    onLoad({ filter: /\/src\/features\/[^/]+\.ts$/ }, ({ path }) => ({
+      contents: readFileSync(path, "utf8").replaceAll("await import(", "require("),
+      loader: "ts",
+    }));
+  },
+};
+
 /** Bundle a program as the text of one function, which src/start runs. */
 export async function bundleProgram(
   entry: string,
@@ -82,7 +93,7 @@ export async function bundleProgram(
     outfile,
     sourcemap: true,
     metafile: true,
-    plugins: [inEnglish, noErrorPerPacket, ...(lateModules ? [loadedLate] : [])],
+    plugins: [inEnglish, noErrorPerPacket, listedAtOnce, ...(lateModules ? [loadedLate] : [])],
     banner: { js: `//${blank}\n(function (require, __filename, __dirname) {` },
     footer: { js: "})" },
   });
@@ -105,6 +116,7 @@ export async function bundlePage(outdir: string): Promise<void> {
     absWorkingDir: root,
     entryPoints: ["html", "tsx", "css"].map((kind) => `src/features/ui/page/page.${kind}`),
     loader: { ".html": "copy" },
+    plugins: [listedAtOnce],
     outdir,
     bundle: true,
     minify: true,

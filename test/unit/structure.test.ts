@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { globSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { describe, expect, it } from "vitest";
 
@@ -74,7 +74,13 @@ function sourceFiles(): string[] {
 function importsOf(file: string): Import[] {
   const text = readFileSync(file, "utf8");
   const found = text.matchAll(/^(?:import|export)\s+(type\s+)?(?:[^"';]*?\sfrom\s+)?"([^"]+)"/gm);
-  return [...found].map((match) => ({ file, from: match[2] ?? "", typeOnly: match[1] !== undefined }));
+  const awaited = [...text.matchAll(/await import\(["`](\.[^"`]+)/g)].flatMap(([, path = ""]) =>
+    globSync(path.replace(/\$\{\w+\}/, "*"), { cwd: dirname(file) }),
+  );
+  return [
+    ...[...found].map((match) => ({ file, from: match[2] ?? "", typeOnly: match[1] !== undefined })),
+    ...awaited.map((path) => ({ file, from: `./${path}`, typeOnly: false })),
+  ];
 }
 
 function roomOf(file: string): string {

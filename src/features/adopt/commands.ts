@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
-import { command } from "../../cli/command.ts";
+import { type CliCommand, command } from "../../cli/command.ts";
 import type { CliIo } from "../../cli/io.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { TakeOverPlan } from "./contract.ts";
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("cluster adopt", "Found a cluster for a Ceph that runs already; nothing in that Ceph changes")
     .argument("<keyfile>", "key or keyring of client.admin; - reads standard input")
     .requiredOption("--fsid <uuid>", "as `ceph fsid` prints it")

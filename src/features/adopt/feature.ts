@@ -11,7 +11,7 @@ const guestText =
   "Ceph is adopted: the cluster repairs nothing by itself; microceph cluster take-over --dry-run";
 
 /** A Ceph that somebody else made. The cluster is its guest, and does only what it is told, until the take-over. */
-export const adopt: Feature<typeof adoptEndpoints> = {
+export const feature: Feature<typeof adoptEndpoints> = {
   endpoints: adoptEndpoints,
   jobs: [adoptJob, takeOverJob],
   guards: guestGuards,

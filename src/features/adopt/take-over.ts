@@ -18,7 +18,7 @@ import { enableOrchestrator } from "../panels/panels.ts";
 import { untilTurn } from "../upgrade/restart-turn.ts";
 import type { TakeOverPlan } from "./contract.ts";
 import { servicesOfOthers } from "./other-services.ts";
-import { adoptRoutes } from "./routes.ts";
+import { routes } from "./routes.ts";
 
 const callMs = 20_000;
 const holderMs = 120_000;
@@ -94,7 +94,7 @@ export const takeOverJob = defineJob({
       if (seen.obstacles.length > 0) throw new MicrocephError("CEPH_NOT_OURS", seen.obstacles.join("; "));
       const { holder } = cluster.quorum.report();
       if (holder === null) throw new MicrocephError("NO_QUORUM", "nobody can decide it now");
-      const request = { method: "POST", path: adoptRoutes.takeOver.path, body: {} } as const;
+      const request = { method: "POST", path: routes.takeOver.path, body: {} } as const;
       if (holder === cluster.self) await decide(seen, tools);
       else await finishOn(cluster, holder, request, { deadlineMs: holderMs, signal });
     }

@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
-import { command } from "../../cli/command.ts";
+import { type CliCommand, command } from "../../cli/command.ts";
 import type { CliIo } from "../../cli/io.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { savedText } from "../../files/saved-text.ts";
@@ -12,7 +12,7 @@ const passphraseOption = [
   `file whose first line is the passphrase; -: standard input (else $${variable})`,
 ] as const;
 
-export const commands = [
+export const commands: CliCommand[] = [
   command(
     "cluster backup",
     "Write the cluster, but for its data, into a file that only a passphrase opens; on a voter",

@@ -5,7 +5,7 @@ import { giveRecordsBack } from "./give-back.ts";
 import { restoreBackup } from "./restore.ts";
 
 /** What a cluster is, in one sealed file. */
-export const backup: Feature<typeof backupEndpoints> = {
+export const feature: Feature<typeof backupEndpoints> = {
   endpoints: backupEndpoints,
   upkeep: giveRecordsBack,
   handlers: {

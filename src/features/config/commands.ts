@@ -1,5 +1,5 @@
 import type { Job } from "../../api/contract/jobs.ts";
-import { command } from "../../cli/command.ts";
+import { type CliCommand, command } from "../../cli/command.ts";
 import type { Table } from "../../cli/render/table.ts";
 import type { Session } from "../../cli/session.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
@@ -17,7 +17,7 @@ const hostOption = ["--target <node>", "only on this member's host (all)"] as co
 /** The daemon refuses other keys. */
 const clientOption = (text: string) => text as ClientOption;
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("cluster config", "Get and set any Ceph option"),
 
   command("cluster config list", "List the options that are set").list(({ client, print }) =>

@@ -10,7 +10,7 @@ import { followClientOptions, limitLogs } from "./upkeep.ts";
 const endpoints = { ...configEndpoints, ...clientKeyEndpoints };
 
 /** Options of Ceph and its clients, and how much is logged. */
-export const config: Feature<typeof endpoints> = {
+export const feature: Feature<typeof endpoints> = {
   endpoints,
   jobs: [changeConfigJob],
   upkeep: (member) => [...followClientOptions(member), ...limitLogs(member)],

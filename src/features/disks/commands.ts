@@ -1,4 +1,4 @@
-import { command } from "../../cli/command.ts";
+import { type CliCommand, command } from "../../cli/command.ts";
 import type { Session } from "../../cli/session.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { addCommand } from "./add-command.ts";
@@ -23,7 +23,7 @@ const osdCommand = (
       await session.print({ osd, action }, () => "");
     });
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("disk", "Add disks to Ceph, list, restart, encrypt, replace and remove them"),
 
   addCommand,

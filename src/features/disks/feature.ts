@@ -18,7 +18,7 @@ import { addRequestOf, diskInventory, startOsdJob } from "./disk-requests.ts";
 import { spareConsent } from "./spare-consent.ts";
 
 /** Disks, and the OSDs on them. */
-export const disks: Feature<typeof diskEndpoints> = {
+export const feature: Feature<typeof diskEndpoints> = {
   endpoints: diskEndpoints,
   jobs: [addDisksJob, adoptDisksJob, removeDiskJob, replaceDiskJob, vacateDiskJob, ...Object.values(osdJobs)],
   conditions: osdConditions,

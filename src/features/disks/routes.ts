@@ -1,7 +1,7 @@
 import type { Routes } from "../../api/route.ts";
 import type { diskEndpoints } from "./contract.ts";
 
-export const diskRoutes: Routes<typeof diskEndpoints> = {
+export const routes: Routes<typeof diskEndpoints> = {
   disks: { method: "GET", path: "/1.0/disks" },
   availableDisks: { method: "GET", path: "/1.0/disks/available", deadline: "ceph" },
   diskInventory: { method: "GET", path: "/1.0/disks/inventory", deadline: "ceph" },

@@ -1,11 +1,11 @@
-import { command } from "../../cli/command.ts";
+import { type CliCommand, command } from "../../cli/command.ts";
 import type { Paint, Style } from "../../cli/render/paint.ts";
 import { counted, line } from "../../cli/render/words.ts";
 import type { Examination, Finding } from "./contract.ts";
 
 const styles: Readonly<Record<Finding["severity"], Style>> = { error: "red", warning: "yellow", info: "dim" };
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("doctor", "Look for what is wrong on all members and between them, and say what helps").run(
     ({ client, paint, print }) => print(client.examine(), (report) => reportText(report, paint)),
   ),

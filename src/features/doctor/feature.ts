@@ -27,7 +27,7 @@ const remedies: Readonly<Record<string, string>> = {
 };
 
 /** What is wrong, or soon will be, with a remedy for each. */
-export const doctor: Feature<typeof doctorEndpoints> = {
+export const feature: Feature<typeof doctorEndpoints> = {
   endpoints: doctorEndpoints,
   handlers: {
     examine: (_, { daemon, signal }) => examine(daemon, signal),

@@ -1,9 +1,9 @@
 import { InvalidArgumentError } from "commander";
-import { command } from "../../cli/command.ts";
+import { type CliCommand, command } from "../../cli/command.ts";
 import { yamlText } from "../../cli/render/yaml.ts";
 import { eventLine } from "./event-line.ts";
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("events", "Show what happened lately, or with --follow what happens")
     .option("--follow", "go on until Ctrl-C; without --since only what is new")
     .option("--since <number>", "only the events after this number", numberArgument)

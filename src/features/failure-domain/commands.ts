@@ -1,5 +1,5 @@
 import type { Draft } from "../../api/contract/shape.ts";
-import { command } from "../../cli/command.ts";
+import { type CliCommand, command } from "../../cli/command.ts";
 import { nodeHelp } from "../../cli/option-values.ts";
 import type { Table } from "../../cli/render/table.ts";
 import { bytes as bytesText, counted } from "../../cli/render/words.ts";
@@ -14,7 +14,7 @@ import type {
 type Level = Draft<typeof failureDomainRequest>["level"];
 const levels: readonly Level[] = ["auto", "osd", "host", "rack"];
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("cluster failure-domain", "Spread the copies of data over disks, hosts or racks"),
 
   command("cluster failure-domain show", "Show the failure domain and what is planned").run(

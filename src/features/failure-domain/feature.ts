@@ -3,7 +3,7 @@ import { failureDomainEndpoints } from "./contract.ts";
 import { checkNode, listZones, planDomainJob, setDomainJob, setZoneJob } from "./failure-domain.ts";
 
 /** Where hosts lie, and over what copies are spread. */
-export const failureDomain: Feature<typeof failureDomainEndpoints> = {
+export const feature: Feature<typeof failureDomainEndpoints> = {
   endpoints: failureDomainEndpoints,
   jobs: [planDomainJob, setDomainJob, setZoneJob],
   handlers: {

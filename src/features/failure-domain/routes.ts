@@ -1,7 +1,7 @@
 import type { Routes } from "../../api/route.ts";
 import type { failureDomainEndpoints } from "./contract.ts";
 
-export const failureDomainRoutes: Routes<typeof failureDomainEndpoints> = {
+export const routes: Routes<typeof failureDomainEndpoints> = {
   planFailureDomain: { method: "POST", path: "/1.0/cluster/failure-domain/plan" },
   setFailureDomain: { method: "PUT", path: "/1.0/cluster/failure-domain" },
   zones: { method: "GET", path: "/1.0/cluster/zones" },

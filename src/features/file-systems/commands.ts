@@ -1,10 +1,10 @@
-import { command } from "../../cli/command.ts";
+import { type CliCommand, command } from "../../cli/command.ts";
 import { confirmOption, numberFromOne } from "../../cli/option-values.ts";
 import type { Table } from "../../cli/render/table.ts";
 import { bytes as bytesText } from "../../cli/render/words.ts";
 import type { FileSystemRow } from "./contract.ts";
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("fs", "File systems (CephFS)"),
 
   command("fs list", "List the file systems, and who serves them")

@@ -11,7 +11,7 @@ import {
 } from "./file-systems.ts";
 
 /** File systems. */
-export const fileSystems: Feature<typeof fileSystemEndpoints> = {
+export const feature: Feature<typeof fileSystemEndpoints> = {
   endpoints: fileSystemEndpoints,
   jobs: [removeFileSystemJob],
   handlers: {

@@ -1,7 +1,7 @@
 import type { Routes } from "../../api/route.ts";
 import type { fileSystemEndpoints } from "./contract.ts";
 
-export const fileSystemRoutes: Routes<typeof fileSystemEndpoints> = {
+export const routes: Routes<typeof fileSystemEndpoints> = {
   fileSystems: { method: "GET", path: "/1.0/file-systems", deadline: "ceph" },
   createFileSystem: { method: "POST", path: "/1.0/file-systems", deadline: "ceph" },
   removeFileSystem: { method: "DELETE", path: "/1.0/file-systems/{name}", deadline: "ceph" },

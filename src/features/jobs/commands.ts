@@ -1,12 +1,12 @@
 import type { Job } from "../../api/contract/jobs.ts";
-import { command, shortFormat } from "../../cli/command.ts";
+import { type CliCommand, command, shortFormat } from "../../cli/command.ts";
 import type { Table } from "../../cli/render/table.ts";
 import { line, moment } from "../../cli/render/words.ts";
 import type { Session } from "../../cli/session.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { refusalOf } from "./refusal.ts";
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("jobs", "Long operations of this node"),
 
   command("jobs list", "List the jobs of this node, oldest first")

@@ -5,7 +5,7 @@ import type { Feature } from "../../node/feature.ts";
 import type { JobRecord } from "../../node/jobs.ts";
 
 /** What takes long, and how far it is. */
-export const jobs: Feature<typeof jobEndpoints> = {
+export const feature: Feature<typeof jobEndpoints> = {
   endpoints: jobEndpoints,
   handlers: {
     jobs: (_, { daemon }) => daemon.jobs.list().map(shown),

@@ -1,11 +1,11 @@
-import { command } from "../../cli/command.ts";
+import { type CliCommand, command } from "../../cli/command.ts";
 import { nodeHelp, truth } from "../../cli/option-values.ts";
 import { warningLines } from "../../cli/render/words.ts";
 import type { Session } from "../../cli/session.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { MaintenanceReport } from "./contract.ts";
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("cluster maintenance", "Take a member out of service for a while, and back"),
 
   command(

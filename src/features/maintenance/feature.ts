@@ -3,7 +3,7 @@ import { maintenanceEndpoints } from "./contract.ts";
 import { checkMaintenance, maintenanceJob } from "./maintenance.ts";
 
 /** A host that is away on purpose. */
-export const maintenance: Feature<typeof maintenanceEndpoints> = {
+export const feature: Feature<typeof maintenanceEndpoints> = {
   endpoints: maintenanceEndpoints,
   jobs: [maintenanceJob],
   handlers: {

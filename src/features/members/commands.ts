@@ -1,4 +1,4 @@
-import { command, shortFormat } from "../../cli/command.ts";
+import { type CliCommand, command, shortFormat } from "../../cli/command.ts";
 import { nodeHelp } from "../../cli/option-values.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { initCommand } from "./init-command.ts";
@@ -8,7 +8,7 @@ import { removalCommands } from "./removal-commands.ts";
 import { sqlCommand } from "./sql-command.ts";
 import { tokenCommands } from "./token-commands.ts";
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("cluster", "Found, configure, upgrade and recover the cluster; manage its members"),
 
   command("cluster bootstrap", "Found a cluster on this node now, instead of waiting for others")

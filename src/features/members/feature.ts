@@ -22,7 +22,7 @@ import { checkTokenJoin, tokenJoinJob } from "./token-join.ts";
 const endpoints = { ...clusterEndpoints, ...tokenEndpoints, ...removalEndpoints, ...migrationEndpoints };
 
 /** How a cluster is founded, and how members come, move and go. */
-export const members: Feature<typeof endpoints> = {
+export const feature: Feature<typeof endpoints> = {
   endpoints,
   jobs: [bootstrapJob, tokenJoinJob, removeMemberJob, migrateJob],
   conditions: memberConditions,

@@ -4,7 +4,7 @@ import type { migrationEndpoints } from "./migration-contract.ts";
 import type { removalEndpoints } from "./removal-contract.ts";
 import type { tokenEndpoints } from "./token-contract.ts";
 
-export const memberRoutes: Routes<
+export const routes: Routes<
   typeof clusterEndpoints & typeof tokenEndpoints & typeof removalEndpoints & typeof migrationEndpoints
 > = {
   bootstrap: { method: "POST", path: "/1.0/cluster" },

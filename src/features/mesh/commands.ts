@@ -1,4 +1,4 @@
-import { command } from "../../cli/command.ts";
+import { type CliCommand, command } from "../../cli/command.ts";
 import { parseDuration } from "../../cli/duration.ts";
 import { nodeHelp, watchOption } from "../../cli/option-values.ts";
 import type { Table } from "../../cli/render/table.ts";
@@ -16,7 +16,7 @@ import type {
 } from "./contract.ts";
 import { meshStatusText } from "./status-text.ts";
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("mesh", "Nodes that find each other: see, approve, refuse"),
 
   command("mesh status", "Show the cluster, its members, who may decide, and who waits for approval")

@@ -12,7 +12,7 @@ import { meshEndpoints, type NamedNodes } from "./contract.ts";
 const dayMs = 86_400_000;
 
 /** Who is there, who may join, and where other nodes are. */
-export const mesh: Feature<typeof meshEndpoints> = {
+export const feature: Feature<typeof meshEndpoints> = {
   endpoints: meshEndpoints,
   conditions: conflictConditions,
   handlers: {

@@ -1,7 +1,7 @@
 import type { Routes } from "../../api/route.ts";
 import type { meshEndpoints } from "./contract.ts";
 
-export const meshRoutes: Routes<typeof meshEndpoints> = {
+export const routes: Routes<typeof meshEndpoints> = {
   mesh: { method: "GET", path: "/1.0/mesh" },
   staticPeers: { method: "GET", path: "/1.0/mesh/peers" },
   addStaticPeer: { method: "POST", path: "/1.0/mesh/peers" },

@@ -1,8 +1,8 @@
 import { resolve } from "node:path";
-import { command } from "../../cli/command.ts";
+import { type CliCommand, command } from "../../cli/command.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("cluster move-in", "Run a daemon of an adopted MicroCeph on this member, with its data in place")
     .argument("[daemon]", "osd.1, mon.n1 …; without one, only show the plan")
     .preset("--from <folder>", "MicroCeph's state on this host", String, "/var/snap/microceph")

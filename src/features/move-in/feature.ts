@@ -15,7 +15,7 @@ function requireMember(_: unknown, { daemon }: Call): void {
 }
 
 /** The daemons of an adopted MicroCeph move to this node's supervisors one by one, with their data in place. */
-export const moveIn: Feature<typeof moveInEndpoints> = {
+export const feature: Feature<typeof moveInEndpoints> = {
   endpoints: moveInEndpoints,
   jobs: [moveJob],
   guards: { planMoveIn: requireMember, moveIn: requireMember },

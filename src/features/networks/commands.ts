@@ -1,9 +1,9 @@
-import { command } from "../../cli/command.ts";
+import { type CliCommand, command } from "../../cli/command.ts";
 import { borderedTable } from "../../cli/render/table.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { NetworksReply, NetworksShown } from "./contract.ts";
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("cluster network", "Ceph's public and cluster networks"),
 
   command("cluster network show", "Show the subnets, and each member's address in them").run(

@@ -7,7 +7,7 @@ import { followMove } from "./follow-move.ts";
 import { networksPlanner } from "./planner.ts";
 
 /** Ceph's networks. */
-export const networks: Feature<typeof networkEndpoints> = {
+export const feature: Feature<typeof networkEndpoints> = {
   endpoints: networkEndpoints,
   jobs: [networksJob],
   conditions: networkConditions,

@@ -1,11 +1,11 @@
-import { command } from "../../cli/command.ts";
+import { type CliCommand, command } from "../../cli/command.ts";
 import { collect } from "../../cli/option-values.ts";
 import type { Table } from "../../cli/render/table.ts";
 import type { PlacedReport } from "../services/contract.ts";
 import type { NfsExportRow } from "./contract.ts";
 import { mountCommand } from "./mount-command.ts";
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("nfs", "Folders of file systems that NFS clients can mount"),
 
   command("nfs export", "Folders of file systems, and who may mount them"),

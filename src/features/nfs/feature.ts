@@ -7,7 +7,7 @@ import { createExport, exportConditions, listExports, removeExport, unwantNfs, w
 import { followExports } from "./upkeep.ts";
 
 /** NFS gateways, and what they show. */
-export const nfs: Feature<typeof nfsEndpoints> = {
+export const feature: Feature<typeof nfsEndpoints> = {
   endpoints: nfsEndpoints,
   conditions: ({ cluster }) => exportConditions(cluster?.document.view().services ?? {}),
   upkeep: followExports,

@@ -1,7 +1,7 @@
 import type { Routes } from "../../api/route.ts";
 import type { nfsEndpoints } from "./contract.ts";
 
-export const nfsRoutes: Routes<typeof nfsEndpoints> = {
+export const routes: Routes<typeof nfsEndpoints> = {
   nfs: { method: "GET", path: "/1.0/services/nfs" },
   enableNfs: { method: "PUT", path: "/1.0/services/nfs", deadline: "ceph" },
   disableNfs: { method: "DELETE", path: "/1.0/services/nfs" },

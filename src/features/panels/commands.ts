@@ -1,10 +1,10 @@
-import { command } from "../../cli/command.ts";
+import { type CliCommand, command } from "../../cli/command.ts";
 import { portNumber } from "../../cli/option-values.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { certificateOption, keyOption, pairOf } from "../services/certificate-options.ts";
 import type { PanelReport } from "./contract.ts";
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("enable dashboard", "Ceph's dashboard, with TLS and a user, on whichever manager is active")
     .option(
       "--ssl-port <port>",

@@ -3,7 +3,7 @@ import { panelEndpoints } from "./contract.ts";
 import { disablePanel, enableDashboard, enablePrometheus, panelReport } from "./panels.ts";
 
 /** What Ceph's managers show: the dashboard, and figures for Prometheus. */
-export const panels: Feature<typeof panelEndpoints> = {
+export const feature: Feature<typeof panelEndpoints> = {
   endpoints: panelEndpoints,
   handlers: {
     dashboard: (_, { cluster, signal }) => panelReport(cluster, "dashboard", signal),

@@ -1,6 +1,6 @@
-import { command } from "../../cli/command.ts";
+import { type CliCommand, command } from "../../cli/command.ts";
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("cluster bootstrap-ceph", "Bootstrap the Ceph of a cluster that was founded with --defer-ceph")
     .option("--target <node>", "member that gets the first monitor (this one)")
     .option("--mon-ip <address>", "its address for the monitor")

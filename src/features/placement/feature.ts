@@ -11,7 +11,7 @@ function requireCeph(_request: unknown, { cluster }: Call): void {
 }
 
 /** For an orchestrator such as the Juju charm: members first, Ceph later, and each member's roles in one document. */
-export const placement: Feature<typeof placementEndpoints> = {
+export const feature: Feature<typeof placementEndpoints> = {
   endpoints: placementEndpoints,
   jobs: [bootstrapCephJob, placementJob],
   conditions: ({ cluster }) =>

@@ -1,11 +1,11 @@
-import { command } from "../../cli/command.ts";
+import { type CliCommand, command } from "../../cli/command.ts";
 import { confirmOption, numberFromOne } from "../../cli/option-values.ts";
 import { borderedTable, type Table } from "../../cli/render/table.ts";
 import { bytes as bytesText, warningLines } from "../../cli/render/words.ts";
 import { refuse } from "../../errors/microceph-error.ts";
 import type { PoolRow, ReplicasPlan } from "./contract.ts";
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("pool", "Pools, and how many copies they keep"),
 
   command("pool list", "List the pools")

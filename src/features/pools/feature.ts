@@ -15,7 +15,7 @@ import {
 } from "./pools.ts";
 
 /** Pools, and how many copies they keep. */
-export const pools: Feature<typeof poolEndpoints> = {
+export const feature: Feature<typeof poolEndpoints> = {
   endpoints: poolEndpoints,
   jobs: [removePoolJob, setReplicasJob],
   conditions: ({ cluster }) => copyConditions(cluster?.cephView.sharing ?? []),

@@ -1,7 +1,7 @@
 import type { Routes } from "../../api/route.ts";
 import type { poolEndpoints } from "./contract.ts";
 
-export const poolRoutes: Routes<typeof poolEndpoints> = {
+export const routes: Routes<typeof poolEndpoints> = {
   pools: { method: "GET", path: "/1.0/pools", deadline: "ceph" },
   createPool: { method: "POST", path: "/1.0/pools", deadline: "ceph" },
   removePool: { method: "DELETE", path: "/1.0/pools/{pool}", deadline: "ceph" },

@@ -1,4 +1,4 @@
-import { command } from "../../cli/command.ts";
+import { type CliCommand, command } from "../../cli/command.ts";
 import { collect } from "../../cli/option-values.ts";
 import { borderedTable } from "../../cli/render/table.ts";
 import type { Session } from "../../cli/session.ts";
@@ -14,7 +14,7 @@ interface RecoverOptions {
   readonly yesIReallyMeanIt?: true;
 }
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("cluster reset", "Make this node a fresh one with another key, unless a cluster still counts on it")
     .option("--keep-disks", "forget its OSDs, and leave what is on their disks as it is")
     .run(async (session, options) => {

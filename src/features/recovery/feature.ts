@@ -11,7 +11,7 @@ import { tellKeys } from "./tell-keys.ts";
 const endpoints = { ...resetEndpoints, ...recoveryEndpoints, ...monitorRebuildEndpoints };
 
 /** When most of what decides is lost, or all monitors; and a node that starts afresh. */
-export const recovery: Feature<typeof endpoints> = {
+export const feature: Feature<typeof endpoints> = {
   endpoints,
   jobs: [recoverJob, rebuildJob],
   upkeep: tellKeys,

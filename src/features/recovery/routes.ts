@@ -3,7 +3,7 @@ import type { recoveryEndpoints } from "./contract.ts";
 import type { monitorRebuildEndpoints } from "./monitor-contract.ts";
 import type { resetEndpoints } from "./reset-contract.ts";
 
-export const recoveryRoutes: Routes<
+export const routes: Routes<
   typeof resetEndpoints & typeof recoveryEndpoints & typeof monitorRebuildEndpoints
 > = {
   reset: { method: "POST", path: "/1.0/cluster/reset", deadline: "minutes" },

@@ -1,4 +1,4 @@
-import { command } from "../../cli/command.ts";
+import { type CliCommand, command } from "../../cli/command.ts";
 import { confirmOption, jsonOption } from "../../cli/option-values.ts";
 import type { Table } from "../../cli/render/table.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
@@ -21,7 +21,7 @@ const turnSite = (verb: "promote" | "demote", role: string, confirmation: string
       ),
     );
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("cluster export", "Print a token with which the named site mirrors images and files with this one")
     .argument("<remote>")
     .option("--json", "what is in the token")

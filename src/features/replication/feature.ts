@@ -23,7 +23,7 @@ import { followRemotes } from "./upkeep.ts";
 const endpoints = { ...replicationEndpoints, ...fileReplicationEndpoints };
 
 /** Images and files that are mirrored with another site. */
-export const replication: Feature<typeof endpoints> = {
+export const feature: Feature<typeof endpoints> = {
   endpoints,
   jobs: [promoteSiteJob, demoteSiteJob],
   upkeep: followRemotes,

@@ -1,11 +1,11 @@
-import { command } from "../../cli/command.ts";
+import { type CliCommand, command } from "../../cli/command.ts";
 import type { Table } from "../../cli/render/table.ts";
 import { bytes as bytesText } from "../../cli/render/words.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { S3Bucket, S3UserRow } from "./contract.ts";
 import { s3UserText } from "./user-text.ts";
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("s3", "Users and buckets of the S3 gateways"),
 
   command("s3 user", "S3 users and their keys"),

@@ -4,7 +4,7 @@ import { createBucket } from "./create-bucket.ts";
 import { removeS3UserJob, s3UsersOf } from "./s3-users.ts";
 
 /** Who has buckets. */
-export const s3: Feature<typeof s3Endpoints> = {
+export const feature: Feature<typeof s3Endpoints> = {
   endpoints: s3Endpoints,
   jobs: [removeS3UserJob],
   handlers: {

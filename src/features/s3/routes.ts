@@ -1,7 +1,7 @@
 import type { Routes } from "../../api/route.ts";
 import type { s3Endpoints } from "./contract.ts";
 
-export const s3Routes: Routes<typeof s3Endpoints> = {
+export const routes: Routes<typeof s3Endpoints> = {
   s3Users: { method: "GET", path: "/1.0/s3/users", deadline: "minutes" },
   createS3User: { method: "POST", path: "/1.0/s3/users", deadline: "minutes" },
   s3User: { method: "GET", path: "/1.0/s3/users/{user}", deadline: "minutes" },

@@ -1,6 +1,6 @@
 import type { ApiClient } from "../../api/client.ts";
 import type { Job } from "../../api/contract/jobs.ts";
-import { type CommandBuilder, command } from "../../cli/command.ts";
+import { type CliCommand, type CommandBuilder, command } from "../../cli/command.ts";
 import { collect, portNumber, truth } from "../../cli/option-values.ts";
 import { borderedTable } from "../../cli/render/table.ts";
 import type { Session } from "../../cli/session.ts";
@@ -95,7 +95,7 @@ function disablePlaced(
     );
 }
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("enable", "Enable services, and choose where they run"),
 
   command("enable rgw", "S3 and Swift gateways: on this node, on others by name, or by count")

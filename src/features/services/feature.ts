@@ -8,7 +8,7 @@ import { assertPackages } from "./service-packages.ts";
 import { serviceUpkeep } from "./upkeep.ts";
 
 /** Daemons that are placed by name or by number: S3 gateways, mirrors, the ingress, monitors, managers. */
-export const services: Feature<typeof serviceEndpoints> = {
+export const feature: Feature<typeof serviceEndpoints> = {
   endpoints: serviceEndpoints,
   jobs: [serviceJob],
   upkeep: serviceUpkeep,

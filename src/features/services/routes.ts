@@ -1,7 +1,7 @@
 import type { Routes } from "../../api/route.ts";
 import type { serviceEndpoints } from "./contract.ts";
 
-export const serviceRoutes: Routes<typeof serviceEndpoints> = {
+export const routes: Routes<typeof serviceEndpoints> = {
   gateways: { method: "GET", path: "/1.0/services/rgw" },
   enableGateway: { method: "PUT", path: "/1.0/services/rgw", deadline: "ceph" },
   disableGateway: { method: "DELETE", path: "/1.0/services/rgw" },

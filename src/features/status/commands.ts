@@ -1,5 +1,5 @@
 import { notInitialized } from "../../api/not-initialized.ts";
-import { command } from "../../cli/command.ts";
+import { type CliCommand, command } from "../../cli/command.ts";
 import { watchOption } from "../../cli/option-values.ts";
 import { line } from "../../cli/render/words.ts";
 import type { Session } from "../../cli/session.ts";
@@ -7,7 +7,7 @@ import { deploymentSummary, healthSummary } from "./deployment-summary.ts";
 import { statusOverview } from "./overview.ts";
 import { waitreadyCommand } from "./waitready-command.ts";
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("status", "Show health, members, services and disks")
     .option(...watchOption)
     .run((session, { watch }) => session.show(watch, () => showStatus(session))),

@@ -20,7 +20,7 @@ const readyLookMs = 100;
 const endpoints = { ...statusEndpoints, ...journalEndpoints };
 
 /** How the cluster is, what it was told, and what it has decided. */
-export const status: Feature<typeof endpoints> = {
+export const feature: Feature<typeof endpoints> = {
   endpoints,
   conditions: statusConditions,
   handlers: {

@@ -1,10 +1,10 @@
-import { command } from "../../cli/command.ts";
+import { type CliCommand, command } from "../../cli/command.ts";
 import { portNumber } from "../../cli/option-values.ts";
 import { line } from "../../cli/render/words.ts";
 import { certificateOption, keyOption, pairOf } from "../services/certificate-options.ts";
 import type { PageLinks } from "./contract.ts";
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("ui", "Serve the cluster's web page, and print a link that logs in once")
     .option("--port <port>", "where every member listens (7445, or as before)", portNumber)
     .option(...certificateOption)

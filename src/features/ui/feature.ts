@@ -12,7 +12,7 @@ import { PageHost } from "./page-host.ts";
 const askMs = 5_000;
 
 /** The web page of the mesh. */
-export const ui: Feature<typeof uiEndpoints> = {
+export const feature: Feature<typeof uiEndpoints> = {
   endpoints: uiEndpoints,
   resident: PageHost,
   conditions: (node) => {

@@ -1,7 +1,7 @@
 import type { Routes } from "../../api/route.ts";
 import type { uiEndpoints } from "./contract.ts";
 
-export const uiRoutes: Routes<typeof uiEndpoints> = {
+export const routes: Routes<typeof uiEndpoints> = {
   openPage: { method: "PUT", path: "/1.0/ui", deadline: "ceph" },
   closePage: { method: "DELETE", path: "/1.0/ui", deadline: "ceph" },
   pageCertificate: { method: "GET", path: "/1.0/ui/certificate", deadline: "ceph" },

@@ -1,5 +1,5 @@
 import type { Job } from "../../api/contract/jobs.ts";
-import { command } from "../../cli/command.ts";
+import { type CliCommand, command } from "../../cli/command.ts";
 import { borderedTable } from "../../cli/render/table.ts";
 import { warningLines } from "../../cli/render/words.ts";
 import type { Session } from "../../cli/session.ts";
@@ -7,7 +7,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { RotationReply, UpgradePlan, UpgradeReply } from "./contract.ts";
 import { refreshObstacles } from "./refresh-obstacles.ts";
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("cluster upgrade", "Restart Ceph's daemons with the installed version, one at a time"),
 
   command(

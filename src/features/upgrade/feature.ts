@@ -11,7 +11,7 @@ import { checkUpgrade } from "./restart-turn.ts";
 import { planUpgrade, restartInTurnJob, upgradeJob } from "./upgrade.ts";
 
 /** Daemons run what is installed, and have keys of its kind. */
-export const upgrade: Feature<typeof upgradeEndpoints> = {
+export const feature: Feature<typeof upgradeEndpoints> = {
   endpoints: upgradeEndpoints,
   jobs: [upgradeJob, restartInTurnJob, rotationJob, restartServiceJob],
   conditions: upgradeConditions,

@@ -1,7 +1,7 @@
 import type { Routes } from "../../api/route.ts";
 import type { upgradeEndpoints } from "./contract.ts";
 
-export const upgradeRoutes: Routes<typeof upgradeEndpoints> = {
+export const routes: Routes<typeof upgradeEndpoints> = {
   programs: { method: "GET", path: "/1.0/programs", deadline: "ceph" },
   planUpgrade: { method: "GET", path: "/1.0/cluster/upgrade", deadline: "ceph" },
   upgrade: { method: "POST", path: "/1.0/cluster/upgrade", deadline: "ceph" },

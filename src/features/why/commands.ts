@@ -1,11 +1,11 @@
-import { command, shortFormat } from "../../cli/command.ts";
+import { type CliCommand, command, shortFormat } from "../../cli/command.ts";
 import { numberFromOne, watchOption } from "../../cli/option-values.ts";
 import type { Table } from "../../cli/render/table.ts";
 import { line, moment } from "../../cli/render/words.ts";
 import type { ClusterPlan, Decision, Explanation } from "./contract.ts";
 import { shownSubject } from "./shown-subject.ts";
 
-export const commands = [
+export const commands: CliCommand[] = [
   command("plan", "Say what the cluster does now, what it plans, and what that waits for")
     .option(...watchOption)
     .run(({ client, print, show }, { watch }) => show(watch, () => print(client.plan(), planText))),

@@ -10,7 +10,7 @@ import { decisionsOf, explain } from "./explain.ts";
 import { planOf } from "./plan.ts";
 
 /** Why things are as they are, what comes next, and what was decided. */
-export const why: Feature<typeof whyEndpoints> = {
+export const feature: Feature<typeof whyEndpoints> = {
   endpoints: whyEndpoints,
   handlers: {
     explain: ({ subject }, { cluster, daemon, signal }) =>
