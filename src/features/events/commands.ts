@@ -26,13 +26,11 @@ export const commands: CliCommand[] = [
     .option("--grafana", "instead: a dashboard to import into Grafana")
     .conflicts("alerts")
     .run(async ({ client, io, tell }, { alerts, grafana }) => {
-      if (alerts) return io.stdout.write(yamlText((await import("../monitoring/alert-rules.ts")).alertRules));
-      if (grafana) {
-        const { grafanaDashboard } = await import("../monitoring/grafana-dashboard.ts");
-        return io.stdout.write(`${JSON.stringify(grafanaDashboard, null, 2)}\n`);
-      }
-      const text = await client.metrics();
-      tell(text.split("\n"), (lines) => lines.join("\n"), io.stdout);
+      const show = (text: string): void => tell(text.split("\n"), (lines) => lines.join("\n"), io.stdout);
+      if (alerts) return show(yamlText((await import("../monitoring/alert-rules.ts")).alertRules));
+      if (!grafana) return show(await client.metrics());
+      const { grafanaDashboard } = await import("../monitoring/grafana-dashboard.ts");
+      show(`${JSON.stringify(grafanaDashboard, null, 2)}\n`);
     }),
 ];
 

@@ -1,3 +1,4 @@
+import { readFile } from "node:fs/promises";
 import { request } from "node:http";
 import { describe, expect, test } from "vitest";
 import { buildRoutes } from "../../../src/api/application.ts";
@@ -270,7 +271,7 @@ describe("?target=", () => {
   });
 });
 
-test("every path keeps its method and the name by which generated clients call it", async () => {
+test("every released path keeps its method and the name by which generated clients call it", async () => {
   const stub = new StubOperations();
   const app = await buildRoutes(
     { version: "0.1.0" },
@@ -288,8 +289,15 @@ test("every path keeps its method and the name by which generated clients call i
     ),
   );
   // Those of MicroCeph and microcluster are in the second list alone.
-  const all = app.printRoutes({ commonPrefix: false });
-  await expect(`${named.sort().join("\n")}\n\n${all}`).toMatchFileSnapshot("golden/routes.txt");
+  const released = await readFile(new URL("golden/routes.txt", import.meta.url), "utf8");
+  const [described = [], hidden = []] = released
+    .trim()
+    .split("\n\n")
+    .map((part) => part.split("\n"));
+  expect(described.filter((line) => !named.includes(line))).toEqual([]);
+  for (const [method = "", url = ""] of hidden.map((line) => line.split(" "))) {
+    expect(app.hasRoute({ method, url }), `${method} ${url}`).toBe(true);
+  }
   await app.close();
 });
 

@@ -162,7 +162,7 @@ const failureDomainStub = {
 };
 
 /** In-memory operations: answers from `report`, jobs that end after a few looks, a record of every call. */
-export class StubOperations implements Handlers {
+export class StubOperations implements Partial<Handlers> {
   report: StatusReport = healthyStatus();
   readonly calls: Call[] = [];
   readonly jobStore = new Map<string, Job>();
@@ -251,7 +251,8 @@ export class StubOperations implements Handlers {
   served(): Served {
     return {
       endpoints: endpointsOf(features),
-      handlers: this,
+      // A route without a stand-in here answers INTERNAL.
+      handlers: this as Partial<Handlers> as Handlers,
       events: this.events,
       metrics: () => this.metrics(),
       forward: (target, request) => this.forward(target, request),

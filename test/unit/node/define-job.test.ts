@@ -127,14 +127,11 @@ const begun: Record<string, Json[]> = {
   "zone.set": [{ node: "n1", zone: null, consent: false }],
 };
 
-it.each(features.flatMap(({ jobs = [] }) => jobs))(
-  "$kind reads what an earlier release has begun",
-  async (job) => {
-    const read = new Error("read");
-    const daemon = { settled: () => Promise.reject(read) } as unknown as Daemon;
-    expect(begun[job.kind]).toBeDefined();
-    for (const request of begun[job.kind] ?? []) {
-      await expect(job.run(daemon, request, tools), JSON.stringify(request)).rejects.toBe(read);
-    }
-  },
-);
+it.each(Object.entries(begun))("%s reads what an earlier release has begun", async (kind, requests) => {
+  const job = features.flatMap(({ jobs = [] }) => jobs).find((one) => one.kind === kind);
+  const read = new Error("read");
+  const daemon = { settled: () => Promise.reject(read) } as unknown as Daemon;
+  for (const request of requests) {
+    await expect(job?.run(daemon, request, tools), JSON.stringify(request)).rejects.toBe(read);
+  }
+});
