@@ -3,19 +3,19 @@ import { buildProgram } from "../../src/cli/program.ts";
 
 /** A program that is only looked at. */
 const nowhere = { write: () => undefined, isTTY: false };
+const program = await buildProgram({
+  stdout: nowhere,
+  stderr: nowhere,
+  env: {},
+  signal: new AbortController().signal,
+  now: () => 0,
+  pause: async () => undefined,
+  ask: async () => null,
+  every: () => () => undefined,
+});
 
 /** docs/reference/cli.md: every command with its arguments and options. */
 export function cliPage(): string {
-  const program = buildProgram({
-    stdout: nowhere,
-    stderr: nowhere,
-    env: {},
-    signal: new AbortController().signal,
-    now: () => 0,
-    pause: async () => undefined,
-    ask: async () => null,
-    every: () => () => undefined,
-  });
   return [
     "# `microceph`",
     "<!-- Written by scripts/generate-docs.ts. -->",

@@ -1,6 +1,6 @@
 import { Command, CommanderError, Option } from "commander";
 import { type ExitCode, isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
-import { commands as ofFeatures } from "../features/commands.ts";
+import { loadCommands } from "../features/commands.ts";
 import { installedVersions } from "../version/installed.ts";
 import { candidates } from "./completion.ts";
 import { completionCommand } from "./completion-command.ts";
@@ -10,13 +10,11 @@ import type { CliIo } from "./io.ts";
 import { line } from "./render/words.ts";
 import { formats, Session } from "./session.ts";
 
-const commands = [...ofFeatures, completionCommand];
-
 /**
  * The command line: with all commands for help, for the reference page and where the arguments name none of them;
  * else with those of the named group alone, because describing all takes longer than running most of them.
  */
-export function buildProgram(io: CliIo, args: readonly string[] = []): Command {
+export async function buildProgram(io: CliIo, args: readonly string[] = []): Promise<Command> {
   const program = new Command("microceph")
     .description("Ceph that clusters itself: asks the microcephd of this node")
     .version("", "--version", "print the versions of the product, Ceph, etcd and the mesh protocol")
@@ -38,6 +36,7 @@ export function buildProgram(io: CliIo, args: readonly string[] = []): Command {
       writeErr: () => undefined,
     });
   const word = commandWord(program, args);
+  const commands = [...(await loadCommands(word)), completionCommand];
   const named = commands.filter(({ path }) => path.split(" ", 1)[0] === word);
   for (const one of named.length > 0 ? named : commands)
     one.describe(one.path.split(" ").reduce(below, program), io);
@@ -71,7 +70,7 @@ function commandWord(program: Command, args: readonly string[]): string | undefi
 /** Run one command line (without program names); the exit code. Everything is printed. */
 export async function runCli(args: readonly string[], io: CliIo): Promise<ExitCode> {
   if (args[0] === "__complete") return complete(args.slice(args[1] === "--" ? 2 : 1), io);
-  const program = buildProgram(io, args);
+  const program = await buildProgram(io, args);
   if (args.length === 0) {
     program.outputHelp();
     return 0;
@@ -95,7 +94,7 @@ export async function runCli(args: readonly string[], io: CliIo): Promise<ExitCo
 
 /** For shells: the words that may follow, a line each. What goes wrong has none. */
 async function complete(words: readonly string[], io: CliIo): Promise<ExitCode> {
-  const program = buildProgram(io);
+  const program = await buildProgram(io);
   const session = new Session(io, program);
   const found = await candidates(program, words, () => session.client);
   session.tell(found, (clean) => clean.map(line).join(""), io.stdout);

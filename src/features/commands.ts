@@ -1,6 +1,12 @@
 import type { CliCommand } from "../cli/command.ts";
 import { list } from "./list.ts";
 
-/** What `microceph` can do. */
-export const commands: CliCommand[] = [];
-for (const folder of Object.keys(list)) commands.push(...(await import(`./${folder}/commands.ts`)).commands);
+/** The commands of the features that have this word, and no other is loaded; of all where none has it. */
+export async function loadCommands(word?: string): Promise<CliCommand[]> {
+  const all = Object.entries<{ readonly words: string[] }>(list).filter(([, { words }]) => words.length > 0);
+  const named = all.filter(([, { words }]) => words.some((one) => one === word));
+  const commands: CliCommand[] = [];
+  for (const [folder] of named.length > 0 ? named : all)
+    commands.push(...(await import(`./${folder}/commands.ts`)).commands);
+  return commands;
+}

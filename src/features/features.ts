@@ -3,6 +3,6 @@ import { list } from "./list.ts";
 
 /** What `microcephd` can do. */
 export const features: AnyFeature[] = [];
-for (const [folder, routes] of Object.entries(list)) {
-  if (routes !== null) features.push((await import(`./${folder}/feature.ts`)).feature);
+for (const [folder, { api }] of Object.entries(list)) {
+  if (api !== null) features.push((await import(`./${folder}/feature.ts`)).feature);
 }

@@ -1,7 +1,7 @@
 import type { EndpointOf } from "../api/route.ts";
 import { list } from "./list.ts";
 
-type Listed = NonNullable<(typeof list)[keyof typeof list]>["routes"];
+type Listed = NonNullable<(typeof list)[keyof typeof list]["api"]>["routes"];
 /** `A & B` of `A | B`. */
 type All<Each> = (Each extends unknown ? (one: Each) => void : never) extends (all: infer Both) => void
   ? Both
@@ -11,7 +11,7 @@ type All<Each> = (Each extends unknown ? (one: Each) => void : never) extends (a
  * Every request of the API but the event stream, the metrics and the OpenAPI document. Client, server and the pages about
  * them are made of this table and of the contracts; it is plain data, for the CLI starts with it.
  */
-export const routes: All<Listed> = Object.assign({}, ...Object.values(list).map((one) => one?.routes));
+export const routes: All<Listed> = Object.assign({}, ...Object.values(list).map(({ api }) => api?.routes));
 
 export type RouteName = keyof typeof routes;
 /** What each route takes and answers. */

@@ -76,8 +76,8 @@ function idle(command: Command): void {
 }
 
 /** Has the command line read a command, without running it. */
-function readCommand(args: readonly string[]): void {
-  const program = buildProgram(new TestIo());
+async function readCommand(args: readonly string[]): Promise<void> {
+  const program = await buildProgram(new TestIo());
   idle(program);
   try {
     program.parse(args, { from: "user" });
@@ -107,11 +107,15 @@ describe("the manual", () => {
     { beginning: "bin/microceph ", parse: readCommand },
     { beginning: "npm run -s lab -- ", parse: labArguments },
     { beginning: "npm run sim -- ", parse: (args: readonly string[]) => parseCommand(args, () => 1) },
-  ])("shows only lines with $beginning that are understood", ({ beginning, parse }) => {
+  ])("shows only lines with $beginning that are understood", async ({ beginning, parse }) => {
     const shown = pages
       .filter((page) => !page.startsWith("docs/reference/") || page.endsWith("/microceph.md"))
       .flatMap((page) => commands(page, beginning));
     expect(shown.length).toBeGreaterThan(0);
-    for (const args of shown) expect(() => parse(args), args.join(" ")).not.toThrow();
+    for (const args of shown)
+      await expect(
+        Promise.try(parse, args).then(() => "read"),
+        args.join(" "),
+      ).resolves.toBe("read");
   });
 });

@@ -256,8 +256,8 @@ function leaves(command: Command, path: readonly string[] = []): string[] {
 const esc = String.fromCharCode(27);
 const ours = new RegExp(`${esc}\\[[0-9;]*m|\\r${esc}\\[K`, "g");
 
-describe("what other nodes say cannot draw on the terminal", () => {
-  const all = leaves(buildProgram(new TestIo()));
+describe("what other nodes say cannot draw on the terminal", async () => {
+  const all = leaves(await buildProgram(new TestIo()));
 
   test("no released command is gone", () => {
     expect(Object.keys(lines).filter((leaf) => !all.includes(leaf))).toEqual([]);

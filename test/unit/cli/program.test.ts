@@ -2,13 +2,13 @@ import { describe, expect, test } from "vitest";
 import { buildProgram } from "../../../src/cli/program.ts";
 import { TestIo } from "./run-in-process.ts";
 
-const names = (...args: string[]): string[] =>
-  buildProgram(new TestIo(), args).commands.map((command) => command.name());
-const all = names();
+const names = async (...args: string[]): Promise<string[]> =>
+  (await buildProgram(new TestIo(), args)).commands.map((command) => command.name());
+const all = await names();
 
 describe("of all commands", () => {
-  test.each(all)("%s is found by its own name", (name) => {
-    expect(names(name)).toEqual([name]);
+  test.each(all)("%s is found by its own name", async (name) => {
+    expect(await names(name)).toEqual([name]);
   });
 
   test.each([
@@ -17,8 +17,8 @@ describe("of all commands", () => {
     ["--state-dir disk status", ["status"]],
     ["--format json -d status disk", ["status"]],
     ["-v cluster list --format disk", ["cluster"]],
-  ])("`%s` describes only its group's", (line, described) => {
-    expect(names(...line.split(" "))).toEqual(described);
+  ])("`%s` describes only its group's", async (line, described) => {
+    expect(await names(...line.split(" "))).toEqual(described);
   });
 
   test.each([
@@ -29,7 +29,7 @@ describe("of all commands", () => {
     ["--format=json status", "an option that holds its value"],
     ["--target n1 status", "an option that only commands have"],
     ["-- status", "the end of options"],
-  ])("`%s` describes all (%s)", (line) => {
-    expect(names(...line.split(" "))).toEqual(all);
+  ])("`%s` describes all (%s)", async (line) => {
+    expect(await names(...line.split(" "))).toEqual(all);
   });
 });
