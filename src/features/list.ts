@@ -23,7 +23,8 @@ export const list = {
   pools: { api: await import("./pools/routes.ts"), words: ["pool"] },
   "file-systems": { api: await import("./file-systems/routes.ts"), words: ["fs"] },
   replication: { api: await import("./replication/routes.ts"), words: ["replication", "cluster", "remote"] },
-  config: { api: await import("./config/routes.ts"), words: ["cluster", "client", "log"] },
+  config: { api: await import("./config/routes.ts"), words: ["cluster", "client"] },
+  log: { api: await import("./log/routes.ts"), words: ["log"] },
   jobs: { api: await import("./jobs/routes.ts"), words: ["jobs"] },
   events: { api: null, words: ["events", "metrics"] },
 };

@@ -77,14 +77,6 @@ export const clientConfigRequest = z.strictObject({
 });
 const clientConfigReset = z.strictObject({ host: z.string().min(1).max(253).default("*") });
 
-export const logLevel = z.object({ level: z.int().min(0).max(6) });
-export type LogLevel = Shape<typeof logLevel>;
-const logLevelRequest = z.strictObject({
-  level: z
-    .union([z.string().max(16), z.int()], "it takes 0 to 6, or the name of a level: debug")
-    .describe("0 to 6, or panic, fatal, error, warning, info, debug, trace"),
-});
-
 export const configEndpoints = {
   config: {
     summary: "Ceph options that are set, and for whom",
@@ -119,14 +111,5 @@ export const configEndpoints = {
     params: clientConfigParams,
     body: clientConfigReset,
     reply: z.array(clientConfigRow),
-  },
-  logLevel: {
-    summary: "How much this node's daemon logs: 0 (panic) to 6 (trace)",
-    reply: logLevel,
-  },
-  setLogLevel: {
-    summary: "Have this node's daemon log more, or less, from now on",
-    body: logLevelRequest,
-    reply: logLevel,
   },
 } as const satisfies Record<string, Endpoint>;

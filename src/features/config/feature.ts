@@ -1,5 +1,4 @@
 import type { Feature } from "../../node/feature.ts";
-import { getLogLevel, setLogLevel } from "../../node/log-level.ts";
 import { changeConfigJob, checkConfig, listConfig, showOption } from "./ceph-config.ts";
 import { listClientConfig, setClientConfig } from "./client-config.ts";
 import { rekeyClient } from "./client-keys.ts";
@@ -9,7 +8,7 @@ import { followClientOptions, limitLogs } from "./upkeep.ts";
 
 const endpoints = { ...configEndpoints, ...clientKeyEndpoints };
 
-/** Options of Ceph and its clients, and how much is logged. */
+/** Options of Ceph and its clients. */
 export const feature: Feature<typeof endpoints> = {
   endpoints,
   jobs: [changeConfigJob],
@@ -29,7 +28,5 @@ export const feature: Feature<typeof endpoints> = {
     setClientConfig: ({ key, value, host }, { cluster }) => setClientConfig(cluster, key, value, host),
     resetClientConfig: ({ key, host }, { cluster }) => setClientConfig(cluster, key, null, host),
     rekeyClient: ({ client, older }, { cluster, signal }) => rekeyClient(cluster, client, { older }, signal),
-    logLevel: (_, { daemon }) => getLogLevel(daemon),
-    setLogLevel: ({ level }, { daemon }) => setLogLevel(daemon, level),
   },
 };

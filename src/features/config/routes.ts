@@ -11,6 +11,4 @@ export const routes: Routes<typeof configEndpoints & typeof clientKeyEndpoints> 
   setClientConfig: { method: "PUT", path: "/1.0/client/configs/{key}" },
   resetClientConfig: { method: "DELETE", path: "/1.0/client/configs/{key}" },
   rekeyClient: { method: "POST", path: "/1.0/client/keys/{client}", deadline: "ceph" },
-  logLevel: { method: "GET", path: "/1.0/log-level", aliases: ["/1.0/microceph/configs/log-level"] },
-  setLogLevel: { method: "PUT", path: "/1.0/log-level", aliases: ["/1.0/microceph/configs/log-level"] },
 };
