@@ -1,5 +1,5 @@
 import { createReadStream, createWriteStream } from "node:fs";
-import { readdir, stat, truncate } from "node:fs/promises";
+import { readdir, rm, stat, truncate } from "node:fs/promises";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
@@ -13,7 +13,14 @@ export async function rotateLogs(folder: string, mostBytes: number): Promise<voi
     const path = join(folder, name);
     const { size, mode } = await stat(path);
     if (size <= mostBytes) continue;
-    await pipeline(createReadStream(path), createGzip(), createWriteStream(`${path}.old.gz`, { mode }));
+    const archive = `${path}.old.gz`;
+    try {
+      await pipeline(createReadStream(path), createGzip(), createWriteStream(archive, { mode }));
+    } catch (error) {
+      // On a full disk the room counts more than the log.
+      if (!["ENOSPC", "EDQUOT"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
+      await rm(archive, { force: true });
+    }
     await truncate(path);
   }
 }

@@ -1,4 +1,4 @@
-import { mkdtempDisposable, open, readdir, readFile, stat, writeFile } from "node:fs/promises";
+import { mkdtempDisposable, open, readdir, readFile, stat, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
@@ -18,4 +18,13 @@ it("keeps a large log compressed and as private as it was, while its daemon writ
   expect(await readFile(path, "utf8")).toBe("three\n");
   expect(gunzipSync(await readFile(`${path}.old.gz`)).toString()).toBe("one\ntwo\n");
   expect((await stat(`${path}.old.gz`)).mode & 0o777).toBe(0o600);
+});
+
+it("makes room where there is none for the archive", async () => {
+  await using folder = await mkdtempDisposable(join(tmpdir(), "logs-"));
+  const path = join(folder.path, "audit.log");
+  await writeFile(path, "one\ntwo\n");
+  await symlink("/dev/full", `${path}.old.gz`);
+  await rotateLogs(folder.path, 6);
+  expect([await readdir(folder.path), await readFile(path, "utf8")]).toEqual([["audit.log"], ""]);
 });
