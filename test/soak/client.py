@@ -80,7 +80,9 @@ class Files:
 class Bucket:
     def __init__(self, _stack):
         self.address, self.access, self.secret = sys.argv[2:]
-        self.ask("PUT", "")
+        # Making it again would wait for dead gateways, until their watches expire.
+        if not self.ask("GET", ""):
+            self.ask("PUT", "")
 
     def ask(self, method, key, data=None):
         path = f"/{NAME}/{key}"
