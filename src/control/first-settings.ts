@@ -11,6 +11,8 @@ const settings = {
   // A client hears of a new metadata server from its one monitor, and by default stays with a dead one for 30 s.
   mon_client_ping_interval: "1",
   mon_client_ping_timeout: "6",
+  // Writes wait until a lost OSD's read lease has run out: 8 s instead of 16, about when the mesh has marked it down.
+  osd_pool_default_read_lease_ratio: "0.4",
 };
 
 /** Settings every cluster of ours starts with; a value that is set already is a user's and is kept. */
