@@ -3,9 +3,13 @@ import type { Json } from "../../ids/json.ts";
 import { parseMonStatus } from "../command/schemas.ts";
 import { answersAt, greets, type Listens } from "./listens.ts";
 
-/** Seconds for which monitors wait in this election for the one that is gone; five by default. */
-const electionSeconds = "1";
-const timer = "mon_election_timeout";
+/** Seconds, until others have taken over. Both are build timers, too: a daemon that was killed takes them back. */
+const timers = {
+  // How long monitors wait in this election for the one that is gone; five by default.
+  mon_election_timeout: "1",
+  // Peering and a metadata server's takeover need five maps, each gathered for a second by default.
+  paxos_propose_interval: "0.1",
+};
 
 export interface ElectDeps {
   /** Ask this node's monitor over its admin socket. */
@@ -28,15 +32,16 @@ export async function electWithout(failed: string, deps: ElectDeps): Promise<boo
   const { monMap, quorum } = await status();
   const other = monMap.monitors.find(({ name }) => name === failed);
   if (other === undefined || !quorum.includes(failed)) return false;
-  // Before anybody calls: the monitor that is to lead goes by its own timer.
-  await ask({ prefix: "config set", var: timer, val: [electionSeconds] });
   try {
+    // Before anybody calls: the monitor that is to lead goes by its own timers.
+    for (const [name, value] of Object.entries(timers))
+      await ask({ prefix: "config set", var: name, val: [value] });
     if (await answersAt(other.addresses[0]?.address ?? "", listens)) return false;
     // Another monitor may have called it meanwhile.
     if ((await status()).quorum.includes(failed)) await ask({ prefix: "quorum enter" });
     await pause(electionMs, undefined, { signal, ref: false }).catch(() => undefined);
     return true;
   } finally {
-    await ask({ prefix: "config unset", var: timer });
+    for (const name of Object.keys(timers)) await ask({ prefix: "config unset", var: name });
   }
 }

@@ -10,6 +10,9 @@ let asked: string[];
 let tried: string[];
 let listening: boolean[];
 
+const timers = (verb: string): string[] =>
+  ["mon_election_timeout", "paxos_propose_interval"].map((name) => `config ${verb} ${name}`);
+
 const elect = () =>
   electWithout("n3", {
     ask: async ({ prefix, var: name = "" }) => {
@@ -35,18 +38,14 @@ beforeEach(() => {
 
 it("has the monitor elect at once, and gives it its usual time back", async () => {
   expect(await elect()).toBe(true);
-  expect(asked).toEqual([
-    "config set mon_election_timeout",
-    "quorum enter",
-    "config unset mon_election_timeout",
-  ]);
+  expect(asked).toEqual([...timers("set"), "quorum enter", ...timers("unset")]);
   expect(tried).toEqual(["192.0.2.3:3300", "192.0.2.3:3300"]);
 });
 
 it("does nothing about a monitor that takes connections, also when the first packet is lost", async () => {
   listening = [false, true];
   expect(await elect()).toBe(false);
-  expect(asked).toEqual(["config set mon_election_timeout", "config unset mon_election_timeout"]);
+  expect(asked).toEqual([...timers("set"), ...timers("unset")]);
 });
 
 it("does nothing about one that the others have gone on without", async () => {
