@@ -110,15 +110,17 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
   async function tell(host: PlannedMember, ceph: CephCommands, call: CallOptions): Promise<void> {
     const { handle } = host;
     if (deps.now() < (next.get(handle) ?? 0)) return;
-    // First what writes wait for.
+    const apart = { ...call, apart: true };
+    // Looked for meanwhile, and told after the OSDs, which all writes wait for.
+    const looking = lostServers(host, ceph, apart);
+    looking.catch(() => undefined);
     const lately = (marked.get(handle) ?? []).filter((at) => deps.now() - at < markdownMs);
     const osds = lately.length < mostMarkdowns ? await lostOsds(host, ceph, call) : [];
     if (osds.length > 0) {
       await soonest(ceph, ["osd", "down", ...osds.map(String)], call);
       marked.set(handle, [...lately, deps.now()]);
     }
-    const apart = { ...call, apart: true };
-    const servers = await lostServers(host, ceph, apart);
+    const servers = await looking;
     for (const type of servers) await failOver(ceph, type, handle, apart);
     const lost = [...osds.map((osd) => `osd.${osd}`), ...servers.map((type) => `${type}.${handle}`)];
     next.set(handle, deps.now() + pauseMs);
