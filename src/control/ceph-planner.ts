@@ -17,7 +17,6 @@ import type { Handle, PeerId } from "../ids/ids.ts";
 import type { Entry } from "../state/journal/types.ts";
 import type { Planner, Proposal } from "./controller.ts";
 import { countedSpec } from "./counted-spec.ts";
-import { crushPlanner } from "./crush-planner.ts";
 import {
   bootstrapBody,
   kinds,
@@ -28,10 +27,9 @@ import {
   takeOverBody,
 } from "./decisions.ts";
 import { failedHostsPlanner } from "./failed-hosts.ts";
-import { servicePlanner } from "./gateway-planner.ts";
 import { isDeferred, isGuest, unlessGuest } from "./origin.ts";
 import { placedDaemons } from "./placed-daemons.ts";
-import type { PlannedMember, PlannerDeps, PlannerOptions } from "./planner-deps.ts";
+import type { PlannedMember, PlannerDeps } from "./planner-deps.ts";
 import { wholeMaps } from "./renumber.ts";
 
 const callMs = 20_000;
@@ -49,7 +47,10 @@ const movedCallMs = 8_000;
 const moveLookMs = 10_000;
 
 /** The planners of Ceph and its quorum: facts from Ceph and the members in, proposals out. */
-export function cephPlanners(options: PlannerOptions, deps: PlannerDeps): Record<string, Planner> {
+export function cephPlanners(
+  options: { readonly daemonLimit: number },
+  deps: PlannerDeps,
+): Record<string, Planner> {
   const moves = moveWatch(deps);
   /** While a cluster grows: until when standby daemons are delayed. */
   let growing: { readonly until: number; readonly monitors: boolean } | null = null;
@@ -252,12 +253,6 @@ export function cephPlanners(options: PlannerOptions, deps: PlannerDeps): Record
     monitorsBeside: unlessGuest(deps, monitorsBeside),
     namedMonitors,
     daemons,
-    gateways: servicePlanner("rgw", deps),
-    ingress: servicePlanner("ingress", deps),
-    nfs: servicePlanner("nfs", deps),
-    mirrors: servicePlanner("rbd-mirror", deps),
-    fileMirrors: servicePlanner("cephfs-mirror", deps),
-    crush: unlessGuest(deps, crushPlanner(options, deps)),
     failedHosts: unlessGuest(deps, failedHostsPlanner(deps)),
   };
 }

@@ -1,9 +1,10 @@
-import type { CephCommands } from "../ceph/command/commands.ts";
+import type { CallOptions, CephCommands } from "../ceph/command/commands.ts";
 import type { EntryId, Handle, PeerId } from "../ids/ids.ts";
 import type { Json } from "../ids/json.ts";
 import type { OsdRemoval } from "../state/document/cluster-document.ts";
 import type { Entry } from "../state/journal/types.ts";
 import type { Order } from "./agent.ts";
+import type { Executor, Outcome } from "./controller.ts";
 import type { CephAccess } from "./decisions.ts";
 
 /** Secrets of Ceph, kept in etcd. */
@@ -61,4 +62,26 @@ export interface VoterChange {
   addLearner(handle: Handle): Promise<readonly { handle: Handle; peer: PeerId }[]>;
   /** Promote, waiting until the learner has caught up. */
   promote(handle: Handle, signal: AbortSignal): Promise<void>;
+}
+
+/** What the engine does for any executor. */
+export interface ExecutorTools {
+  /** Throws NOT_INITIALIZED before Ceph is there. */
+  readonly ceph: () => CephCommands;
+  /** Hand the entry to its agent. */
+  readonly give: (entry: Entry, payload: Json, signal: AbortSignal) => Promise<Json>;
+  readonly withdraw: (entry: Entry, reason: string, signal: AbortSignal) => Promise<Outcome>;
+}
+
+/** A feature's executors, by the kind of decision. */
+export type Executors = (deps: ExecutorDeps, tools: ExecutorTools) => Record<string, Executor>;
+
+/** For several commands in a row: each gets the time that the lease leaves when it begins. */
+export function withinLease(callMs: () => number, signal: AbortSignal): CallOptions {
+  return {
+    get deadlineMs(): number {
+      return callMs();
+    },
+    signal,
+  };
 }

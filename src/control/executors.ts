@@ -1,52 +1,20 @@
-import type { CallOptions, CephCommands } from "../ceph/command/commands.ts";
-import { keyedCapabilities, nfsCapabilities } from "../ceph/config/keyring.ts";
-import { entityOf } from "../ceph/daemons/keyed-daemon.ts";
-import { nfsPool } from "../ceph/daemons/nfs-config.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../errors/microceph-error.ts";
+import type { CephCommands } from "../ceph/command/commands.ts";
+import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
 import type { Json } from "../ids/json.ts";
-import { nfsUser } from "../ids/nfs.ts";
 import type { Entry } from "../state/journal/types.ts";
-import { readCertificate } from "./certificates.ts";
 import type { Executor, Outcome } from "./controller.ts";
-import { crushExecutors } from "./crush-executors.ts";
-import {
-  bootstrapBody,
-  type CertificatePair,
-  daemonBody,
-  daemonOutBody,
-  kinds,
-  monitorBody,
-  monitorOutBody,
-  voterBody,
-  voterOutBody,
-} from "./decisions.ts";
+import { bootstrapBody, kinds, monitorBody, monitorOutBody, voterBody, voterOutBody } from "./decisions.ts";
 import { because, done } from "./done.ts";
-import type { ExecutorDeps } from "./executor-deps.ts";
-import { failOver } from "./fail-over.ts";
-import { ensureGatewayPools } from "./gateway-pools.ts";
+import type { ExecutorDeps, Executors } from "./executor-deps.ts";
 import { handOver } from "./hand-over.ts";
-import { networksExecutor } from "./networks.ts";
-import { removalExecutors } from "./osd-removal.ts";
-import { rebuildExecutor } from "./rebuild.ts";
-import { rekeyExecutor } from "./rekey.ts";
 import { renumberExecutor } from "./renumber.ts";
-import { isStillWanted, whileWanted } from "./still-wanted.ts";
+import { whileWanted } from "./still-wanted.ts";
 
-/** Where NFS gateways keep who may claim locks again. Idempotent. */
-async function ensureNfsPool(ceph: CephCommands, call: CallOptions): Promise<void> {
-  const pool = (await ceph.pools(call)).find(({ name }) => name === nfsPool);
-  if (pool === undefined) await ceph.createPool(nfsPool, { ...call, pgNum: 1, fixed: true });
-  if (pool?.applications.includes("nfs") !== true) await ceph.enableApplication(nfsPool, "nfs", call);
-}
-
-/** Whatever keeps it from being done must not keep the next decision waiting. */
-const otherwise = "the configuration has changed since";
-
-/** What placing a daemon on a host meets there again and again. */
-const hopeless = ["PORT_IN_USE", "MISSING_PROGRAM", "PATH_TOO_LONG", "ADDRESS_UNAVAILABLE"] as const;
-
-/** One executor for each kind of decision; each is run again from its start until it has ended. */
-export function cephExecutors(deps: ExecutorDeps): Record<string, Executor> {
+/** The executors of votes and monitors, with those that features register; each is run again from its start until it has ended. */
+export function cephExecutors(
+  deps: ExecutorDeps,
+  registered: readonly Executors[],
+): Record<string, Executor> {
   const ceph = (): CephCommands => {
     const commands = deps.ceph();
     if (!commands) throw new MicrocephError("NOT_INITIALIZED", "Ceph is not bootstrapped yet");
@@ -166,53 +134,6 @@ export function cephExecutors(deps: ExecutorDeps): Record<string, Executor> {
     return done(because(`removed the monitor ${handle} from the map`, entry), { epoch: after.monMap.epoch });
   };
 
-  const daemon: Executor = async (entry, signal) => {
-    const body = daemonBody.parse(entry.body);
-    const { type, handle } = body;
-    const call = { deadlineMs: deps.callMs(), signal };
-    const isWanted = (): boolean => isStillWanted(body, entry.agent, deps.services());
-    if (!isWanted()) return withdraw(entry, otherwise, signal);
-    let key = "";
-    if (body.type === "nfs") {
-      if (body.rank === null) return withdraw(entry, "it has no rank", signal);
-      await ensureNfsPool(ceph(), call);
-      const user = nfsUser({ cluster: body.cluster, rank: body.rank });
-      key = await ceph().authGetOrCreate(`client.${user}`, nfsCapabilities(nfsPool), call);
-    } else if (body.type !== "ingress") {
-      if (body.type === "rgw") await ensureGatewayPools(ceph(), call);
-      key = await ceph().authGetOrCreate(entityOf(body.type, handle), keyedCapabilities[body.type], call);
-    }
-    let tls: CertificatePair | undefined;
-    if (body.type === "rgw" && body.tls !== undefined) {
-      tls = await readCertificate(ceph(), body.tls.certificate, call);
-      if (tls === undefined) return withdraw(entry, "its certificate is gone", signal);
-    }
-    try {
-      const payload = { access: await deps.access(signal), key, ...(tls === undefined ? {} : { tls }) };
-      const given = await whileWanted(isWanted, (until) => give(entry, payload, until), signal);
-      if (given === null) return withdraw(entry, otherwise, signal);
-    } catch (error) {
-      if (!signal.aborted && !isWanted()) return withdraw(entry, otherwise, signal);
-      // It would not go away by trying: whoever wants it is told, and another host may do.
-      if (!hopeless.some((code) => isMicrocephError(error, code))) throw error;
-      return withdraw(entry, messageOf(error), signal);
-    }
-    return done(because(`${type}.${handle} runs`, entry));
-  };
-
-  /** Its host, when it is alive, stops it once it hears that this is done. */
-  const daemonOut: Executor = async (entry, signal) => {
-    const { type, handle, nfs } = daemonOutBody.parse(entry.body);
-    const call = { deadlineMs: deps.callMs(), signal };
-    // One that is active hands over first: else Ceph would wait for it until its grace is over.
-    if (type === "mgr" || type === "mds") await failOver(ceph(), type, handle, call);
-    // An NFS gateway that comes back from the dead has a key that opens nothing: another may have its rank.
-    if (type === "nfs") {
-      if (nfs !== undefined) await ceph().authRemove(`client.${nfsUser(nfs)}`, call);
-    } else if (type !== "ingress") await ceph().authRemove(entityOf(type, handle), call);
-    return done(because(`${type}.${handle} is taken off`, entry));
-  };
-
   /** End an entry that must not be carried out any more: only with its agent's promise, once handed. */
   async function withdraw(entry: Entry, reason: string, signal: AbortSignal): Promise<Outcome> {
     const current = deps.current(entry.id);
@@ -262,22 +183,9 @@ export function cephExecutors(deps: ExecutorDeps): Record<string, Executor> {
     [kinds.monitor]: monitor,
     [kinds.voterOut]: voterOut,
     [kinds.monitorOut]: monitorOut,
-    [kinds.daemon]: daemon,
-    [kinds.daemonOut]: daemonOut,
     [kinds.renumber]: renumberExecutor(deps),
-    [kinds.rekey]: rekeyExecutor({ ...deps, ceph }),
-    [kinds.networks]: networksExecutor(deps),
-    [kinds.rebuild]: rebuildExecutor(deps),
-    ...crushExecutors({ ceph, callMs: deps.callMs }),
-    ...removalExecutors({
-      ceph,
-      callMs: deps.callMs,
-      specs: deps.removals,
-      isAway: deps.isAway,
-      give,
-      withdraw,
-    }),
   };
+  for (const make of registered) Object.assign(executors, make(deps, { ceph, give, withdraw }));
   return Object.fromEntries(
     Object.entries(executors).map(([kind, executor]) => [kind, orWithdraw(executor)]),
   );

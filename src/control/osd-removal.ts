@@ -5,24 +5,21 @@ import { rotationKeyPaths } from "../ceph/daemons/osd-encryption.ts";
 import { planRemoval, type RemovalMode, type RemovalStep } from "../ceph/plan/osd-removal.ts";
 import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
 import { osdId, type PeerId } from "../ids/ids.ts";
-import type { Json } from "../ids/json.ts";
 import type { OsdRemoval } from "../state/document/cluster-document.ts";
 import type { Entry } from "../state/journal/types.ts";
 import type { Executor, Outcome, Planner, Proposal } from "./controller.ts";
 import { kinds, osdDrainBody, osdPurgeBody } from "./decisions.ts";
 import { done } from "./done.ts";
+import { type ExecutorDeps, type ExecutorTools, withinLease } from "./executor-deps.ts";
+import type { PlannerDeps } from "./planner-deps.ts";
 
-export interface RemovalPlannerDeps {
-  readonly ceph: () => CephCommands | null;
+export interface RemovalPlannerDeps extends Pick<PlannerDeps, "ceph" | "entries" | "explain" | "later"> {
   /** By the OSD's uuid. */
   readonly specs: () => Readonly<Record<string, OsdRemoval>>;
-  readonly entries: () => readonly Entry[];
   /** The member that has an OSD, by the handle of its host; null when none has, or it is not alive. */
   readonly ownerOf: (uuid: string) => { readonly peer: PeerId; readonly handle: string } | null;
   /** The request is carried out: nothing is to be done about that OSD any more. */
   readonly forget: (uuid: string) => void;
-  readonly explain: (subject: string, reasons: readonly string[]) => void;
-  readonly later: (ms: number) => void;
 }
 
 const callMs = 10_000;
@@ -160,32 +157,19 @@ function keepsId(mode: RemovalMode | null): boolean {
   return mode === "replace" || mode === "replace-now";
 }
 
-export interface RemovalExecutorDeps {
-  readonly ceph: () => CephCommands;
-  readonly callMs: () => number;
-  readonly specs: () => Readonly<Record<string, OsdRemoval>>;
-  /** The member does not answer, and not because its host is maintained. */
-  readonly isAway: (peer: PeerId) => boolean;
-  /** Hand the entry to its agent, which stops the OSD. */
-  readonly give: (entry: Entry, payload: Json, signal: AbortSignal) => Promise<Json>;
-  readonly withdraw: (entry: Entry, reason: string, signal: AbortSignal) => Promise<Outcome>;
+export interface RemovalExecutorDeps extends ExecutorTools, Pick<ExecutorDeps, "callMs" | "isAway"> {
+  readonly specs: ExecutorDeps["removals"];
 }
 
 /** Carries out decisions about OSDs that go; each step re-reads what it rests on. */
 export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Executor> {
   const { ceph } = deps;
-  const callOf = (signal: AbortSignal): CallOptions => ({
-    get deadlineMs(): number {
-      return deps.callMs();
-    },
-    signal,
-  });
   const inMap = (dump: OsdDump, osd: number, uuid: string): OsdDump["osds"][number] | undefined =>
     dump.osds.find((one) => one.id === osd && one.uuid === uuid);
 
   const drain: Executor = async (entry, signal) => {
     const { osd, uuid, weight } = osdDrainBody.parse(entry.body);
-    const call = callOf(signal);
+    const call = withinLease(deps.callMs, signal);
     if (deps.specs()[uuid] === undefined) {
       // An earlier run may have taken its weight away and not lived to say so.
       await giveBack(osd, uuid, weight, call);
@@ -200,7 +184,7 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
 
   const refill: Executor = async (entry, signal) => {
     const { osd, uuid, weight } = osdDrainBody.parse(entry.body);
-    const call = callOf(signal);
+    const call = withinLease(deps.callMs, signal);
     if (deps.specs()[uuid] !== undefined) return deps.withdraw(entry, `osd.${osd} is to go again`, signal);
     await giveBack(osd, uuid, weight, call);
     return done(`osd.${osd} has its weight back`);
@@ -218,7 +202,7 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
 
   const purge: Executor = async (entry, signal) => {
     const { osd, uuid, keepId = false } = osdPurgeBody.parse(entry.body);
-    const call = callOf(signal);
+    const call = withinLease(deps.callMs, signal);
     const gone = async (): Promise<Outcome> => {
       for (const path of rotationKeyPaths(uuid)) await ceph().removeSecret(path, call);
       return done(keepId ? `osd.${osd} is ready to be replaced` : `osd.${osd} is out of Ceph`);

@@ -6,21 +6,6 @@ import type { OsdRemoval } from "../state/document/cluster-document.ts";
 import type { Entry } from "../state/journal/types.ts";
 import type { CrushChange, MovedData } from "./crush-estimate.ts";
 
-export interface PlannerOptions {
-  /** Managers and metadata servers wanted, each. */
-  readonly daemonLimit: number;
-  /** Milliseconds for which OSDs and hosts must have been the same before rules or profiles follow them. */
-  readonly settleMs: number;
-  /** Milliseconds between two looks at OSDs and pools. */
-  readonly crushPauseMs: number;
-  /** The same while no pool is used and something has changed: a cluster that is being built. */
-  readonly unusedPauseMs: number;
-  /** Milliseconds until OSDs and pools are looked at again although nothing told that they changed. */
-  readonly quietMs: number;
-  /** Bytes that a wider failure domain may move without consent. */
-  readonly freeMoveBytes: number;
-}
-
 /** A member as the planners see it. */
 export interface PlannedMember extends QuorumMember {
   /** Its address in the public network. */

@@ -32,7 +32,7 @@ export type GatherMaps = (
   signal: AbortSignal,
 ) => Promise<Collected>;
 
-type RebuildDeps = Pick<
+export type RebuildDeps = Pick<
   ExecutorDeps,
   | "ceph"
   | "access"

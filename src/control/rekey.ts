@@ -1,7 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import type { CephCommands } from "../ceph/command/commands.ts";
 import { isRefusal, isUnanswered } from "../ceph/command/words.ts";
 import { adminCapabilities, keyOf, monCapabilities, renderKeyring } from "../ceph/config/keyring.ts";
 import { unitName } from "../ceph/daemons/deps.ts";
@@ -16,24 +15,14 @@ import type { CephNode } from "./ceph-node.ts";
 import type { Executor } from "./controller.ts";
 import { type CephAccess, kinds, rekeyBody, rekeyPayload } from "./decisions.ts";
 import { because, done } from "./done.ts";
-import type { CephSecrets, ExecutorDeps } from "./executor-deps.ts";
+import type { ExecutorTools } from "./executor-deps.ts";
 import { handOver } from "./hand-over.ts";
+import type { RebuildDeps } from "./rebuild.ts";
 
 const importMs = 15_000;
 const electionMs = 60_000;
 
-type RekeyDeps = Pick<
-  ExecutorDeps,
-  "access" | "order" | "restamp" | "current" | "handed" | "adopt" | "secrets"
-> & {
-  readonly ceph: () => CephCommands;
-  /** What is to come after the present secrets: made once for each decision. */
-  readonly nextSecrets: (entry: Entry) => Promise<CephSecrets>;
-  /** Fenced by the lease. */
-  readonly keepSecrets: (secrets: CephSecrets) => Promise<void>;
-  /** Members that are alive, by handle. */
-  readonly alive: () => ReadonlyMap<string, PeerId>;
-};
+type RekeyDeps = Omit<RebuildDeps, "ceph" | "cancel"> & Pick<ExecutorTools, "ceph">;
 
 /**
  * `client.admin` and `mon.` get other keys, because somebody who left knows them. First Ceph takes the administrator's,

@@ -11,7 +11,6 @@ import type { PeerId } from "../../ids/ids.ts";
 import { defineJob, type JobKind } from "../../node/define-job.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
-import { freeMoveBytes } from "../../node/member/voter-control.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import { runProgram } from "../../process/run-program.ts";
 import {
@@ -22,6 +21,7 @@ import {
   type ZoneReply,
   zoneRequest,
 } from "./contract.ts";
+import { crushOptions } from "./planner.ts";
 
 /** How long a consent to move data holds, milliseconds. */
 const consentMs = 86_400_000;
@@ -213,7 +213,7 @@ function agree(cluster: MemberContext, moved: MovedData, consent: boolean): void
 
 function allowed(cluster: MemberContext): number {
   const consent = cluster.document.view().settings[crushSettings.consent];
-  return allowedBytes(freeMoveBytes, consent, cluster.deps.now());
+  return allowedBytes(crushOptions.freeMoveBytes, consent, cluster.deps.now());
 }
 
 function specOf(cluster: MemberContext): DomainSpec {

@@ -1,11 +1,18 @@
+import { unlessGuest } from "../../control/origin.ts";
 import type { Feature } from "../../node/feature.ts";
 import { failureDomainEndpoints } from "./contract.ts";
+import { crushExecutors } from "./executors.ts";
 import { checkNode, listZones, planDomainJob, setDomainJob, setZoneJob } from "./failure-domain.ts";
+import { crushOptions, crushPlanner } from "./planner.ts";
 
 /** Where hosts lie, and over what copies are spread. */
 export const feature: Feature<typeof failureDomainEndpoints> = {
   endpoints: failureDomainEndpoints,
   jobs: [planDomainJob, setDomainJob, setZoneJob],
+  decisions: (_, holder) => ({
+    planners: { crush: unlessGuest(holder, crushPlanner(crushOptions, holder)) },
+    executors: ({ callMs }, { ceph }) => crushExecutors({ ceph, callMs }),
+  }),
   handlers: {
     planFailureDomain: (request, { start }) => start(planDomainJob, request),
     setFailureDomain: (request, { start }) => start(setDomainJob, request),

@@ -27,7 +27,7 @@ const removeBody = z.object({
   reason: z.string().max(256).optional(),
 });
 
-export interface DepartureDeps extends Omit<HolderContext, "later"> {
+export interface DepartureDeps extends Pick<HolderContext, "etcd" | "key" | "explain" | "callMs"> {
   readonly members: () => readonly QuorumMember[];
 }
 

@@ -1,3 +1,5 @@
+import { kinds } from "../../control/decisions.ts";
+import { networksExecutor } from "../../control/networks.ts";
 import { unlessGuest } from "../../control/origin.ts";
 import type { Feature } from "../../node/feature.ts";
 import { checkNetworksChange, networksJob, showNetworks } from "./ceph-networks.ts";
@@ -12,7 +14,10 @@ export const feature: Feature<typeof networkEndpoints> = {
   jobs: [networksJob],
   conditions: networkConditions,
   upkeep: followMove,
-  decisions: (member) => ({ planners: { networks: unlessGuest(member.journal, networksPlanner(member)) } }),
+  decisions: (member) => ({
+    planners: { networks: unlessGuest(member.journal, networksPlanner(member)) },
+    executors: (deps) => ({ [kinds.networks]: networksExecutor(deps) }),
+  }),
   handlers: {
     networks: (_, { cluster }) => showNetworks(cluster),
     changeNetworks: (request, { cluster, start }) => {

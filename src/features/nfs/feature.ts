@@ -1,5 +1,6 @@
 import type { Feature } from "../../node/feature.ts";
 import { placedReport } from "../services/placed-report.ts";
+import { servicePlanner } from "../services/planner.ts";
 import { serviceJob } from "../services/service-job.ts";
 import { assertPackages } from "../services/service-packages.ts";
 import { nfsEndpoints } from "./contract.ts";
@@ -11,6 +12,7 @@ export const feature: Feature<typeof nfsEndpoints> = {
   endpoints: nfsEndpoints,
   conditions: ({ cluster }) => exportConditions(cluster?.document.view().services ?? {}),
   upkeep: followExports,
+  decisions: (_, holder) => ({ planners: { nfs: servicePlanner("nfs", holder) } }),
   handlers: {
     nfs: (_, { cluster }) => placedReport(cluster, "nfs"),
     enableNfs: async (request, { cluster, daemon, signal, start }) => {

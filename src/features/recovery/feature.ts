@@ -1,4 +1,6 @@
+import { kinds } from "../../control/decisions.ts";
 import { unlessGuest } from "../../control/origin.ts";
+import { rebuildExecutor } from "../../control/rebuild.ts";
 import type { Feature } from "../../node/feature.ts";
 import { recoveryEndpoints } from "./contract.ts";
 import { monitorRebuildEndpoints } from "./monitor-contract.ts";
@@ -17,6 +19,7 @@ export const feature: Feature<typeof endpoints> = {
   upkeep: tellKeys,
   decisions: (member) => ({
     planners: { monitorRebuild: unlessGuest(member.journal, monitorRebuildPlanner(member)) },
+    executors: (deps) => ({ [kinds.rebuild]: rebuildExecutor(deps) }),
   }),
   handlers: {
     reset: async ({ keep_disks }, { daemon }) => {

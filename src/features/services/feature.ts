@@ -1,8 +1,10 @@
 import type { Feature } from "../../node/feature.ts";
 import { serviceEndpoints } from "./contract.ts";
 import { countedReport, monitorIps, unwantCounted, wantCounted } from "./counted-services.ts";
+import { daemonExecutors } from "./executors.ts";
 import { placedReport } from "./placed-report.ts";
 import { setCertificate, unwant, wantGateways, wantIngress, wantMirrors } from "./placed-services.ts";
+import { servicePlanner } from "./planner.ts";
 import { serviceJob } from "./service-job.ts";
 import { assertPackages } from "./service-packages.ts";
 import { serviceUpkeep } from "./upkeep.ts";
@@ -12,6 +14,15 @@ export const feature: Feature<typeof serviceEndpoints> = {
   endpoints: serviceEndpoints,
   jobs: [serviceJob],
   upkeep: serviceUpkeep,
+  decisions: (_, holder) => ({
+    planners: {
+      gateways: servicePlanner("rgw", holder),
+      ingress: servicePlanner("ingress", holder),
+      mirrors: servicePlanner("rbd-mirror", holder),
+      fileMirrors: servicePlanner("cephfs-mirror", holder),
+    },
+    executors: daemonExecutors,
+  }),
   handlers: {
     gateways: (_, { cluster }) => placedReport(cluster, "rgw"),
     enableGateway: async (request, { cluster, daemon, signal, start }) => {

@@ -3,8 +3,10 @@ import type { Front } from "../../ceph/daemons/ingress-config.ts";
 import type { NfsExport } from "../../ceph/daemons/nfs-config.ts";
 import type { Agent } from "../../control/agent.ts";
 import type { CephNode } from "../../control/ceph-node.ts";
-import type { Executor, Planner } from "../../control/controller.ts";
+import type { Planner } from "../../control/controller.ts";
 import type { CephAccess } from "../../control/decisions.ts";
+import type { Executors } from "../../control/executor-deps.ts";
+import type { PlannerDeps } from "../../control/planner-deps.ts";
 import type { ClusterId, EntryId, Fsid, Handle, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { MeshHost } from "../../mesh/host/mesh-host.ts";
@@ -177,14 +179,10 @@ export interface UpkeepContext {
 }
 
 /** What planners and executors have of the voter that holds the lease. */
-export interface HolderContext {
+export interface HolderContext extends PlannerDeps {
   /** Handles of etcd's members by a linearizable read, learners too. */
   readonly etcd: () => Promise<readonly string[]>;
   readonly key: () => ClusterKey;
-  /** Say why a subject is planned as it is, for `microceph explain`. */
-  readonly explain: (subject: string, reasons: readonly string[]) => void;
-  /** Plan again after so many milliseconds. */
-  readonly later: (ms: number) => void;
   /** Milliseconds that a command of Ceph may take now, to end within the lease. */
   readonly callMs: () => number;
 }
@@ -195,5 +193,5 @@ export type Decisions = (
   holder: HolderContext,
 ) => {
   readonly planners: Readonly<Record<string, Planner>>;
-  readonly executors?: Readonly<Record<string, Executor>>;
+  readonly executors?: Executors;
 };

@@ -7,7 +7,7 @@ import { cephPlanners, placedMonitors } from "../../control/ceph-planner.ts";
 import { Controller, type Proposal } from "../../control/controller.ts";
 import { estimateMoves } from "../../control/crush-estimate.ts";
 import { type CephAccess, kinds, lanes, laneWithout } from "../../control/decisions.ts";
-import type { CephSecrets } from "../../control/executor-deps.ts";
+import type { CephSecrets, ExecutorDeps } from "../../control/executor-deps.ts";
 import { cephExecutors } from "../../control/executors.ts";
 import { isGuest, originOf } from "../../control/origin.ts";
 import { keyMaker } from "../../control/renew-key.ts";
@@ -24,6 +24,7 @@ import { replaceKeyKind } from "../../state/journal/seals.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import type { LeaseKeeper } from "../../state/lease/lease-keeper.ts";
 import { addressIn } from "../interface-facts.ts";
+import { commandsOf } from "../runtime-of.ts";
 import { admissionControl } from "./admission-planner.ts";
 import { fsidOf, isGoneForGood, lostForGood, networksOf, recoveredKind } from "./cluster-facts.ts";
 import { ClusterKeys } from "./cluster-keys.ts";
@@ -53,18 +54,8 @@ const orderMs = 180_000;
 const voterMs = 60_000;
 const longestCallMs = 30_000;
 const shortestCallMs = 500;
-/** Bytes that a change of the CRUSH map may move without consent. */
-export const freeMoveBytes = 10 * 2 ** 30;
 /** Managers and metadata servers wanted, each. */
 export const daemonLimit = 3;
-const plannerOptions = {
-  daemonLimit,
-  settleMs: 5_000,
-  crushPauseMs: 2_500,
-  unusedPauseMs: 250,
-  quietMs: 60_000,
-  freeMoveBytes,
-};
 
 /** What a voter decides and carries out while it holds the lease. */
 export class VoterControl {
@@ -90,7 +81,12 @@ export class VoterControl {
     const admission = admissionControl(runtime, { writer: decider, later }, () => this.keys.key());
     const genesis = genesisPlanner(runtime, decider, () => this.keys.key());
     const isAway = (peer: PeerId): boolean => runtime.isGone(peer);
-    const planners = cephPlanners(plannerOptions, {
+    // A Ceph command cannot be fenced, so it must end well before another may hold the lease.
+    const callMs = (): number => Math.min(longestCallMs, Math.max(shortestCallMs, lease.remaining() / 2));
+    const holder: HolderContext = {
+      etcd: async () => (await client.memberList()).flatMap((member) => handleOf(member) ?? []),
+      key: () => this.keys.key(),
+      callMs,
       self: runtime.self,
       members: () => plannedMembers(runtime),
       isAway,
@@ -113,24 +109,20 @@ export class VoterControl {
       services: () => runtime.document.view().services,
       zones: () => zonesOf(runtime),
       estimate: (change, call) => {
-        const { commands } = deps.cephNode;
-        if (commands === null) throw new MicrocephError("NOT_INITIALIZED", "Ceph is not bootstrapped yet");
         const { paths, run } = deps.cephNode.deps;
-        return estimateMoves({ ceph: commands, run, folder: paths.run }, change, call);
+        return estimateMoves({ ceph: commandsOf(runtime), run, folder: paths.run }, change, call);
       },
       later,
       handOver: () => lease.resign(),
       explain: (subject, reasons) => this.#explain(subject, reasons),
       now: deps.steadyNow,
-    });
-    // A Ceph command cannot be fenced, so it must end well before another may hold the lease.
-    const callMs = (): number => Math.min(longestCallMs, Math.max(shortestCallMs, lease.remaining() / 2));
+    };
     const current = (id: EntryId): Entry => {
       const entry = journal.entry(id);
       if (!entry) throw new MicrocephError("NOT_FOUND", `no journal entry ${id}`);
       return entry;
     };
-    const executors = cephExecutors({
+    const acting: ExecutorDeps = {
       ceph: () => deps.cephNode.commands,
       secrets: () => this.#secrets(),
       access: async (signal) => {
@@ -193,15 +185,9 @@ export class VoterControl {
       isAway,
       isConnected: (peer) => peer === runtime.self || mesh.connectionCount(peer) > 0,
       callMs,
-    });
-    const holder: HolderContext = {
-      etcd: async () => (await client.memberList()).flatMap((member) => handleOf(member) ?? []),
-      explain: (subject, reasons) => this.#explain(subject, reasons),
-      key: () => this.keys.key(),
-      later,
-      callMs,
     };
     const features = deps.decisions.map((decisions) => decisions(runtime, holder));
+    const registered = features.flatMap(({ executors = [] }) => executors);
     const controller: Controller = new Controller(
       {
         idleMs: 5_000,
@@ -230,11 +216,10 @@ export class VoterControl {
           keyReplacement: keyReplacementPlanner(runtime),
           standDown: standDownPlanner(runtime, () => lease.resign()),
           ...Object.fromEntries(features.flatMap(({ planners }) => Object.entries(planners))),
-          ...planners,
+          ...cephPlanners({ daemonLimit }, holder),
         },
         executors: {
-          ...executors,
-          ...Object.fromEntries(features.flatMap(({ executors = {} }) => Object.entries(executors))),
+          ...cephExecutors(acting, registered),
           [recoveredKind]: recoveryExecutor,
           [kinds.takeOver]: judgementExecutor,
           [expelKind]: judgementExecutor,

@@ -6,12 +6,13 @@ import { cephPlanners } from "../../../src/control/ceph-planner.ts";
 import { Controller, type Planner } from "../../../src/control/controller.ts";
 import { kinds, laneWithout } from "../../../src/control/decisions.ts";
 import { done } from "../../../src/control/done.ts";
-import type { CephSecrets } from "../../../src/control/executor-deps.ts";
+import type { CephSecrets, ExecutorDeps } from "../../../src/control/executor-deps.ts";
 import { cephExecutors } from "../../../src/control/executors.ts";
 import { foundKind } from "../../../src/control/origin.ts";
 import { removalPlanner } from "../../../src/control/osd-removal.ts";
-import type { PlannedMember } from "../../../src/control/planner-deps.ts";
+import type { PlannedMember, PlannerDeps } from "../../../src/control/planner-deps.ts";
 import { MicrocephError } from "../../../src/errors/microceph-error.ts";
+import { crushPlanner } from "../../../src/features/failure-domain/planner.ts";
 import { Departures } from "../../../src/features/members/departures.ts";
 import { networksPlanner } from "../../../src/features/networks/planner.ts";
 import { monitorRebuildPlanner } from "../../../src/features/recovery/monitor-rebuild.ts";
@@ -34,6 +35,7 @@ import {
   silent,
   simulatedCluster,
 } from "../../support/simulated-voter.ts";
+import { registeredExecutors } from "../../unit/control/registered.ts";
 import type { SharedSpecs } from "./crash-runtime.ts";
 
 export const fsid = "00000000-1111-2222-3333-444444444444";
@@ -105,7 +107,7 @@ export function sitDown(parts: VoterParts): Seat {
   const networks = () => networksOf(copy.entries()) ?? { publicNetwork: null, clusterNetwork: null };
   const commands = () => (isBootstrapped() ? node.commands : null);
 
-  const executors = cephExecutors({
+  const acting: ExecutorDeps = {
     ceph: () => node.commands,
     secrets,
     access: async () => {
@@ -140,7 +142,7 @@ export function sitDown(parts: VoterParts): Seat {
     current,
     addressesOf: parts.addresses,
     adopt: async (access) => node.configure(access),
-  });
+  };
 
   const found: Planner = async () => {
     if (copy.entries().length > 0) return [];
@@ -165,6 +167,35 @@ export function sitDown(parts: VoterParts): Seat {
     callMs: () => 1000,
   });
   let again: NodeJS.Timeout | undefined;
+  const planning: PlannerDeps = {
+    self: voter.peer,
+    members,
+    isAway,
+    voters: async () => members().flatMap(({ handle, peer }) => (etcd.has(handle) ? [peer] : [])),
+    monitorsLost: () => [],
+    lostForGood: () => new Set(),
+    networks: () => ({
+      ...networks(),
+      own: parts.addresses(voter.peer).map((address) => address.replace(/\d+$/, "0/24")),
+    }),
+    addressIn,
+    entries: () => copy.entries(),
+    ceph: commands,
+    cephChanges: () => 0,
+    removals: () => ({}),
+    setting: () => undefined,
+    services: () => ({}),
+    later: (ms) => {
+      clearTimeout(again);
+      again = setTimeout(() => controller.wake(), ms / haste).unref();
+    },
+    zones: () => ({ members: new Map(), former: new Set() }),
+    estimate: async () => ({ copies: 0, bytes: 0, pools: [] }),
+    handOver: () => undefined,
+    explain: () => undefined,
+    now: () => performance.now() * haste,
+  };
+  const atOnce = { settleMs: 0, crushPauseMs: 0, unusedPauseMs: 0, quietMs: 0, freeMoveBytes: 0 };
   const controller: Controller = new Controller(
     { idleMs: 20, retryMs: { first: 5, longest: 20 }, repeatMs: { first: 50, longest: 500 } },
     {
@@ -187,40 +218,11 @@ export function sitDown(parts: VoterParts): Seat {
           explain: () => undefined,
           later: () => undefined,
         }),
-        ...cephPlanners(
-          { daemonLimit: 3, settleMs: 0, crushPauseMs: 0, unusedPauseMs: 0, quietMs: 0, freeMoveBytes: 0 },
-          {
-            self: voter.peer,
-            members,
-            isAway,
-            voters: async () => members().flatMap(({ handle, peer }) => (etcd.has(handle) ? [peer] : [])),
-            monitorsLost: () => [],
-            lostForGood: () => new Set(),
-            networks: () => ({
-              ...networks(),
-              own: parts.addresses(voter.peer).map((address) => address.replace(/\d+$/, "0/24")),
-            }),
-            addressIn,
-            entries: () => copy.entries(),
-            ceph: commands,
-            cephChanges: () => 0,
-            removals: () => ({}),
-            setting: () => undefined,
-            services: () => ({}),
-            later: (ms) => {
-              clearTimeout(again);
-              again = setTimeout(() => controller.wake(), ms / haste).unref();
-            },
-            zones: () => ({ members: new Map(), former: new Set() }),
-            estimate: async () => ({ copies: 0, bytes: 0, pools: [] }),
-            handOver: () => undefined,
-            explain: () => undefined,
-            now: () => performance.now() * haste,
-          },
-        ),
+        crush: crushPlanner(atOnce, planning),
+        ...cephPlanners({ daemonLimit: 3 }, planning),
       },
       executors: {
-        ...executors,
+        ...cephExecutors(acting, registeredExecutors),
         [removeKind]: departures.executor,
         [foundKind]: async ({ reason }) => done(reason),
       },

@@ -8,22 +8,18 @@ import type { Proposal } from "../../../src/control/controller.ts";
 import type { CrushChange } from "../../../src/control/crush-estimate.ts";
 import { isCephsOwn, liveOsds } from "../../../src/control/crush-facts.ts";
 import { kinds } from "../../../src/control/decisions.ts";
+import type { PlannerDeps } from "../../../src/control/planner-deps.ts";
 import { MicrocephError } from "../../../src/errors/microceph-error.ts";
+import { crushOptions } from "../../../src/features/failure-domain/planner.ts";
 import { entryId, handle, osdId, type PeerId, peerId } from "../../../src/ids/ids.ts";
 import type { Json } from "../../../src/ids/json.ts";
 import type { OsdRemoval } from "../../../src/state/document/cluster-document.ts";
 import type { Entry } from "../../../src/state/journal/types.ts";
+import { registeredPlanners } from "./registered.ts";
 
 const peer = (n: number): PeerId => peerId(`12D3KooW${"abcdefgh".charAt(n).repeat(44)}`);
 const gib = 2 ** 20;
-const options = {
-  daemonLimit: 3,
-  settleMs: 5_000,
-  crushPauseMs: 2_500,
-  unusedPauseMs: 250,
-  quietMs: 60_000,
-  freeMoveBytes: 10 * 2 ** 30,
-};
+const options = { daemonLimit: 3, ...crushOptions };
 let cephChanges = 0;
 
 let nodes: number;
@@ -172,7 +168,7 @@ let services: Readonly<Record<string, Json>> = {};
 let removals: Readonly<Record<string, OsdRemoval>> = {};
 
 function planners() {
-  return cephPlanners(options, {
+  const deps: PlannerDeps = {
     isAway: () => false,
     self: peer(0),
     members: () =>
@@ -213,7 +209,8 @@ function planners() {
     handOver: () => undefined,
     explain: (subject, why) => void reasons.set(subject, why),
     now: () => now,
-  });
+  };
+  return { ...cephPlanners(options, deps), ...registeredPlanners(deps) };
 }
 
 async function plan(

@@ -9,6 +9,7 @@ import { MicrocephError } from "../../../src/errors/microceph-error.ts";
 import { entryId, fsid, handle, osdId, type PeerId, peerId } from "../../../src/ids/ids.ts";
 import type { Json } from "../../../src/ids/json.ts";
 import type { Entry } from "../../../src/state/journal/types.ts";
+import { registeredExecutors } from "./registered.ts";
 
 const agent: PeerId = peerId(`12D3KooW${"a".repeat(44)}`);
 const cluster = fsid("00000000-1111-2222-3333-444444444444");
@@ -156,7 +157,7 @@ function run(kind: string, body: Json, change: Partial<Entry> = {}): Promise<Out
     ...{ openedAt: "", closedAt: null, openedNumber: number },
     ...change,
   };
-  const executor = cephExecutors(deps)[kind];
+  const executor = cephExecutors(deps, registeredExecutors)[kind];
   if (!executor) throw new Error(`no executor of ${kind}`);
   return executor(entry, new AbortController().signal);
 }
@@ -547,4 +548,9 @@ describe("a pool profile", () => {
     expect(await profile(size, minSize)).toMatchObject({ state: "done" });
     expect(calls.filter((call) => call.startsWith("pool"))).toEqual(changes);
   });
+});
+
+it("every kind of decision about Ceph has an executor, but the take-over, which is only recorded", () => {
+  const executors = cephExecutors(deps, registeredExecutors);
+  expect(Object.values(kinds).filter((kind) => !(kind in executors))).toEqual([kinds.takeOver]);
 });

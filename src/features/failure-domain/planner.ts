@@ -1,16 +1,16 @@
-import type { CallOptions } from "../ceph/command/commands.ts";
-import { cephsTries, triesNeeded } from "../ceph/plan/choose-tries.ts";
-import { allowedBytes, crushSettings, parseDomainSpec } from "../ceph/plan/crush-spec.ts";
-import { isNarrower, planFailureDomain } from "../ceph/plan/failure-domain.ts";
-import { fullSize, minSizeFor, planPoolProfile } from "../ceph/plan/pool-profile.ts";
-import { planTopology } from "../ceph/plan/topology.ts";
-import type { Json } from "../ids/json.ts";
-import type { Entry } from "../state/journal/types.ts";
-import type { Planner, Proposal } from "./controller.ts";
-import type { CrushChange } from "./crush-estimate.ts";
-import { type CrushState, isCephsOwn, readCrush, stayingOsds } from "./crush-facts.ts";
-import { kinds, poolProfileBody } from "./decisions.ts";
-import type { PlannerDeps, PlannerOptions } from "./planner-deps.ts";
+import type { CallOptions } from "../../ceph/command/commands.ts";
+import { cephsTries, triesNeeded } from "../../ceph/plan/choose-tries.ts";
+import { allowedBytes, crushSettings, parseDomainSpec } from "../../ceph/plan/crush-spec.ts";
+import { isNarrower, planFailureDomain } from "../../ceph/plan/failure-domain.ts";
+import { fullSize, minSizeFor, planPoolProfile } from "../../ceph/plan/pool-profile.ts";
+import { planTopology } from "../../ceph/plan/topology.ts";
+import type { Planner, Proposal } from "../../control/controller.ts";
+import type { CrushChange } from "../../control/crush-estimate.ts";
+import { type CrushState, isCephsOwn, readCrush, stayingOsds } from "../../control/crush-facts.ts";
+import { kinds, poolProfileBody } from "../../control/decisions.ts";
+import type { PlannerDeps } from "../../control/planner-deps.ts";
+import type { Json } from "../../ids/json.ts";
+import type { Entry } from "../../state/journal/types.ts";
 
 /** How long a value has been what it is. */
 class Steady {
@@ -31,10 +31,22 @@ class Steady {
   }
 }
 
+export const crushOptions = {
+  /** Milliseconds for which OSDs and hosts must have been the same before rules or profiles follow them. */
+  settleMs: 5_000,
+  /** Milliseconds between two looks at OSDs and pools. */
+  crushPauseMs: 2_500,
+  /** The same while no pool is used and something has changed: a cluster that is being built. */
+  unusedPauseMs: 250,
+  /** Milliseconds until OSDs and pools are looked at again although nothing told that they changed. */
+  quietMs: 60_000,
+  /** Bytes that a change of the CRUSH map may move without consent. */
+  freeMoveBytes: 10 * 2 ** 30,
+};
 const callMs = 10_000;
 
 /** Where hosts lie, over what copies are spread, and how many there are: one decision at a time. */
-export function crushPlanner(options: PlannerOptions, deps: PlannerDeps): Planner {
+export function crushPlanner(options: typeof crushOptions, deps: PlannerDeps): Planner {
   const steadyHosts = new Steady();
   const steadyOsds = new Steady();
   const steadyTree = new Steady();

@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import type { CephCommands, CrushBucket } from "../../../src/ceph/command/commands.ts";
-import { crushExecutors } from "../../../src/control/crush-executors.ts";
-import { kinds } from "../../../src/control/decisions.ts";
-import { MicrocephError } from "../../../src/errors/microceph-error.ts";
-import type { Json } from "../../../src/ids/json.ts";
-import type { Entry } from "../../../src/state/journal/types.ts";
+import type { CephCommands, CrushBucket } from "../../../../src/ceph/command/commands.ts";
+import { kinds } from "../../../../src/control/decisions.ts";
+import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
+import { crushExecutors } from "../../../../src/features/failure-domain/executors.ts";
+import type { Json } from "../../../../src/ids/json.ts";
+import type { Entry } from "../../../../src/state/journal/types.ts";
 
 let buckets: CrushBucket[];
 let commands: string[];

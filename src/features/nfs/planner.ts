@@ -1,12 +1,12 @@
-import { listens } from "../ceph/daemons/listens.ts";
-import { nfsRanks } from "../ceph/plan/nfs-ranks.ts";
-import type { Handle } from "../ids/ids.ts";
-import type { Json } from "../ids/json.ts";
-import type { NfsIdentity } from "../ids/nfs.ts";
-import type { DecisionNumber } from "../state/journal/types.ts";
-import { nfsIdentities, type PlacedDaemon } from "./placed-daemons.ts";
-import { isNfsFronted, type Spec, specFor } from "./placed-spec.ts";
-import type { PlannedMember, PlannerDeps } from "./planner-deps.ts";
+import { listens } from "../../ceph/daemons/listens.ts";
+import { nfsRanks } from "../../ceph/plan/nfs-ranks.ts";
+import { nfsIdentities, type PlacedDaemon } from "../../control/placed-daemons.ts";
+import { isNfsFronted, type Spec, specFor } from "../../control/placed-spec.ts";
+import type { PlannedMember, PlannerDeps } from "../../control/planner-deps.ts";
+import type { Handle } from "../../ids/ids.ts";
+import type { Json } from "../../ids/json.ts";
+import type { NfsIdentity } from "../../ids/nfs.ts";
+import type { DecisionNumber } from "../../state/journal/types.ts";
 
 const lookMs = 5_000;
 

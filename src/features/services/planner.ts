@@ -1,15 +1,15 @@
-import { type GatewayPlan, planGateways } from "../ceph/plan/gateways.ts";
-import { minSizeFor } from "../ceph/plan/pool-profile.ts";
-import type { Handle } from "../ids/ids.ts";
-import type { Json } from "../ids/json.ts";
-import type { DecisionNumber, Entry } from "../state/journal/types.ts";
-import type { Planner, Proposal } from "./controller.ts";
-import { liveOsds, poolDefault } from "./crush-facts.ts";
-import { daemonBody, kinds } from "./decisions.ts";
-import { nfsParticulars, type Particulars } from "./nfs-planner.ts";
-import { placedDaemons, settingsOf } from "./placed-daemons.ts";
-import { ingressPorts, type PlacedService, type Spec, specFor, specOn } from "./placed-spec.ts";
-import type { PlannerDeps } from "./planner-deps.ts";
+import { type GatewayPlan, planGateways } from "../../ceph/plan/gateways.ts";
+import { minSizeFor } from "../../ceph/plan/pool-profile.ts";
+import type { Planner, Proposal } from "../../control/controller.ts";
+import { liveOsds, poolDefault } from "../../control/crush-facts.ts";
+import { daemonBody, kinds } from "../../control/decisions.ts";
+import { placedDaemons, settingsOf } from "../../control/placed-daemons.ts";
+import { ingressPorts, type PlacedService, type Spec, specFor, specOn } from "../../control/placed-spec.ts";
+import type { PlannerDeps } from "../../control/planner-deps.ts";
+import type { Handle } from "../../ids/ids.ts";
+import type { Json } from "../../ids/json.ts";
+import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
+import { nfsParticulars, type Particulars } from "../nfs/planner.ts";
 
 const callMs = 20_000;
 const lookMs = 5_000;
@@ -21,13 +21,7 @@ const plain: Particulars = {
 };
 
 /** A service where it is wanted: facts from the members and the journal in, proposals out. */
-export function servicePlanner(
-  service: PlacedService,
-  deps: Pick<
-    PlannerDeps,
-    "ceph" | "members" | "entries" | "services" | "later" | "explain" | "addressIn" | "listens"
-  >,
-): Planner {
+export function servicePlanner(service: PlacedService, deps: PlannerDeps): Planner {
   return async (signal) => {
     const ceph = deps.ceph();
     if (ceph === null) return [];

@@ -1,31 +1,28 @@
-import type { CallOptions, CephCommands, OsdTree } from "../ceph/command/commands.ts";
-import { isRefusal } from "../ceph/command/words.ts";
-import { domainOfRule, ourRules } from "../ceph/plan/failure-domain.ts";
-import { minSizeFor } from "../ceph/plan/pool-profile.ts";
-import { isOurRack, ourRoot, type Placement } from "../ceph/plan/topology.ts";
-import type { Executor, Outcome } from "./controller.ts";
-import { isCephsOwn, liveOsds, poolDefault } from "./crush-facts.ts";
-import { chooseTriesBody, failureDomainBody, kinds, poolProfileBody, topologyBody } from "./decisions.ts";
-import { done } from "./done.ts";
-
-export interface CrushExecutorDeps {
-  readonly ceph: () => CephCommands;
-  /** Milliseconds that one Ceph command may take now: under half of what is left of the lease. */
-  readonly callMs: () => number;
-}
+import type { CallOptions, OsdTree } from "../../ceph/command/commands.ts";
+import { isRefusal } from "../../ceph/command/words.ts";
+import { domainOfRule, ourRules } from "../../ceph/plan/failure-domain.ts";
+import { minSizeFor } from "../../ceph/plan/pool-profile.ts";
+import { isOurRack, ourRoot, type Placement } from "../../ceph/plan/topology.ts";
+import type { Executor, Outcome } from "../../control/controller.ts";
+import { isCephsOwn, liveOsds, poolDefault } from "../../control/crush-facts.ts";
+import {
+  chooseTriesBody,
+  failureDomainBody,
+  kinds,
+  poolProfileBody,
+  topologyBody,
+} from "../../control/decisions.ts";
+import { done } from "../../control/done.ts";
+import { type ExecutorDeps, type ExecutorTools, withinLease } from "../../control/executor-deps.ts";
 
 /** Carries out decisions about rules, copies and the tree: each step re-reads what it changes. */
-export function crushExecutors({ ceph, callMs }: CrushExecutorDeps): Record<string, Executor> {
-  const callOf = (signal: AbortSignal): CallOptions => ({
-    get deadlineMs(): number {
-      return callMs();
-    },
-    signal,
-  });
-
+export function crushExecutors({
+  ceph,
+  callMs,
+}: Pick<ExecutorTools, "ceph"> & Pick<ExecutorDeps, "callMs">): Record<string, Executor> {
   const failureDomain: Executor = async (entry, signal) => {
     const { from, to, pools: followers } = failureDomainBody.parse(entry.body);
-    const call = callOf(signal);
+    const call = withinLease(callMs, signal);
     const rule = await ceph().createReplicatedRule(ourRules[to], to, call);
     const rules = await ceph().crushRules(call);
     const before = rules.find((candidate) => candidate.name === ourRules[from])?.id;
@@ -50,7 +47,7 @@ export function crushExecutors({ ceph, callMs }: CrushExecutorDeps): Record<stri
 
   const poolProfile: Executor = async (entry, signal) => {
     const { size, minSize, only, most = Number.POSITIVE_INFINITY } = poolProfileBody.parse(entry.body);
-    const call = callOf(signal);
+    const call = withinLease(callMs, signal);
     if (only !== undefined) {
       for (const pool of await ceph().pools(call)) {
         if (!only.includes(pool.name) || pool.size > size) continue;
@@ -82,7 +79,7 @@ export function crushExecutors({ ceph, callMs }: CrushExecutorDeps): Record<stri
 
   const topology: Executor = async (entry, signal) => {
     const body = topologyBody.parse(entry.body);
-    const call = callOf(signal);
+    const call = withinLease(callMs, signal);
     const tree = await ceph().osdTree(call);
     return body.op === "remove" ? removeBucket(body.bucket, tree, call) : placeHosts(body.places, tree, call);
   };

@@ -1,0 +1,17 @@
+import type { Planner } from "../../../src/control/controller.ts";
+import type { PlannerDeps } from "../../../src/control/planner-deps.ts";
+import { features } from "../../../src/features/features.ts";
+import type { HolderContext, MemberContext } from "../../../src/node/member/member-context.ts";
+
+/** Without a member: those that need one cannot be run. */
+const decisionsWith = (deps: Partial<PlannerDeps>) =>
+  features.flatMap(({ decisions }) => decisions?.({} as MemberContext, deps as HolderContext) ?? []);
+
+export const registeredExecutors = decisionsWith({}).flatMap(({ executors = [] }) => executors);
+
+/** Those that need no member. */
+export function registeredPlanners(deps: PlannerDeps): Record<string, Planner> {
+  const all = decisionsWith(deps).flatMap(({ planners }) => Object.entries(planners));
+  const names = ["gateways", "ingress", "nfs", "mirrors", "fileMirrors", "crush"];
+  return Object.fromEntries(all.filter(([name]) => names.includes(name)));
+}
