@@ -1,6 +1,8 @@
 import { isUtf8 } from "node:buffer";
 import { readFile } from "node:fs/promises";
+import { resolve } from "node:path";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import { isPkcs12 } from "../../files/pkcs12.ts";
 import { unlocked } from "./unlock.ts";
 
 export interface CertificateOptions {
@@ -22,12 +24,15 @@ export async function pairOf({
   sslCertificate,
   sslPrivateKey,
 }: CertificateOptions): Promise<{ ssl_certificate?: string; ssl_private_key?: string }> {
+  // One PKCS#12 file may be both: its passphrase is asked for once.
+  const opened = new Map<string, Buffer>();
   const read = async (text: string, part: "certificate" | "key"): Promise<string> => {
     if (text.includes("-----BEGIN") || !/^\.{0,2}\/|^[^\n]*\.[^\n]*$/.test(text)) return text;
     const saved = await readFile(text).catch(() => {
       throw new MicrocephError("USAGE", `${text} cannot be read`);
     });
-    const bytes = unlocked(saved, part);
+    const bytes = opened.get(resolve(text)) ?? unlocked(saved, part);
+    if (isPkcs12(saved)) opened.set(resolve(text), bytes);
     return isUtf8(bytes) && !bytes.includes(0) ? bytes.toString("utf8") : bytes.toString("base64");
   };
   return {

@@ -46,3 +46,9 @@ it("names the cause where the passphrase is wrong or missing", async () => {
   await expect(given("s3.crt", "locked.key", "wrong")).rejects.toThrow("has a passphrase");
   await expect(given("locked.pfx", "locked.pfx")).rejects.toThrow("PKCS#12");
 });
+
+it("opens a file that holds both once, and so asks once for its passphrase", async () => {
+  using openssl = vi.spyOn(process.getBuiltinModule("node:child_process"), "spawnSync");
+  await given("locked.pfx", "locked.pfx", "secret");
+  expect(openssl).toHaveBeenCalledOnce();
+});
