@@ -2,6 +2,7 @@ import { Command, CommanderError, Option } from "commander";
 import { type ExitCode, isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
 import { loadCommands } from "../features/commands.ts";
 import { installedVersions } from "../version/installed.ts";
+import type { CliCommand } from "./command.ts";
 import { candidates } from "./completion.ts";
 import { completionCommand } from "./completion-command.ts";
 import { reportFailure } from "./failure.ts";
@@ -38,8 +39,7 @@ export async function buildProgram(io: CliIo, args: readonly string[] = []): Pro
   const word = commandWord(program, args);
   const commands = [...(await loadCommands(word)), completionCommand];
   const named = commands.filter(({ path }) => path.split(" ", 1)[0] === word);
-  for (const one of named.length > 0 ? named : commands)
-    one.describe(one.path.split(" ").reduce(below, program), io);
+  attach(program, named.length > 0 ? named : commands, io);
   for (const command of [program, ...program.commands]) {
     sortForHelp(command);
     if (command.commands.length > 0) command.usage("[options] COMMAND");
@@ -47,11 +47,16 @@ export async function buildProgram(io: CliIo, args: readonly string[] = []): Pro
   return program;
 }
 
-/** The command of this word; whoever names it first makes it. */
-function below(parent: Command, word: string): Command {
-  const isDefault = word.startsWith("[");
-  const name = isDefault ? word.slice(1, -1) : word;
-  return parent.commands.find((one) => one.name() === name) ?? parent.command(name, { isDefault });
+/** Whoever names a group first makes it. */
+function attach(program: Command, commands: readonly CliCommand[], io: CliIo): void {
+  const made = new Map([["", program]]);
+  const at = (path: string): Command => {
+    const [, group = "", bracket, name = ""] = /^(?:(.*) )?(\[)?([\w-]+)/.exec(path) ?? [];
+    const found = made.get(path) ?? at(group).command(name, { isDefault: bracket !== undefined });
+    made.set(path, found);
+    return found;
+  };
+  for (const one of commands) one.describe(at(one.path), io);
 }
 
 /** The word at which commander will look for a command: the first that is neither an option nor an option's value. */

@@ -114,7 +114,7 @@ describe("the manual", () => {
     expect(shown.length).toBeGreaterThan(0);
     for (const args of shown)
       await expect(
-        Promise.try(parse, args).then(() => "read"),
+        Promise.try((): unknown => parse(args)).then(() => "read"),
         args.join(" "),
       ).resolves.toBe("read");
   });
