@@ -67,9 +67,17 @@ labSuite("programs that were written for MicroCeph", () => {
     });
     const own = (name: string) => ({ name, address: `${ip[name]}:7443` });
     const config = { PublicNet: subnet, ClusterNet: subnet };
-    await cloud("n1", "POST /core/control", { ...own("n1"), bootstrap: true, join_token: "", config });
+    // In a network for management, which Ceph does not use.
+    await type("n1", "ip address add 198.51.100.1/24 dev eth0");
+    await cloud("n1", "POST /core/control", {
+      name: "n1",
+      address: "198.51.100.1:7443",
+      bootstrap: true,
+      join_token: "",
+      config,
+    });
     await soon(() => cloud("n1", "GET /core/1.0/cluster")).toMatchObject([
-      { name: "n1", address: `${ip.n1}:7444` },
+      { name: "n1", address: "198.51.100.1:7444" },
     ]);
     const join_token = await cloud("n1", "POST /core/control/tokens", { name: "n2", expire_after: 3.6e12 });
     await cloud("n2", "POST /core/control", { ...own("n2"), bootstrap: false, join_token, config: null });
@@ -113,9 +121,8 @@ labSuite("programs that were written for MicroCeph", () => {
       "Unable to initialize cluster: Database is online",
     );
     // Not the address that the host would take by itself.
-    const link = await type("n3", `ip -o address show to ${ip.n3} | cut -d' ' -f2`);
     ip.n3 = `${ip.n3}`.replace(/\d+$/, "203");
-    await type("n3", `ip address add ${ip.n3}/24 dev ${link}`);
+    await type("n3", `ip address add ${ip.n3}/24 dev eth0`);
     await type("n2", "microceph cluster add n3");
     await soon(() => type("n1", "microceph cluster token list")).toContain("n3");
     const token = await type("n1", "microceph cluster add n3");
@@ -309,10 +316,7 @@ print(len(ask("quorum_status")["quorum_names"]), user[0]["entity"])`;
     await cluster.removed("n3");
     const join_token = await cloud("n1", "POST /core/control/tokens", { name: "n3", expire_after: 3.6e12 });
     // In a network for management, which Ceph does not use.
-    await type(
-      "n3",
-      "ip address add 192.0.2.3/24 dev $(ip -o -4 address show scope global | awk '{ print $2; exit }')",
-    );
+    await type("n3", "ip address add 192.0.2.3/24 dev eth0");
     await cloud("n3", "POST /core/control", { name: "n3", address: "192.0.2.3:7443", join_token });
     await soon(() => cloud("n1", "GET /core/1.0/cluster")).toContainEqual(
       expect.objectContaining({ name: "n3", address: "192.0.2.3:7444", status: "ONLINE" }),

@@ -126,8 +126,10 @@ function found(daemon: NodeContext, request: BootstrapRequest, ofCeph: Record<st
   if (membership.lifecycle.state !== "fresh") {
     throw new MicrocephError("ALREADY_INITIALIZED", "Unable to initialize cluster: is claimed already");
   }
-  const monIp = request.monIp ?? request.microcephIp;
-  const publicNetwork = request.publicNetwork ?? networkOf(daemon, monIp);
+  const named = request.monIp ?? request.microcephIp;
+  const publicNetwork = request.publicNetwork ?? networkOf(daemon, named);
+  // The node's address may be in a network for management, which clients do not reach.
+  const monIp = named && publicNetwork && addressIn([named], publicNetwork) === null ? undefined : named;
   // On disk before the founding, which a crash may leave to the next run.
   store.put(foundingRequestKey, {
     monIp: monIp === undefined ? null : canonicalAddress(monIp),
