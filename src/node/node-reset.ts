@@ -45,7 +45,9 @@ export async function checkReset(
   const osds = await listLocalOsds({ paths: cephPaths(daemon.settings.stateDir) });
   if (osds.length > 0 && !keepDisks) {
     const names = osds.map(({ osd }) => `osd.${osd}`).join(", ");
-    refuse(`this node has ${names}; --keep-disks forgets them here and leaves their data as it is`);
+    refuse(
+      `this node has ${names}; microceph cluster reset --keep-disks forgets them here and leaves their data as it is`,
+    );
   }
 }
 

@@ -37,6 +37,11 @@ export function checkBootstrap(
 /** Throws ALREADY_INITIALIZED. */
 export function checkFresh(daemon: NodeContext): void {
   const { state } = daemon.membership.lifecycle;
+  // Not "Database is online", which the charm takes for success.
+  if (state === "removed") {
+    const text = "this node was removed from its cluster: first microceph cluster reset";
+    throw new MicrocephError("ALREADY_INITIALIZED", text, { data: { state } });
+  }
   if (state !== "fresh") {
     const text = state === "claimed" || state === "founding" ? "is claimed already" : "Database is online";
     throw new MicrocephError("ALREADY_INITIALIZED", `Unable to initialize cluster: ${text}`);

@@ -8,6 +8,7 @@ import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import type { StaticPeer } from "../../node/static-peers.ts";
+import { checkFresh } from "./bootstrap.ts";
 import { lobbiesIn, readToken, type TokenContent } from "./join-tokens.ts";
 import { tokenJoinRequest } from "./token-contract.ts";
 
@@ -31,12 +32,8 @@ export function checkTokenJoin(daemon: NodeContext, { token, microcephIp }: Toke
   }
   const { state } = daemon.membership.lifecycle;
   if (state === "fresh" || state === "claimed" || state === "founding") return;
-  if (state === "removed") {
-    const text = "this node was removed from its cluster: first microceph cluster reset";
-    throw new MicrocephError("ALREADY_INITIALIZED", text, { data: { state } });
-  }
-  if (daemon.cluster !== null && isMemberBy(content, daemon.cluster)) return;
-  throw new MicrocephError("ALREADY_INITIALIZED", "Unable to initialize cluster: Database is online");
+  if (state !== "removed" && daemon.cluster !== null && isMemberBy(content, daemon.cluster)) return;
+  checkFresh(daemon);
 }
 
 function isMemberBy({ cluster, name }: TokenContent, runtime: MemberContext): boolean {
