@@ -103,7 +103,7 @@ export function addMicrocluster(app: FastifyInstance, handlers: Handlers, succes
     if (asked.name !== "" && asked.name.toLowerCase() !== server.name.toLowerCase()) {
       throw new MicrocephError("USAGE", `this node is ${server.name}, not ${asked.name}`);
     }
-    if (server.state === "member") {
+    if (asked.bootstrap && server.state === "member") {
       throw new MicrocephError("ALREADY_INITIALIZED", "Unable to initialize cluster: Database is online");
     }
     const settings = bootstrapOf(asked);

@@ -170,8 +170,13 @@ export class CephNode {
   async followClientOptions(options: Readonly<Record<string, string>>): Promise<boolean> {
     if (JSON.stringify(options) === JSON.stringify(this.#clientOptions())) return false;
     this.deps.memory.put(clientKey, { ...options });
-    if (this.#access !== null) await this.#reconfigure((access) => access);
+    await this.rewriteConf();
     return true;
+  }
+
+  /** Write ceph.conf with what this node is now; daemons read it at their next start. */
+  async rewriteConf(): Promise<void> {
+    if (this.#access !== null) await this.#reconfigure((access) => access);
   }
 
   /**
@@ -181,11 +186,11 @@ export class CephNode {
   async whileJoining(start: () => Promise<void>): Promise<void> {
     this.#joining = true;
     try {
-      await this.#reconfigure((access) => access);
+      await this.rewriteConf();
       await start();
     } finally {
       this.#joining = false;
-      await this.#reconfigure((access) => access);
+      await this.rewriteConf();
     }
   }
 

@@ -79,8 +79,13 @@ labSuite("programs that were written for MicroCeph", () => {
     await soon(() => cloud("n1", "GET /core/1.0/cluster")).toMatchObject([
       { name: "n1", address: "198.51.100.1:7444" },
     ]);
+    // By default a cluster takes its neighbours in before anybody asks.
+    await soon(() => type("n1", "microceph mesh approve n2")).toContain("n2");
+    ip.n2 = `${ip.n2}`.replace(/\d+$/, "202");
+    await type("n2", `microceph waitready --timeout 90; ip address add ${ip.n2}/24 dev eth0`);
     const join_token = await cloud("n1", "POST /core/control/tokens", { name: "n2", expire_after: 3.6e12 });
     await cloud("n2", "POST /core/control", { ...own("n2"), bootstrap: false, join_token, config: null });
+    expect(await type("n2", `cat ${snapConf}/ceph.conf`)).toContain(`public addr = ${ip.n2}`);
     const unset = {
       encrypt: false,
       waldev: null,

@@ -103,6 +103,8 @@ async function joinByToken(
   if (availabilityZone !== undefined) {
     cluster.document.setLabels(daemon.identity.peerId, { zone: availabilityZone });
   }
+  // Admitted before it was asked to join, it has told its daemons another address.
+  if (microcephIp !== undefined) await cluster.deps.cephNode.rewriteConf();
   await cluster.upkeep.settleFacts();
   return { cluster: content.cluster, name: content.name };
 }

@@ -52,6 +52,7 @@ const daemon = (): Daemon =>
     },
     cluster: {
       self: "me",
+      deps: { cephNode: { rewriteConf: async () => undefined } },
       upkeep: { settleFacts: async () => undefined },
       options: { cluster: { id: cluster } },
       journal: { members: () => new Map([["me", { handle: "n3", name: "n3" }]]) },
