@@ -207,8 +207,7 @@ function parseEveryBodyAsJson(app: FastifyInstance): void {
   });
   app.addHook("preValidation", async (request) => {
     if (request.method !== "GET" && (request.body === undefined || request.body === null)) request.body = {};
-    const { target } = request.query as Record<string, unknown>;
-    request.body = ownFields(request.method, request.routeOptions.url ?? "", request.body, target);
+    request.body = ownFields(request);
   });
 }
 

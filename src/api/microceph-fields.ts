@@ -1,8 +1,11 @@
+import type { FastifyRequest } from "fastify";
 import { z } from "zod";
 import { MicrocephError } from "../errors/microceph-error.ts";
+import { isMicrocephClient } from "./microceph-replies.ts";
 
 /** What MicroCeph's clients send to have a service run: its settings are JSON in a string. */
 const enabling = z.object({ name: z.string(), payload: z.string() });
+const poolSizing = z.strictObject({ pools: z.array(z.string()), size: z.int() });
 const settings = z.record(z.string(), z.unknown());
 
 /** Of an S3 gateway, as Go writes them. Those of NFS have our names. */
@@ -34,7 +37,17 @@ const fieldsByCall = new Map<string, FieldNames>([
  * A request's body with our fields where MicroCeph's client library sent its own; any other stays as it is. Go sends
  * what nobody set as 0, "" or null. Throws USAGE.
  */
-export function ownFields(method: string, path: string, body: unknown, target?: unknown): unknown {
+export function ownFields(request: FastifyRequest): unknown {
+  const { method, body } = request;
+  const path = request.routeOptions.url ?? "";
+  const { target } = request.query as Record<string, unknown>;
+  const sizing =
+    path === "/1.0/pools-op" && isMicrocephClient(request) ? poolSizing.safeParse(body).data : undefined;
+  if (sizing !== undefined) {
+    // Before it removes a member MicroCloud sends how many disks stay.
+    const isCount = sizing.pools.join() === "" && (sizing.size === 0 || sizing.size > 10);
+    return { ...sizing, size: isCount ? 3 : sizing.size, follow_default: true };
+  }
   if (path === "/1.0/certificates/rgw") {
     // `?target=` names the gateway, which takes another certificate over at once.
     const gateway = target === undefined ? {} : { node: target };

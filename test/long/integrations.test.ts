@@ -105,7 +105,18 @@ labSuite("programs that were written for MicroCeph", () => {
     expect(await add("n1", ["/dev/nosuch"])).toMatchObject({ report: [{ report: "Failure" }] });
     await soon(() => cloud("n1", "GET /1.0/disks")).toHaveLength(2);
     await cloud("n1", "GET /1.0/pools?target=n1");
-    await cloud("n1", "PUT /1.0/pools-op?target=n1", { pools: [""], size: 2 });
+    // As it removes members: disks that stay, and the default afterwards.
+    for (const [size, after] of [
+      [6, 2],
+      [12, 3],
+      [0, 3],
+      [2, 2],
+    ]) {
+      await cloud("n1", "PUT /1.0/pools-op?target=n2", { pools: [""], size });
+      expect(await type("n1", "microceph.ceph config get mon osd_pool_default_size"), `${size}`).toBe(
+        `${after}`,
+      );
+    }
     const configs = await cloud("n2", "GET /1.0/configs", {
       key: "",
       value: "",

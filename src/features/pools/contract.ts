@@ -50,6 +50,10 @@ export const replicasRequest = z.strictObject({
     .describe('names; "*": every pool and what new ones get; "" or none: only what new ones get'),
   size: copies,
   confirmed: z.boolean().default(false).describe("confirm a single copy of existing data"),
+  follow_default: z
+    .boolean()
+    .optional()
+    .describe("named pools raise what new ones get, too; that never exceeds three copies and the hosts"),
 });
 
 export const replicasPlan = z.object({

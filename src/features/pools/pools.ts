@@ -2,8 +2,8 @@ import { z } from "zod";
 import type { Shape } from "../../api/contract/shape.ts";
 import type { CallOptions, CephCommands, Pool } from "../../ceph/command/commands.ts";
 import { whileRefused } from "../../ceph/command/while-refused.ts";
-import { minSizeFor } from "../../ceph/plan/pool-profile.ts";
-import { isCephsOwn, liveOsds } from "../../control/crush-facts.ts";
+import { fullSize, minSizeFor } from "../../ceph/plan/pool-profile.ts";
+import { isCephsOwn, liveOsds, poolDefault } from "../../control/crush-facts.ts";
 import { specFor } from "../../control/placed-spec.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { defineJob } from "../../node/define-job.ts";
@@ -215,7 +215,7 @@ export async function deletePools(
 /** What another number of copies means: changes nothing. Throws NOT_FOUND, USAGE. */
 export async function planReplicas(
   cluster: MemberContext,
-  asked: Pick<Shape<typeof replicasRequest>, "pools" | "size">,
+  asked: Pick<Shape<typeof replicasRequest>, "pools" | "size" | "follow_default">,
   signal: AbortSignal,
 ): Promise<ReplicasPlan> {
   const ceph = commandsOf(cluster);
@@ -248,12 +248,21 @@ export async function planReplicas(
   };
   const rows = chosen.map(row);
   const live = liveOsds(tree).length;
+  // MicroCloud names pools as it grows; as it shrinks it sends the number of disks, which no new pool could place.
+  const follows = asked.follow_default === true;
+  const isTooWide = follows && !everything && size > Math.max(fullSize, placesOf(liveOsds(tree), "host"));
+  const isRaised =
+    follows && size <= fullSize && size > (await poolDefault(ceph, "osd_pool_default_size", call));
+  const isDefault = !isTooWide && (everything || named.length === 0 || isRaised);
   const warnings = [
+    ...(isTooWide ? [`there are fewer than ${size} hosts: new pools keep their default`] : []),
     ...rows.filter(({ to }) => to === 1).map(({ pool }) => `${pool} would have a single copy`),
-    ...(rows.length === 0 && live < size ? [`there are ${live} OSDs: new pools would wait for ${size}`] : []),
+    ...(isDefault && rows.length === 0 && live < size
+      ? [`there are ${live} OSDs: new pools would wait for ${size}`]
+      : []),
   ];
   return {
-    ...{ size, min_size: minSizeFor(size), default: everything || named.length === 0, pools: rows, warnings },
+    ...{ size, min_size: minSizeFor(size), default: isDefault, pools: rows, warnings },
   };
 }
 
