@@ -242,6 +242,21 @@ print(len(ask("quorum_status")["quorum_names"]), user[0]["entity"])`;
     }
   });
 
+  it("each unit brings its gateway's certificate, and takes it along", async () => {
+    const enable = `cd ${snapCommon}; openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=$(hostname) -keyout k -out c
+      microceph enable rgw --ssl-certificate "$(base64 -w0 c)" --ssl-private-key "$(base64 -w0 k)"`;
+    const shown = (): Promise<string> =>
+      type(
+        "n3",
+        `for ip in ${ip.n1} ${ip.n2}; do openssl s_client -connect $ip:443 </dev/null | sed -n 's/^subject=CN *= *//p'; done`,
+      );
+    for (const node of ["n1", "n2"]) await type(node, enable);
+    expect(await shown()).toBe("n1\nn2");
+    await type("n2", "microceph disable rgw; microceph enable rgw");
+    expect(await shown()).toBe("n1\nn1");
+    await type("n2", "microceph disable rgw --all");
+  });
+
   it("the charm has an NFS cluster for each application", async () => {
     const gateways = [
       ["n1", "manila"],

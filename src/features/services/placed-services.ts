@@ -80,15 +80,25 @@ async function gatewaysOn(
   if (port === tlsPort && (pair !== null || before.tls !== undefined)) {
     throw new MicrocephError("USAGE", `port ${port} cannot be with and without TLS`);
   }
-  const digest = pair === null ? before.tls?.certificate : await keep(daemon, pair, signal);
-  const certificates = pair === null ? before.certificates : undefined;
+  const given = pair === null ? undefined : await keep(daemon, pair, signal);
+  const hosts = hostsOf(cluster, "rgw");
+  const added = targets.filter((peer) => !hosts.includes(peer));
+  // A gateway that is added brings its own certificate; given to those that are there, it is everyone's.
+  const isOwn =
+    before.tls !== undefined && hosts.length > 0 && added.length >= Math.max(1, asked.targets.length);
+  const digest = given === undefined || isOwn ? before.tls?.certificate : given;
+  const own = [...hosts, ...added].flatMap((peer) => {
+    const shown =
+      added.includes(peer) || (given !== undefined && !isOwn) ? given : before.certificates?.[peer];
+    return shown === undefined || shown === digest ? [] : [[peer, shown] as const];
+  });
   return putSpec(cluster, "rgw", {
     port,
     targets: [...targets],
     count: asked.count ?? before.count,
     ...zoneOf(asked.zone, before.zone),
     ...(digest === undefined ? {} : { tls: { port: tlsPort, certificate: digest } }),
-    ...(certificates === undefined ? {} : { certificates }),
+    ...(own.length === 0 ? {} : { certificates: Object.fromEntries(own) }),
   });
 }
 
