@@ -101,7 +101,9 @@ labSuite("programs that were written for MicroCeph", () => {
       expect(await add(node, await lab.disk(node, "2G"))).toMatchObject({ report: [{ report: "Success" }] });
       // Disks that come slowly: Ceph makes its first pool with a single copy.
       await soon(() => type("n1", "microceph.ceph osd pool ls")).toBe(".mgr");
+      await cloud("n1", "PUT /1.0/pools-op?target=n1", { pools: [""], size: 2 });
     }
+    await soon(() => type("n1", "microceph.ceph osd pool get .mgr size")).toBe("size: 2");
     expect(await add("n1", ["/dev/nosuch"])).toMatchObject({ report: [{ report: "Failure" }] });
     await soon(() => cloud("n1", "GET /1.0/disks")).toHaveLength(2);
     await cloud("n1", "GET /1.0/pools?target=n1");
@@ -153,6 +155,8 @@ labSuite("programs that were written for MicroCeph", () => {
     expect(await type("n3", `microceph disk add ${matching} 2>&1`)).toContain("proceeding without WAL");
     expect([await osds("n3"), await osds("n3", "--host-only")]).toEqual([[1, 2, 3], [3]]);
     await cluster.seated("n1", 3);
+    await cloud("n1", "PUT /1.0/pools-op", { pools: [".mgr"], size: 3 });
+    expect(await type("n1", "microceph.ceph config get mon osd_pool_default_size")).toBe("3");
     await type(
       "n1",
       `microceph pool set-rf --size 3 ""; microceph.ceph config set global mon_max_pg_per_osd 400`,

@@ -153,6 +153,8 @@ describe("meta/snap.yaml", () => {
       base: "core24",
     });
     expect(Object.keys(meta.apps as object)).toEqual(Object.keys(project.apps));
+    // The charm looks for `microceph.nfs` among the services.
+    expect(meta.apps).toHaveProperty("nfs.daemon");
     expect(Object.keys(meta.layout as object)).toContain("/usr/lib/aarch64-linux-gnu/ceph");
     expect(JSON.stringify(meta)).not.toContain("CRAFT");
     for (const key of ["parts", "platforms", "adopt-info", "compression"])
