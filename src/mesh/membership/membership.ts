@@ -208,9 +208,10 @@ export class Membership {
     return joined;
   }
 
-  /** Be bound to no cluster any more, as before `join` named one. A claim that was accepted stays. */
+  /** Take `join` back: bound to no cluster, and the window as the settings have it. A claim that was accepted stays. */
   joinAny(): void {
     this.#record.bindTo(null);
+    this.#openedAt = null;
     this.#stepper.wake();
   }
 
