@@ -292,7 +292,7 @@ function checkedHealth({ health, mgr }: CephStatus): CephStatus["health"] {
   const message = "no manager is active yet: the state of the data is not known";
   return {
     status: "HEALTH_WARN",
-    checks: [{ code: "MGR_DOWN", severity: "HEALTH_WARN", message, muted: false }],
+    checks: [{ code: "MGR_DOWN", severity: "HEALTH_WARN", message, count: 1, muted: false }],
   };
 }
 
