@@ -269,6 +269,17 @@ describe("an operator", () => {
     );
   });
 
+  it("has a window that was shut open only until the join is taken back", async () => {
+    const { ask, membership } = rig({ age: 25 * 3_600_000 });
+    membership.join(key.id);
+    membership.joinAny();
+    await ask(fellow, memberClaim());
+    expect(membership.lifecycle.state).toBe("fresh");
+    membership.join(key.id);
+    await ask(fellow, memberClaim());
+    expect(membership.lifecycle.state).toBe("claimed");
+  });
+
   it("joins another cluster: a claim by the wrong one is given back", async () => {
     const { ask, membership, hooks } = rig();
     await ask(fellow, memberClaim());
