@@ -115,6 +115,7 @@ export async function openParts(
     lease.on("holder", () => runtime.quorum.refresh()),
     // Half a TTL without renewal, or a jump of the clock: what was begun must end before the world is re-read.
     lease.on("shaky", () => controller.leaseLost()),
+    lease.on("steady", () => controller.wake()),
     runtime.journal.on("change", () => {
       followVoters().catch((error) => log.warn({ error: messageOf(error) }, "voters' sockets not updated"));
     }),

@@ -31,6 +31,8 @@ export interface LeaseEvents {
   readonly lost: (lease: Lease) => void;
   /** We may still hold it, but what was begun under it must end: see `shaky()`. */
   readonly shaky: (lease: Lease) => void;
+  /** It was shaky, and has been renewed. */
+  readonly steady: (lease: Lease) => void;
   /** Whoever holds it, as far as is known here. */
   readonly holder: (lease: Lease | null) => void;
 }
@@ -58,6 +60,7 @@ export class LeaseKeeper {
     taken: new Set(),
     lost: new Set(),
     shaky: new Set(),
+    steady: new Set(),
     holder: new Set(),
   };
   #stop = new AbortController();
@@ -263,6 +266,7 @@ export class LeaseKeeper {
       const { ttlSeconds } = await this.#deps.etcd.leaseKeepAlive(lease.leaseId, { deadlineMs, signal });
       if (ttlSeconds <= 0) return "gone";
       this.#own = { lease, renewal: { ...sending, ttlMs: ttlSeconds * 1000 }, shakySaid: false };
+      if (own.shakySaid) this.#emit("steady", lease);
       return "renewed";
     } catch (error) {
       if (isMicrocephError(error, "NOT_FOUND")) return "gone";

@@ -57,11 +57,12 @@ describe("LeaseKeeper", () => {
     a.lease.start();
     await voters.pass(3000);
     expect(a.lease.shaky()).toBe(false);
+    a.lease.on("steady", () => a.events.push(`steady, shaky: ${a.lease.shaky()}`));
     a.wallAheadMs = 3_600_000;
     expect(a.lease.shaky()).toBe(true);
     const before = a.renewals.length;
     await voters.pass(1100);
-    expect(a.events).toEqual(["taken 0", "shaky 4"]);
+    expect(a.events).toEqual(["taken 0", "shaky 4", "steady, shaky: false"]);
     expect(a.renewals.length).toBe(before + 1);
     expect(a.lease.shaky()).toBe(false);
   });
