@@ -19,8 +19,8 @@ const repeatMs = 5_000;
 const forgetMs = 20_000;
 
 /**
- * Who sees whom in the lobby, from all members: told by gossip on every change and now and then, kept in
- * memory only. A lost report costs time, nothing else.
+ * Who sees whom in the lobby, from all members: told by gossip on every change, repeated while somebody is in
+ * sight, kept in memory only. A lost report costs time, nothing else.
  */
 export class LobbyExchange {
   readonly #deps: LobbyExchangeDeps;
@@ -28,13 +28,14 @@ export class LobbyExchange {
   #timer: NodeJS.Timeout | undefined;
   #dropped = 0;
   #told = "";
+  #toldOfNobody = true;
 
   constructor(deps: LobbyExchangeDeps) {
     this.#deps = deps;
   }
 
   start(): void {
-    this.#timer = setInterval(() => this.#tell(), repeatMs);
+    this.#timer = setInterval(() => this.#repeat(), repeatMs);
     this.#timer.unref();
     this.#tell();
   }
@@ -62,7 +63,8 @@ export class LobbyExchange {
       this.#dropped += 1;
       return;
     }
-    this.#received.set(from, { at: this.#deps.now(), neighbours: parsed.data });
+    if (parsed.data.length > 0) this.#received.set(from, { at: this.#deps.now(), neighbours: parsed.data });
+    else if (!this.#received.delete(from)) return;
     this.#deps.onChange();
   }
 
@@ -77,14 +79,24 @@ export class LobbyExchange {
       [this.#deps.self, { at: now, neighbours: this.#deps.own() }],
     ]);
     for (const [peer, report] of this.#received) {
-      if (now - report.at > forgetMs) this.#received.delete(peer);
-      else if (isAlive(peer)) reports.set(peer, report);
+      if (now - report.at <= forgetMs && isAlive(peer)) reports.set(peer, report);
     }
     return reports;
   }
 
+  /** Silence says the same as an empty report, which every member would verify and pass on. */
+  #repeat(): void {
+    const now = this.#deps.now();
+    const expired = [...this.#received].filter(([, { at }]) => now - at > forgetMs);
+    for (const [peer] of expired) this.#received.delete(peer);
+    const tells = !this.#toldOfNobody || this.#deps.own().length > 0;
+    if (tells) this.#tell();
+    if (tells || expired.length > 0) this.#deps.onChange();
+  }
+
   #tell(): void {
     const told = firstThatFit(this.#deps.own(), this.#deps.maxBytes);
+    this.#toldOfNobody = told.length === 0;
     this.#deps.publish(told as unknown as Json).catch(() => undefined);
   }
 }

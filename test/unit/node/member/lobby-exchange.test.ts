@@ -124,7 +124,7 @@ describe("hearing the others", () => {
   });
 
   it("leaves out who is not alive, and has them again when they are", () => {
-    exchange.receive(fellow, []);
+    exchange.receive(fellow, [report(peer(8))] as unknown as Json);
     expect(exchange.reports(() => false).has(fellow)).toBe(false);
     expect(exchange.reports(alive).has(fellow)).toBe(true);
   });
@@ -133,8 +133,34 @@ describe("hearing the others", () => {
     [20_000, true],
     [20_001, false],
   ])("after %i ms of silence a report is known: %s", (ms, known) => {
-    exchange.receive(fellow, []);
+    exchange.receive(fellow, [report(peer(8))] as unknown as Json);
     now += ms;
     expect(exchange.reports(alive).has(fellow)).toBe(known);
+  });
+});
+
+describe("with nobody in sight", () => {
+  it("says so once", () => {
+    exchange.start();
+    own = [];
+    vi.advanceTimersByTime(60_000);
+    expect(published).toEqual([[report(peer(7))], []]);
+    expect(changes).toBe(1);
+  });
+
+  it("takes only the first empty report for a change: older releases repeat it", () => {
+    for (const body of [[report(peer(8))], [], []]) exchange.receive(fellow, body as unknown as Json);
+    expect(changes).toBe(2);
+    expect(exchange.reports(alive).has(fellow)).toBe(false);
+  });
+
+  it("tells of a report that expires, as the empty one may be lost", () => {
+    own = [];
+    exchange.start();
+    exchange.receive(fellow, [report(peer(8))] as unknown as Json);
+    now += 20_001;
+    exchange.reports(alive);
+    vi.advanceTimersByTime(60_000);
+    expect(changes).toBe(2);
   });
 });
