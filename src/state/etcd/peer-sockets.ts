@@ -5,6 +5,7 @@ import type { Duplex } from "node:stream";
 import type { Logger } from "pino";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { Handle, PeerId } from "../../ids/ids.ts";
+import { answerProbe } from "./answer-probe.ts";
 import { checkSocketPath, peerSocketName } from "./etcd-arguments.ts";
 import { joinStreams } from "./join-streams.ts";
 import { RaftSocket } from "./raft-socket.ts";
@@ -116,7 +117,7 @@ export class PeerSockets {
       sockets.add(socket);
       socket.once("close", () => sockets.delete(socket));
       socket.on("error", () => undefined);
-      this.#track(this.#carry(socket, voter));
+      this.#track(this.#carry(socket, voter, sockets));
     });
     await new Promise<void>((resolve, reject) => {
       server.once("error", reject);
@@ -136,12 +137,15 @@ export class PeerSockets {
     await closed;
   }
 
-  async #carry(socket: Socket, voter: Voter): Promise<void> {
+  async #carry(socket: Socket, voter: Voter, siblings: ReadonlySet<Socket>): Promise<void> {
     this.#counters.accepted += 1;
     const gone = new AbortController();
     socket.once("close", () => gone.abort());
     try {
       const signal = AbortSignal.any([gone.signal, this.#stop.signal]);
+      // Raft's streams stay open only while the other etcd writes to them, which is all that a probe would find.
+      const isHeard = [...siblings].some(({ bytesWritten }) => bytesWritten > 0);
+      if (isHeard && (await answerProbe(socket, signal))) return;
       const tunnel = await this.#deps.openTunnel(voter.peer, signal);
       if (socket.destroyed || signal.aborted) {
         tunnel.destroy();

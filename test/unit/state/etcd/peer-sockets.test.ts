@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
@@ -177,4 +178,27 @@ test.for([
     if (isCarried) expect(heard).toBe(line);
     else expect(heard.length).toBeLessThan(5);
   }
+});
+
+test("a probe is answered here only while the other etcd is heard; other requests go there whole", async () => {
+  await sockets.start([n2]);
+  const request = (path: string): string => `GET ${path} HTTP/1.1\r\nHost: n2:0\r\n\r\n`;
+  const carried = async (text: string): Promise<{ here: Socket; there: Socket }> => {
+    const here = dial().end(text);
+    const [there] = (await once(own, "connection")) as [Socket];
+    expect(await readToEnd(there)).toBe(text);
+    return { here, there };
+  };
+  const stream = await carried(request("/raft/stream/message/1"));
+  await carried(request("/raft/probing"));
+  stream.there.write("heartbeat");
+  await once(stream.here, "data");
+  expect(await readToEnd(dial().end(request("/raft/probing")))).toMatch(/^HTTP\/1.1 200 .*"OK":true/s);
+  expect(accepted).toHaveLength(2);
+  await carried(request("/version"));
+  await carried(`POST /raft ${"x".repeat(300_000)}`);
+  await carried("");
+  stream.there.end();
+  await once(stream.here, "close");
+  await carried(request("/raft/probing"));
 });

@@ -1,0 +1,24 @@
+import { once } from "node:events";
+import type { Socket } from "node:net";
+
+const probe = /^GET \/raft\/probing HTTP\/1\.1\r\n(.+\r\n)*\r\n$/;
+const mostProbeBytes = 512;
+
+/**
+ * etcd probes each peer twice in four seconds, over a new connection each time, for its log and metrics alone (rafthttp,
+ * `probing_status.go`). Their tunnels took more packets than Raft's heartbeats.
+ * @returns whether the request on this socket was a probe, and has been answered; any other is left unread
+ */
+export async function answerProbe(socket: Socket, signal: AbortSignal): Promise<boolean> {
+  await once(socket, "readable", { signal });
+  const first = socket.read() as Buffer | null;
+  if (first === null) return false;
+  if (first.length > mostProbeBytes || !probe.test(first.toString("latin1"))) {
+    socket.unshift(first);
+    return false;
+  }
+  const body = JSON.stringify({ OK: true, Now: new Date() });
+  const head = `HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: ${body.length}\r\n\r\n`;
+  socket.write(head + body, () => socket.destroy());
+  return true;
+}
