@@ -7,13 +7,14 @@ export interface EtcdVersion {
   readonly text: string;
 }
 
-/** Heartbeat and election timeout in milliseconds: 100 and 1000 elect a new leader in about 1.2 s. */
+/** Heartbeat and election timeout in milliseconds; etcd wants five heartbeats or more in a timeout. */
 export interface EtcdTimers {
   readonly heartbeatMs: number;
   readonly electionMs: number;
 }
 
-export const defaultTimers: EtcdTimers = { heartbeatMs: 100, electionMs: 1000 };
+/** Each heartbeat wakes the leader's daemon and each follower's twice: they are most of a voter's work at rest. */
+export const defaultTimers: EtcdTimers = { heartbeatMs: 200, electionMs: 1000 };
 
 /** Size of the database, in bytes, above which etcd refuses writes. The journal is small: 2 GiB is etcd's default. */
 const quotaBytes = 2 * 1024 * 1024 * 1024;

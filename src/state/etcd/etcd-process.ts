@@ -201,7 +201,8 @@ export class EtcdProcess {
         // A group of its own: a terminal's Ctrl-C must reach the daemon only, which stops etcd in order.
         detached: true,
         stdio: ["ignore", descriptor, descriptor],
-        env: { PATH: process.env.PATH ?? "", ...unsupportedArchitecture(version) },
+        // With one processor Go wakes no further threads to look for work at each heartbeat.
+        env: { PATH: process.env.PATH ?? "", GOMAXPROCS: "1", ...unsupportedArchitecture(version) },
       }),
     );
     this.#child = child;
