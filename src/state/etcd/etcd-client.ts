@@ -1,4 +1,4 @@
-import { type IncomingMessage, request } from "node:http";
+import { Agent, type IncomingMessage, request } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import {
@@ -43,10 +43,19 @@ const replyLimit = 32 * 1024 * 1024;
 /** Milliseconds before a broken watch is taken up again: first, and longest. */
 const watchPauseMs = { first: 50, longest: 1000 };
 
-/** etcd's v3 JSON gateway on a Unix socket. Each call has its own connection, so none waits behind another. */
+/** Calls that come every few seconds and change nothing: only these use a connection again, which may just have ended. */
+const routine: ReadonlySet<string> = new Set([
+  "kv/range",
+  "lease/keepalive",
+  "cluster/member/list",
+  "maintenance/status",
+]);
+
+/** etcd's v3 JSON gateway on a Unix socket. Calls never share a connection, so none waits behind another. */
 export class EtcdClient implements EtcdApi {
   readonly #socketPath: string;
   readonly #deadlineMs: number;
+  readonly #kept = new Agent({ keepAlive: true, maxFreeSockets: 3 });
 
   constructor(options: EtcdClientOptions) {
     this.#socketPath = options.socketPath;
@@ -159,10 +168,14 @@ export class EtcdClient implements EtcdApi {
     decode: (reply: unknown) => T,
   ): Promise<T> {
     const deadlineMs = options.deadlineMs ?? this.#deadlineMs;
-    const deadline = AbortSignal.timeout(Math.ceil(deadlineMs));
-    const signal = options.signal ? AbortSignal.any([options.signal, deadline]) : deadline;
+    // AbortSignal.timeout would wake the daemon after every call.
+    const ended = new AbortController();
+    const end = (): void => ended.abort();
+    const timer = setTimeout(end, Math.ceil(deadlineMs)).unref();
+    options.signal?.addEventListener("abort", end);
     try {
-      const response = await this.#post(path, body, signal);
+      options.signal?.throwIfAborted();
+      const response = await this.#post(path, body, ended.signal);
       // A stream of one line (keepalive) or a whole reply: both are one JSON text.
       const value = parseReply(await readAll(response, path), path);
       const words = decodeError(value) ?? refusal(response);
@@ -172,12 +185,15 @@ export class EtcdClient implements EtcdApi {
       if (options.signal?.aborted) {
         throw new MicrocephError("CANCELLED", `etcd ${path} was cancelled`, { data: { call: path } });
       }
-      if (deadline.aborted) {
+      if (ended.signal.aborted) {
         throw new MicrocephError("DEADLINE_EXCEEDED", `etcd ${path} did not answer in ${deadlineMs} ms`, {
           data: { call: path, deadlineMs },
         });
       }
       throw error;
+    } finally {
+      clearTimeout(timer);
+      options.signal?.removeEventListener("abort", end);
     }
   }
 
@@ -190,7 +206,7 @@ export class EtcdClient implements EtcdApi {
           socketPath: this.#socketPath,
           path: `/v3/${path}`,
           method: "POST",
-          agent: false,
+          agent: routine.has(path) ? this.#kept : false,
           signal,
           headers: {
             host: "localhost",
