@@ -5,6 +5,7 @@ import { ping } from "@libp2p/ping";
 import { createLibp2p, type Libp2p } from "libp2p";
 import type { Gossip } from "./gossip.ts";
 import { libp2pLogger } from "./libp2p-logger.ts";
+import { noteProtocolsOnce } from "./noted-protocols.ts";
 import type { TcpDoor } from "./tcp-door.ts";
 import { thriftyYamux } from "./thrifty-yamux.ts";
 
@@ -17,8 +18,13 @@ export interface MemberHostOptions {
 }
 
 /** The libp2p host of a member, not started: its parts and their limits. */
-export function createMemberHost({ privateKey, door, gossip, refuses }: MemberHostOptions): Promise<Libp2p> {
-  return createLibp2p({
+export async function createMemberHost({
+  privateKey,
+  door,
+  gossip,
+  refuses,
+}: MemberHostOptions): Promise<Libp2p> {
+  const host = await createLibp2p({
     ...libp2pLogger(),
     start: false,
     privateKey,
@@ -50,4 +56,6 @@ export function createMemberHost({ privateKey, door, gossip, refuses }: MemberHo
     },
     services: { identify: identify(), ping: ping(), pubsub: gossip.factory },
   });
+  noteProtocolsOnce(host.peerStore);
+  return host;
 }

@@ -29,7 +29,9 @@ export class StreamDuplex extends Duplex {
     });
     stream.addEventListener("end", () => this.#onEnd());
     stream.addEventListener("close", ({ error }) => this.#onClose(error));
-    const drained = (): void => queueMicrotask(() => this.#continueWriting());
+    const drained = (): void => {
+      if (this.#waiting !== undefined) queueMicrotask(() => this.#continueWriting());
+    };
     stream.addEventListener("drain", drained);
     stream.addEventListener("idle", drained);
     // Last: it makes the stream deliver what has come already.
