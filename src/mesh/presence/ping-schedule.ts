@@ -5,7 +5,7 @@ const dueAfter = 0.875;
 const pulseLateAfter = 1.15;
 /** Pulses in a row that came in time, after which a link is calm. */
 const calmAfter = 15;
-const calmDueAfter = 10;
+const calmDueAfter = 60;
 
 interface Contact {
   pingedAt: number;
