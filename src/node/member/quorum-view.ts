@@ -32,6 +32,8 @@ export interface QuorumViewDeps {
 }
 
 const lookMs = 1_500;
+/** A voter answers from memory; if it takes longer, all are asked. */
+const confirmMs = 250;
 /** For what no event tells of: an etcd that hangs, or cannot reach the others while their nodes are connected. */
 export const lookEveryMs = 5_000;
 /** An etcd that starts is silent for a moment. */
@@ -48,6 +50,7 @@ export class QuorumView {
   #timer: NodeJS.Timeout | undefined;
   #looking: Promise<void> | null = null;
   #again = false;
+  #turn = 0;
   #stop = new AbortController();
 
   constructor(deps: QuorumViewDeps) {
@@ -56,7 +59,7 @@ export class QuorumView {
 
   start(): void {
     this.#stop = new AbortController();
-    this.#timer = setInterval(() => this.refresh(), lookEveryMs);
+    this.#timer = setInterval(() => this.#begin(true), lookEveryMs);
     this.#timer.unref();
     this.refresh();
   }
@@ -96,8 +99,12 @@ export class QuorumView {
 
   /** Look again now, because something changed; a look that is under way may have begun before that. */
   refresh(): void {
+    this.#begin(false);
+  }
+
+  #begin(isRoutine: boolean): void {
     this.#again = this.#looking !== null;
-    this.#looking ??= this.#look()
+    this.#looking ??= this.#look(isRoutine)
       // A fault of a listener, or of what it was asked of: the next look may do better.
       .catch(() => undefined)
       .finally(() => {
@@ -106,9 +113,10 @@ export class QuorumView {
       });
   }
 
-  async #look(): Promise<void> {
+  async #look(isRoutine: boolean): Promise<void> {
     const within = (): AbortSignal => AbortSignal.any([this.#stop.signal, AbortSignal.timeout(lookMs)]);
-    const own = await this.#lookHere(within());
+    if (isRoutine && (await this.#isConfirmed())) return;
+    const own = await this.#lookHere(within);
     const next = own ?? (await this.#askVoters(within));
     // A learner has no answer of its own yet, and is no voter.
     const counts = this.#deps.isVoter() && this.#deps.voters().includes(this.#deps.self);
@@ -121,11 +129,24 @@ export class QuorumView {
     }
   }
 
+  /** While all is well a member without a vote asks the voters in turn, and all of them only when one disagrees. */
+  async #isConfirmed(): Promise<boolean> {
+    const { isVoter, voters, isLinked, isReachable } = this.#deps;
+    if (isVoter() || !this.#report.ok || this.#silentLooks > 0) return false;
+    const near = voters().filter((peer) => isLinked(peer) && isReachable(peer));
+    this.#turn += 1;
+    const voter = near[this.#turn % near.length];
+    if (voter === undefined || near.length === 1) return false;
+    const signal = AbortSignal.any([this.#stop.signal, AbortSignal.timeout(confirmMs)]);
+    const told = await this.#latestOf([voter], signal);
+    return told?.epoch === this.#report.epoch;
+  }
+
   /** What the own etcd says; null when it cannot tell: no voter, still a learner, or cut off. */
-  async #lookHere(signal: AbortSignal): Promise<QuorumReport | null> {
+  async #lookHere(within: () => AbortSignal): Promise<QuorumReport | null> {
     if (!this.#deps.isVoter()) return null;
     try {
-      return { ...(await this.#deps.look(signal)), ok: true };
+      return { ...(await this.#deps.look(within())), ok: true };
     } catch {
       return null;
     }

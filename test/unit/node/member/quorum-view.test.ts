@@ -58,6 +58,23 @@ afterEach(async () => {
 });
 
 describe("QuorumView", () => {
+  it("without a vote asks the voters in turn, and all in the same look when one disagrees", async () => {
+    voters = [one, two];
+    let ok = true;
+    const asked: PeerId[] = [];
+    const ask = async (of: PeerId): Promise<Json> => {
+      asked.push(of);
+      return { ...lease, ok };
+    };
+    make({ isVoter: () => false, ask }).start();
+    await vi.advanceTimersByTimeAsync(2 * lookEveryMs);
+    expect(asked.splice(0)).toEqual([one, two, two, one]);
+    ok = false;
+    await vi.advanceTimersByTimeAsync(lookEveryMs);
+    expect(asked).toEqual([two, one, two]);
+    expect(view.report().ok).toBe(false);
+  });
+
   it("says since when nothing can be decided, not when something last was", async () => {
     make({}).start();
     await settle();
