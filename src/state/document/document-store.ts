@@ -29,7 +29,7 @@ import {
 } from "./entry-schemas.ts";
 import { FactsWriter } from "./facts-writer.ts";
 import { type DecodedFacts, decodeFacts, encodeFacts, type Sign, type Verify } from "./signed-facts.ts";
-import { resolveView } from "./view.ts";
+import { type LastingView, lastingView, resolveView } from "./view.ts";
 
 export interface DocumentOptions {
   readonly self: PeerId;
@@ -69,6 +69,7 @@ export class DocumentStore {
   readonly #listeners = new Set<DocumentListener>();
   readonly #factsWriter: FactsWriter<NodeFacts>;
   #raw: DurableDocument | undefined;
+  #lasting: { readonly of: Entries; readonly view: LastingView } | undefined;
   #entries: Entries | undefined;
   #decoded = new Map<string, DecodedFacts>();
   #ownText: string | undefined;
@@ -109,7 +110,9 @@ export class DocumentStore {
   }
 
   view(): ClusterDocument {
-    return resolveView(this.#read(), this.#deps.now()).view;
+    const entries = this.#read();
+    if (this.#lasting?.of !== entries) this.#lasting = { of: entries, view: lastingView(entries) };
+    return resolveView(entries, this.#deps.now(), this.#lasting.view).view;
   }
 
   problems(): DocumentProblem[] {

@@ -4,10 +4,13 @@ import { type Approval, resolveApproval } from "./approval-policy.ts";
 import type { ClusterDocument, DocumentProblem, JoinToken } from "./cluster-document.ts";
 import { type Entries, keyOf } from "./entries.ts";
 
+export type LastingView = Omit<ClusterDocument, "admission" | "approvals">;
+
 /** What the valid entries mean at a moment (ms since the epoch). */
 export function resolveView(
   entries: Entries,
   now: number,
+  lasting: LastingView = lastingView(entries),
 ): { readonly view: ClusterDocument; readonly problems: readonly DocumentProblem[] } {
   const problems = [...entries.problems];
   const approvals = new Map<PeerId, Approval>();
@@ -22,14 +25,9 @@ export function resolveView(
     }
   }
   const view: ClusterDocument = {
-    settings: record(entries.settings),
+    ...lasting,
     admission: resolveAdmission(entries.admission, now),
     approvals: record(approvals),
-    services: record(entries.services),
-    labels: record(entries.labels),
-    nodes: record(entries.nodes),
-    tokens: record(resolveTokens(entries.tokens)),
-    removals: record(entries.removals),
   };
   return { view, problems };
 }
@@ -44,6 +42,18 @@ function resolveTokens(tokens: Entries["tokens"]): Map<string, readonly JoinToke
     if (kept.length > 0) resolved.set(id, kept);
   }
   return resolved;
+}
+
+/** What of a view does not change with time. Worth keeping: planners ask for views several times for each member. */
+export function lastingView(entries: Entries): LastingView {
+  return {
+    settings: record(entries.settings),
+    services: record(entries.services),
+    labels: record(entries.labels),
+    nodes: record(entries.nodes),
+    tokens: record(resolveTokens(entries.tokens)),
+    removals: record(entries.removals),
+  };
 }
 
 /** Without a prototype: a name such as `constructor` is absent unless somebody set it. */
