@@ -194,7 +194,9 @@ export class Discovery {
     clearTimeout(this.#timer);
     if (!this.#running) return;
     const wait = Math.ceil(this.#core.due() - this.#now());
-    this.#timer = setTimeout(() => this.#step(), Math.min(Math.max(wait, 1), interfaceWatchMs));
+    // The next look at the interfaces steps, too.
+    if (wait > interfaceWatchMs) return;
+    this.#timer = setTimeout(() => this.#step(), Math.max(wait, 1));
     this.#timer.unref();
   }
 
