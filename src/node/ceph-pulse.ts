@@ -44,6 +44,8 @@ export class CephPulse {
   readonly #deps: CephPulseDeps;
   #timer: NodeJS.Timeout | undefined;
   #last: string | null = null;
+  /** The monitor follows another one, and counts nothing. */
+  #isPeon = false;
   #looking: Promise<void> | null = null;
   #stop = new AbortController();
 
@@ -80,10 +82,13 @@ export class CephPulse {
   async #feel(socket: string): Promise<string> {
     const options = { deadlineMs: periodMs, signal: this.#stop.signal };
     try {
-      const counts = await this.#deps.ask(socket, { prefix: "perf dump", logger: "cluster" }, options);
-      const leader = clusterSchema.safeParse(counts);
-      if (leader.success) return pulseOf(leader.data.cluster);
+      if (!this.#isPeon) {
+        const counts = await this.#deps.ask(socket, { prefix: "perf dump", logger: "cluster" }, options);
+        const leader = clusterSchema.safeParse(counts);
+        if (leader.success) return pulseOf(leader.data.cluster);
+      }
       const status = monitorSchema.parse(await this.#deps.ask(socket, { prefix: "mon_status" }, options));
+      this.#isPeon = status.state === "peon";
       return JSON.stringify(status);
     } catch (error) {
       return `no answer: ${messageOf(error).slice(0, 40)}`;

@@ -1,0 +1,28 @@
+import { afterEach, expect, it, vi } from "vitest";
+import { CephPulse } from "../../../src/node/ceph-pulse.ts";
+
+afterEach(() => vi.useRealTimers());
+
+it("asks a monitor that follows for no counters, until it leads", async () => {
+  vi.useFakeTimers();
+  let state = "peon";
+  const asked: string[] = [];
+  const onBeat = vi.fn();
+  const pulse = new CephPulse({
+    monSocket: () => "mon.asok",
+    ask: async (_socket, { prefix }) => {
+      asked.push(prefix);
+      return { state, election_epoch: 2, quorum: [0, 1], monmap: { epoch: 1 } };
+    },
+    onBeat,
+  });
+  pulse.start();
+  await vi.advanceTimersByTimeAsync(3_000);
+  expect(asked.splice(0)).toEqual(["perf dump", "mon_status", "mon_status", "mon_status"]);
+  state = "leader";
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(onBeat).toHaveBeenCalledTimes(2);
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(asked).toContain("perf dump");
+  await pulse.stop();
+});
