@@ -13,7 +13,6 @@ import { removeAsideMons, removeMon, setMonAside, startMon, storeFsid } from "..
 import { listLocalOsds, startOsd } from "../ceph/daemons/osd.ts";
 import { lockOsds } from "../ceph/daemons/osd-clean.ts";
 import { type OsdReport, reportOsds } from "../ceph/daemons/osd-control.ts";
-import type { UnitState } from "../ceph/runner/runner.ts";
 import { messageOf } from "../errors/microceph-error.ts";
 import { readFileIfPresent } from "../files/atomic-file.ts";
 import type { Handle, OsdId } from "../ids/ids.ts";
@@ -375,14 +374,6 @@ export class CephNode {
 
   osds(): Promise<OsdReport[]> {
     return reportOsds(this.deps);
-  }
-
-  /** Kinds of daemons that are supervised here: mon, mgr, mds, rgw, nfs, rbd-mirror, cephfs-mirror, ingress, osd. */
-  async services(only?: UnitState): Promise<string[]> {
-    const units = (await this.deps.runner.list()).filter(({ state }) => state === (only ?? state));
-    const kinds = units.map(({ unit }) => unit.split(".")[0] ?? unit);
-    // What keeps the common address is part of the ingress.
-    return [...new Set(kinds.map((kind) => kind.replace(/^ingress-.*/, "ingress")))].sort();
   }
 
   async stop(): Promise<void> {

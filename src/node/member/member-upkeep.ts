@@ -15,11 +15,14 @@ import { fitFacts } from "../../state/document/fit-facts.ts";
 import { productVersion } from "../../version/version.ts";
 import { publishedAddresses } from "../interface-facts.ts";
 import { fetchAccess } from "./ceph-access.ts";
+import { type DaemonFacts, readDaemonFacts } from "./daemon-facts.ts";
 import type { MemberContext } from "./member-context.ts";
 import { dropMonitor } from "./own-monitor.ts";
 import { TaskRunner } from "./upkeep-task.ts";
 
 const periodMs = 10_000;
+/** Periods between two readings of daemons that are well: the runner and the watch of the disks tell of changes. */
+const daemonsEvery = 6;
 const callMs = 15_000;
 /** Milliseconds without a decision after which the cluster counts as built. */
 const builtMs = 30_000;
@@ -42,6 +45,9 @@ export class MemberUpkeep {
   readonly #pace: BuildPace;
   readonly #reports: OsdReports;
   #stop = new AbortController();
+  #daemons: DaemonFacts | null = null;
+  /** Periods since they were read. */
+  #daemonsAge = 0;
   #facts: Promise<void> = Promise.resolve();
   #nextFacts: Promise<void> | null = null;
 
@@ -95,7 +101,8 @@ export class MemberUpkeep {
   look(): void {
     this.#followed = null;
     // Addresses change without a word, and of two tellings at once the older may come last.
-    this.publishFacts();
+    this.#daemonsAge += 1;
+    this.#publishSoon();
     for (const task of this.#tasks) task.look(this.#stop.signal);
   }
 
@@ -138,6 +145,11 @@ export class MemberUpkeep {
    * for each of many OSDs that come up, it gathers once more for all who asked.
    */
   publishFacts(): Promise<void> {
+    this.#daemonsAge = daemonsEvery;
+    return this.#publishSoon();
+  }
+
+  #publishSoon(): Promise<void> {
     this.#nextFacts ??= this.#facts.then(() => {
       this.#nextFacts = null;
       this.#facts = this.#publish();
@@ -184,7 +196,11 @@ export class MemberUpkeep {
   async #gatherFacts(): Promise<void> {
     const { settings } = this.#runtime.options;
     const { cephNode, versions, interfaces, disks, now } = this.#runtime.deps;
-    const osds = await cephNode.osds();
+    if (!this.#daemons?.isWell || this.#daemonsAge >= daemonsEvery) {
+      this.#daemons = null;
+      this.#daemonsAge = 0;
+      this.#daemons = await readDaemonFacts(cephNode, now());
+    }
     const facts: NodeFacts = {
       name: settings.name,
       addresses: publishedAddresses(interfaces(), this.#runtime.publicNetwork()),
@@ -195,15 +211,7 @@ export class MemberUpkeep {
       etcdVersion: versions.etcd,
       disks: disks(),
       updatedAt: new Date(now()).toISOString(),
-      osds: osds.map(({ osd, path, uuid, state, reason }) => ({
-        osd,
-        path,
-        uuid,
-        state,
-        ...(reason === null ? {} : { reason: reason.slice(0, 500) }),
-      })),
-      services: await cephNode.services(),
-      failing: await cephNode.services("waiting"),
+      ...this.#daemons.facts,
       namesMemory: true,
       knowsOrigin: true,
     };

@@ -12,7 +12,8 @@ const access = {
   ...{ clusterNetwork: null, monitors: [] },
 };
 
-let facts: { addresses: string[] }[];
+let facts: { addresses: string[]; services?: string[]; failing?: string[] }[];
+let units: { unit: string; state: string; restarts: number; since: number }[];
 let address: string;
 let entries: { kind: string; state: string }[];
 let connected: PeerId[];
@@ -89,7 +90,7 @@ function runtime(): ClusterRuntime {
       return false;
     },
     osds: async () => [],
-    services: async () => ["mon"],
+    deps: { runner: { list: async () => units } },
   };
   return {
     get upkeep() {
@@ -145,6 +146,7 @@ function dropped(service: string, revision: number): boolean {
 }
 
 beforeEach(() => {
+  units = [];
   backends = [];
   certificate = null;
   followed = [];
@@ -177,6 +179,37 @@ afterEach(() => {
 
 /** Everything that was begun has ended: the fakes wait for nothing. */
 const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+
+describe("what a member says of its daemons", () => {
+  const gateway = { unit: "rgw.n1", state: "running", restarts: 0, since: 0 };
+  const saidAfter = async (ms: number): Promise<(typeof facts)[number] | undefined> => {
+    vi.advanceTimersByTime(ms);
+    await settle();
+    return facts.at(-1);
+  };
+
+  it("is read once a minute while they are well, and at once after a change", async () => {
+    upkeep.start();
+    await settle();
+    units = [gateway];
+    expect((await saidAfter(50_000))?.services).toEqual([]);
+    expect((await saidAfter(10_000))?.services).toEqual(["rgw"]);
+    units = [];
+    await upkeep.publishFacts();
+    expect(facts.at(-1)?.services).toEqual([]);
+  });
+
+  it("stays the same through the turns of a crash loop, until the daemon has run for a while", async () => {
+    upkeep.start();
+    for (const state of ["waiting", "running"]) {
+      units = [{ ...gateway, state, restarts: 2 }];
+      await upkeep.publishFacts();
+      expect(facts.at(-1)?.failing, state).toEqual(["rgw"]);
+    }
+    units = [{ ...gateway, restarts: 2, since: -10_000 }];
+    expect((await saidAfter(10_000))?.failing).toEqual([]);
+  });
+});
 
 describe("what a member sees to", () => {
   it("says what it is at the start, and again when that has changed without a word", async () => {
