@@ -17,7 +17,8 @@ const listings = [
   "mesh setting list",
   "events",
 ];
-const restMs = 10_000;
+/** A whole round of the daemon's timers, so that each turn has the same work in it. */
+const restMs = 60_000;
 
 /** Prints milliseconds and the most resident kilobytes of a command; entering the host is not counted. */
 const measure = `import resource, subprocess, sys, time

@@ -18,7 +18,7 @@ const benches: Readonly<Record<string, () => Promise<{ readonly bench: Bench }>>
   growth: () => import("./growth.ts"),
   join: () => import("./join.ts"),
   lease: () => import("./lease.ts"),
-  memory: () => import("./memory.ts"),
+  rest: () => import("./rest.ts"),
   throughput: () => import("./throughput.ts"),
 };
 

@@ -19,10 +19,14 @@ export function residentMB(pid: number): number {
 export function daemonCost(lab: Lab, node: string): DaemonCost {
   const pid = findDaemon(processesOf(lab.hosts.node(node).holder))?.pid;
   if (pid === undefined) throw new Error(`no daemon runs on ${node}\n${lab.logs()}`);
+  return { pid, residentMB: residentMB(pid), seconds: processorSeconds(pid) };
+}
+
+export function processorSeconds(pid: number): number {
   // Fields 14 and 15 of proc_pid_stat(5), in hundredths of a second.
   const [user, system] = readFileSync(`/proc/${pid}/stat`, "utf8")
     .replace(/^.*\) /, "")
     .split(" ")
     .slice(11);
-  return { pid, residentMB: residentMB(pid), seconds: (Number(user) + Number(system)) / 100 };
+  return (Number(user) + Number(system)) / 100;
 }
