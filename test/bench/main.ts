@@ -19,6 +19,7 @@ const benches: Readonly<Record<string, () => Promise<{ readonly bench: Bench }>>
   join: () => import("./join.ts"),
   lease: () => import("./lease.ts"),
   rest: () => import("./rest.ts"),
+  spread: () => import("./spread.ts"),
   throughput: () => import("./throughput.ts"),
 };
 
