@@ -1,12 +1,13 @@
 import type { InputOf, ReplyOf } from "../api/contract/endpoint.ts";
 import type { Job } from "../api/contract/jobs.ts";
 import type { RequestContext } from "../api/handlers.ts";
+import type { CephCommands } from "../ceph/command/commands.ts";
 import type { Json } from "../ids/json.ts";
 import type { JobKind } from "./define-job.ts";
 import type { JobRecord, Jobs } from "./jobs.ts";
 import type { MemberContext } from "./member/member-context.ts";
 import type { NodeContext } from "./node-context.ts";
-import { runtimeOf } from "./runtime-of.ts";
+import { commandsOf, runtimeOf } from "./runtime-of.ts";
 
 /** One request, with what its handler needs to answer it. */
 export class Call implements RequestContext {
@@ -23,6 +24,11 @@ export class Call implements RequestContext {
   /** What runs on a member. Throws NOT_INITIALIZED on a node that is none. */
   get cluster(): MemberContext {
     return runtimeOf(this.daemon);
+  }
+
+  /** Throws NOT_INITIALIZED while this node knows no Ceph. */
+  get ceph(): CephCommands {
+    return commandsOf(this.cluster);
   }
 
   /** Begin a job of this node. Throws NOT_INITIALIZED where it takes a member and this node is none. */

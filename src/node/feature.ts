@@ -31,6 +31,9 @@ export interface AnyFeature {
   readonly conditions?: (node: NodeContext, mesh: MeshStatus) => readonly Condition[];
 }
 
+/** What answers one route, typed by its contract. */
+export type Handler<Name extends keyof Endpoints> = HandlersOf<Endpoints>[Name];
+
 /** What a feature checks before the routes of others are answered. Each throws a coded refusal, or changes nothing. */
 export type Guards = {
   readonly [Name in keyof Endpoints]?: (input: InputOf<Endpoints[Name]>, call: Call) => void | Promise<void>;

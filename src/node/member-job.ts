@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { Envelope } from "../api/contract/envelope.ts";
 import { errorFromEnvelope } from "../api/envelopes.ts";
+import type { ForwardRequest, RequestContext } from "../api/handlers.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import type { PeerId } from "../ids/ids.ts";
 import type { Json } from "../ids/json.ts";
@@ -19,43 +20,46 @@ const envelope = z.object({
   metadata: z.json().nullable().default(null),
 });
 /** What another member's server has answered with. Throws what it refused with. */
-export function metadataOf(body: Json): Json {
+function metadataOf(body: Json): Json {
   const said = envelope.parse(body);
   if (said.type === "error") throw errorFromEnvelope(said as Envelope);
   return said.metadata;
 }
 
-type MemberRequest = Parameters<MemberContext["deps"]["inject"]>[0];
-
 /** Ask a member's API, this one's too. Throws what it refuses with, PEER_UNREACHABLE, DEADLINE_EXCEEDED. */
-export async function askMember(
+async function askMember(
   cluster: MemberContext,
   peer: PeerId,
-  asked: MemberRequest,
-  context: { readonly deadlineMs: number; readonly signal: AbortSignal },
+  asked: ForwardRequest,
+  context: RequestContext,
 ): Promise<Json> {
   const reply =
     peer === cluster.self ? await cluster.deps.inject(asked) : await cluster.forward(peer, asked, context);
   return metadataOf(z.object({ body: z.json() }).parse(reply).body);
 }
 
+/** GET of a member. Throws as `askMember`. */
+export function readFrom(cluster: MemberContext, peer: PeerId, path: string, context: RequestContext) {
+  return askMember(cluster, peer, { method: "GET", path, body: null }, context);
+}
+
 const requestMs = 10_000;
 const lookSeconds = 20;
 
 /**
- * Have a member, this one too, carry out a job of its own, and wait for its end. Throws what the member refused it
+ * Have a member, this one too, begin a job by POST to `start`, and wait for its end. Throws what the member refused it
  * with, PROGRAM_FAILED with its words when it failed, DEADLINE_EXCEEDED, PEER_UNREACHABLE.
  */
 export async function finishOn(
   cluster: MemberContext,
   peer: PeerId,
-  request: { readonly method: "POST" | "PUT" | "DELETE"; readonly path: string; readonly body: Json },
-  { deadlineMs, signal }: { readonly deadlineMs: number; readonly signal: AbortSignal },
+  start: string,
+  { deadlineMs, signal }: RequestContext,
 ): Promise<Json> {
   const end = performance.now() + deadlineMs;
-  const ask = (asked: MemberRequest, ms: number): Promise<Json> =>
+  const ask = (asked: ForwardRequest, ms: number): Promise<Json> =>
     askMember(cluster, peer, asked, { deadlineMs: ms, signal });
-  const { id } = begun.parse(await ask(request, requestMs));
+  const { id } = begun.parse(await ask({ method: "POST", path: start, body: {} }, requestMs));
   for (;;) {
     signal.throwIfAborted();
     const path = `/1.0/jobs/${encodeURIComponent(id)}/wait?timeout=${lookSeconds}`;
@@ -65,10 +69,7 @@ export async function finishOn(
       throw new MicrocephError("PROGRAM_FAILED", job.error?.message ?? "the job failed");
     }
     if (performance.now() > end) {
-      throw new MicrocephError(
-        "DEADLINE_EXCEEDED",
-        `${request.path} did not end in time on the other member`,
-      );
+      throw new MicrocephError("DEADLINE_EXCEEDED", `${start} did not end in time on the other member`);
     }
   }
 }

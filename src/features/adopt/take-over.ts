@@ -94,9 +94,8 @@ export const takeOverJob = defineJob({
       if (seen.obstacles.length > 0) throw new MicrocephError("CEPH_NOT_OURS", seen.obstacles.join("; "));
       const { holder } = cluster.quorum.report();
       if (holder === null) throw new MicrocephError("NO_QUORUM", "nobody can decide it now");
-      const request = { method: "POST", path: routes.takeOver.path, body: {} } as const;
       if (holder === cluster.self) await decide(seen, tools);
-      else await finishOn(cluster, holder, request, { deadlineMs: holderMs, signal });
+      else await finishOn(cluster, holder, routes.takeOver.path, { deadlineMs: holderMs, signal });
     }
     const wait = new DecisionWait(daemon, tools, "the take-over");
     while (isGuest(journal.entries())) await wait.next();

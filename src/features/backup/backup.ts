@@ -1,18 +1,15 @@
 import { link, rm } from "node:fs/promises";
 import { dirname, isAbsolute, join } from "node:path";
 import { z } from "zod";
-import type { Shape } from "../../api/contract/shape.ts";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { syncDirectory, writeFileAtomic } from "../../files/atomic-file.ts";
 import { exists } from "../../files/exists.ts";
+import type { Handler } from "../../node/feature.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
-import type { NodeContext } from "../../node/node-context.ts";
-import { runtimeOf } from "../../node/runtime-of.ts";
 import { productVersion } from "../../version/version.ts";
 import { type CephRecords, type Contents, cephRecords, pack } from "./contents.ts";
-import type { BackupReply, backupRequest } from "./contract.ts";
 import { seal, shortestPassphrase } from "./sealed-file.ts";
 
 const callMs = 15_000;
@@ -21,12 +18,7 @@ const callMs = 15_000;
  * Write all that this cluster is, but for its data, into a file that only the passphrase opens. On a voter: only
  * those have the keys. An existing file is left as it is. Throws BACKUP_REFUSED, USAGE, NO_QUORUM.
  */
-export async function makeBackup(
-  daemon: NodeContext,
-  { path, passphrase }: Shape<typeof backupRequest>,
-  signal: AbortSignal,
-): Promise<BackupReply> {
-  const cluster = runtimeOf(daemon);
+export const makeBackup: Handler<"backup"> = async ({ path, passphrase }, { cluster, daemon, signal }) => {
   await checkTarget(path);
   if (passphrase.length < shortestPassphrase) {
     throw new MicrocephError("USAGE", `a passphrase has at least ${shortestPassphrase} characters`);
@@ -56,7 +48,7 @@ export async function makeBackup(
     ...{ path, bytes: file.length, cluster: contents.key.id, name: contents.name, at: contents.at },
     ceph_records: contents.ceph !== null && contents.ceph.records !== null,
   };
-}
+};
 
 async function gather(cluster: MemberContext, at: string, signal: AbortSignal): Promise<Contents> {
   const { journal, deps, options, document } = cluster;

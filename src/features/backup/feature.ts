@@ -9,7 +9,7 @@ export const feature: Feature<typeof backupEndpoints> = {
   endpoints: backupEndpoints,
   upkeep: giveRecordsBack,
   handlers: {
-    backup: (request, { daemon, signal }) => makeBackup(daemon, request, signal),
-    restore: (request, { daemon }) => restoreBackup(daemon, request),
+    backup: makeBackup,
+    restore: restoreBackup,
   },
 };

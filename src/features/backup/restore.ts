@@ -2,19 +2,17 @@ import { randomInt } from "node:crypto";
 import { constants } from "node:fs";
 import { open } from "node:fs/promises";
 import { isAbsolute, join } from "node:path";
-import type { Shape } from "../../api/contract/shape.ts";
 import { rememberAccess } from "../../control/ceph-node.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
 import { clusterIdOf } from "../../mesh/identity/cluster-key.ts";
 import { chooseHandle } from "../../mesh/membership/handle-choice.ts";
+import type { Handler } from "../../node/feature.ts";
 import { putRecoveryRequest } from "../../node/member/recovery.ts";
 import { voteRestored } from "../../node/member/voter-record.ts";
-import type { NodeContext } from "../../node/node-context.ts";
 import { putDocument } from "../../state/document/put-document.ts";
 import { restoreSnapshot } from "../../state/etcd/snapshot.ts";
 import { unpack } from "./contents.ts";
-import type { RestoreReply, restoreRequest } from "./contract.ts";
 import { putRecords } from "./give-back.ts";
 import { unseal } from "./sealed-file.ts";
 
@@ -29,10 +27,7 @@ const leap = { least: 10, most: 60 };
  * as after a recovery. Its etcd is made beside; then everything is on disk in one write, and a crash before that
  * leaves a fresh node. Throws BACKUP_REFUSED, ALREADY_INITIALIZED.
  */
-export async function restoreBackup(
-  daemon: NodeContext,
-  { path, passphrase }: Shape<typeof restoreRequest>,
-): Promise<RestoreReply> {
+export const restoreBackup: Handler<"restore"> = async ({ path, passphrase }, { daemon }) => {
   const { membership, settings, store, identity } = daemon;
   if (membership.lifecycle.state !== "fresh") {
     throw new MicrocephError(
@@ -67,7 +62,7 @@ export async function restoreBackup(
   await daemon.settled();
   if (ceph !== null) await daemon.cluster?.deps.cephNode.configure(ceph.access);
   return { cluster: key.id, name, at, handle, generation, ceph: ceph?.access.fsid ?? null };
-}
+};
 
 async function readBackup(path: string): Promise<Buffer> {
   if (!isAbsolute(path)) throw new MicrocephError("USAGE", "the path of a backup is an absolute one");

@@ -8,19 +8,14 @@ import { type RollingType, rollingOrder } from "../../ceph/plan/rolling.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { byteSize } from "../../ids/byte-size.ts";
 import { untilCephAnswers } from "../../node/ceph-wait.ts";
-import { defineJob, type MemberWork } from "../../node/define-job.ts";
+import { defineJob } from "../../node/define-job.ts";
+import type { Handler } from "../../node/feature.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { changeNetworks, checkNetworksChange, showNetworks } from "../networks/ceph-networks.ts";
 import { rollingKinds } from "../upgrade/restart-turn.ts";
 import { restartInTurn } from "../upgrade/upgrade.ts";
-import {
-  type ConfigOption,
-  type ConfigReply,
-  type ConfigRow,
-  configChange,
-  type configReset,
-} from "./contract.ts";
+import { type ConfigReply, type ConfigRow, configChange, type configReset } from "./contract.ts";
 
 const callMs = 30_000;
 
@@ -72,12 +67,7 @@ function isSecret(name: string): boolean {
 }
 
 /** Throws NOT_FOUND for an option that this Ceph does not have. */
-export async function showOption(
-  cluster: MemberContext,
-  key: string,
-  signal: AbortSignal,
-): Promise<ConfigOption> {
-  const ceph = commandsOf(cluster);
+export const showOption: Handler<"configOption"> = async ({ key }, { ceph, cluster, signal }) => {
   const call = { deadlineMs: callMs, signal };
   const help = await helpOf(cluster, key, call);
   const dump = dumpSchema.parse(await ceph.run(["config", "dump"], call));
@@ -93,7 +83,7 @@ export async function showOption(
         .map(({ section, value }) => ({ section, value })),
     ],
   };
-}
+};
 
 async function helpOf(
   cluster: MemberContext,
@@ -170,48 +160,43 @@ export const changeConfigJob = defineJob({
   kind: rollingKinds.config,
   request: changeRequest,
   needs: "member",
-  run: changeConfig,
-});
-
-async function changeConfig(
-  { key, section, skip_restart, value: asked }: Shape<typeof changeRequest>,
-  tools: MemberWork,
-): Promise<ConfigReply> {
-  const { cluster, daemon } = tools;
-  if (key === clusterNetworkKey) {
-    const changed = await changeNetworks({ clusterNetwork: asked, skip_restart }, tools);
-    const { restarted, pending, clusterNetwork } = changed;
-    return { key, section, value: clusterNetwork, restarted, pending };
-  }
-  await untilCephAnswers(cluster, tools);
-  const ceph = commandsOf(cluster);
-  const call = { deadlineMs: callMs, signal: tools.signal };
-  const { can_update_at_runtime: runtime, type } = await helpOf(cluster, key, call);
-  const value = asked !== null && type === "size" ? sizeValue(asked) : asked;
-  const before = await ceph.configGet(section, key, call);
-  const isSame = value === null ? before === undefined : before === value;
-  if (!isSame) {
-    // Cut off after the change, the next run finds it made, and has to restart all the same.
-    tools.remember({ begun: true });
-    tools.report(10, `${key} is ${value === null ? "reset" : "set"} for ${section}`);
-    if (value === null) await ceph.configRemove(section, key, call);
-    else {
-      await ceph.configSet(section, key, value, call).catch((error: unknown) => {
-        if (!isRefusal(error, "EINVAL")) throw error;
-        throw new MicrocephError("USAGE", error.message, { data: { key } });
-      });
+  run: async ({ key, section, skip_restart, value: asked }, tools): Promise<ConfigReply> => {
+    const { cluster } = tools;
+    if (key === clusterNetworkKey) {
+      const changed = await changeNetworks({ clusterNetwork: asked, skip_restart }, tools);
+      const { restarted, pending, clusterNetwork } = changed;
+      return { key, section, value: clusterNetwork, restarted, pending };
     }
-  }
-  const types = readersOf(key, section);
-  // Gateways read nearly all of theirs at their start, whatever is said of it.
-  const needed =
-    (!runtime || (types.length === 1 && types[0] === "rgw")) && (!isSame || tools.memory !== null);
-  const { restarted } =
-    needed && !skip_restart
-      ? await restartInTurn(daemon, { types, all: true, force: false }, tools)
-      : { restarted: [] };
-  return { key, section, value, restarted, pending: needed && skip_restart };
-}
+    await untilCephAnswers(cluster, tools);
+    const ceph = commandsOf(cluster);
+    const call = { deadlineMs: callMs, signal: tools.signal };
+    const { can_update_at_runtime: runtime, type } = await helpOf(cluster, key, call);
+    const value = asked !== null && type === "size" ? sizeValue(asked) : asked;
+    const before = await ceph.configGet(section, key, call);
+    const isSame = value === null ? before === undefined : before === value;
+    if (!isSame) {
+      // Cut off after the change, the next run finds it made, and has to restart all the same.
+      tools.remember({ begun: true });
+      tools.report(10, `${key} is ${value === null ? "reset" : "set"} for ${section}`);
+      if (value === null) await ceph.configRemove(section, key, call);
+      else {
+        await ceph.configSet(section, key, value, call).catch((error: unknown) => {
+          if (!isRefusal(error, "EINVAL")) throw error;
+          throw new MicrocephError("USAGE", error.message, { data: { key } });
+        });
+      }
+    }
+    const types = readersOf(key, section);
+    // Gateways read nearly all of theirs at their start, whatever is said of it.
+    const needed =
+      (!runtime || (types.length === 1 && types[0] === "rgw")) && (!isSame || tools.memory !== null);
+    const { restarted } =
+      needed && !skip_restart
+        ? await restartInTurn({ types, all: true, force: false }, tools)
+        : { restarted: [] };
+    return { key, section, value, restarted, pending: needed && skip_restart };
+  },
+});
 
 /** A size as Ceph takes it: it knows neither blanks, fractions and small letters, nor `GiB`. */
 export function sizeValue(value: string): string {

@@ -1,14 +1,12 @@
-import type { Shape } from "../../api/contract/shape.ts";
 import { ciphersOf, keyHolders } from "../../ceph/command/ciphers.ts";
 import type { CallOptions } from "../../ceph/command/commands.ts";
 import { whileRefused } from "../../ceph/command/while-refused.ts";
 import { newerKind, olderClients, olderKind } from "../../ceph/plan/key-renewal.ts";
 import { acceptOlderKeys, authKey, renewEntity } from "../../control/renew-key.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
+import type { Handler } from "../../node/feature.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { placedKeys } from "../services/placed-keys.ts";
-import type { ClientKeyReply, clientKeyRequest } from "./client-keys-contract.ts";
 
 const callMs = 30_000;
 /** Monitors heed that they may make older keys with their next tick, some five seconds later (Ceph's issue 80997). */
@@ -18,12 +16,7 @@ const heedMs = 30_000;
  * Give a client outside the cluster another key: its former one opens nothing any more. Of the older kind on request, which
  * the monitors then accept, until nobody has such a key. Throws USAGE, CEPH_REFUSED.
  */
-export async function rekeyClient(
-  cluster: MemberContext,
-  client: string,
-  { older }: Shape<typeof clientKeyRequest>,
-  signal: AbortSignal,
-): Promise<ClientKeyReply> {
+export const rekeyClient: Handler<"rekeyClient"> = async ({ client, older }, { cluster, signal }) => {
   const entity = client.startsWith("client.") ? client : `client.${client}`;
   const daemons = placedKeys(cluster);
   if (olderClients({ older: [entity], daemons }).length === 0) {
@@ -50,4 +43,4 @@ export async function rekeyClient(
   cluster.cephView.refresh();
   const older_clients = ciphers === null ? [] : olderClients({ older: holders, daemons });
   return { entity, key, older_clients };
-}
+};

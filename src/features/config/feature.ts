@@ -1,4 +1,4 @@
-import type { Feature } from "../../node/feature.ts";
+import type { Feature, Handler } from "../../node/feature.ts";
 import { changeConfigJob, checkConfig, listConfig, showOption } from "./ceph-config.ts";
 import { listClientConfig, setClientConfig } from "./client-config.ts";
 import { rekeyClient } from "./client-keys.ts";
@@ -8,6 +8,11 @@ import { followClientOptions, limitLogs } from "./upkeep.ts";
 
 const endpoints = { ...configEndpoints, ...clientKeyEndpoints };
 
+const change: Handler<"resetConfig"> = async (request, { cluster, signal, start }) => {
+  await checkConfig(cluster, request, signal);
+  return start(changeConfigJob, request);
+};
+
 /** Options of Ceph and its clients. */
 export const feature: Feature<typeof endpoints> = {
   endpoints,
@@ -15,18 +20,12 @@ export const feature: Feature<typeof endpoints> = {
   upkeep: (member) => [...followClientOptions(member), ...limitLogs(member)],
   handlers: {
     config: (_, { cluster, signal }) => listConfig(cluster, signal),
-    configOption: ({ key }, { cluster, signal }) => showOption(cluster, key, signal),
-    changeConfig: async (request, { cluster, signal, start }) => {
-      await checkConfig(cluster, request, signal);
-      return start(changeConfigJob, request);
-    },
-    resetConfig: async (request, { cluster, signal, start }) => {
-      await checkConfig(cluster, request, signal);
-      return start(changeConfigJob, request);
-    },
+    configOption: showOption,
+    changeConfig: change,
+    resetConfig: change,
     clientConfig: (_, { cluster }) => listClientConfig(cluster),
     setClientConfig: ({ key, value, host }, { cluster }) => setClientConfig(cluster, key, value, host),
     resetClientConfig: ({ key, host }, { cluster }) => setClientConfig(cluster, key, null, host),
-    rekeyClient: ({ client, older }, { cluster, signal }) => rekeyClient(cluster, client, { older }, signal),
+    rekeyClient,
   },
 };

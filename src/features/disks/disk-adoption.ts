@@ -12,7 +12,7 @@ import { type BlockDevice, listBlockDevices } from "../../ceph/disks/inventory.t
 import { allOurs, readTable } from "../../ceph/disks/partitions.ts";
 import { purgedOsds } from "../../control/osd-removal.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import { defineJob, type MemberWork } from "../../node/define-job.ts";
+import { defineJob } from "../../node/define-job.ts";
 import type { JobTools } from "../../node/jobs.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
@@ -33,61 +33,56 @@ export const adoptDisksJob = defineJob({
   kind: "disk.adopt",
   request: z.object({ dryRun: z.boolean(), withoutMonitors: z.boolean().default(false) }),
   needs: "member",
-  run: adoptDisks,
+  run: async ({ dryRun, withoutMonitors }, tools): Promise<{ report: AdoptedDisk[] }> => {
+    const { cluster, daemon } = tools;
+    if (withoutMonitors) refuseWhileAnswered(cluster);
+    const ceph = withoutMonitors ? null : await commandsOnceKnown(cluster, tools);
+    const { deps } = cluster.deps.cephNode;
+    const call: CallOptions = { deadlineMs: callMs, signal: tools.signal };
+    tools.report(5, "looking for OSDs on the disks of this node");
+    const fsid = fsidOf(cluster.journal.entries());
+    if (fsid === null) throw new MicrocephError("NOT_INITIALIZED", "Ceph is not bootstrapped yet");
+    const [dump, owners, devices] = await Promise.all([
+      ceph?.osdDump(call),
+      diskOwners(deps).then(locateOwners),
+      listBlockDevices(),
+    ]);
+    const found = await findOsds(deps, {
+      devices: devices.filter(({ device }) => !owners.some((owner) => owner.device === device)),
+      registered: dump?.osds.filter(({ destroyed }) => !destroyed) ?? null,
+      fsid,
+    });
+    const purged = purgedOsds(cluster.journal.entries());
+    const report: AdoptedDisk[] = [];
+    // They are known here, under names that their disks have no more.
+    for (const { osd, path } of await movedOsds(deps)) {
+      report.push(
+        await reported({ osd, path }, dryRun, tools.signal, async () => {
+          await startOsd(deps, osd);
+          if (!withoutMonitors) await waitOsdUp(deps, osd, { deadlineMs: upMs, signal: tools.signal });
+        }),
+      );
+    }
+    for (const [index, one] of found.entries()) {
+      const { osd, uuid } = one;
+      const line = { osd, path: one.main.device.stablePath };
+      tools.report(10 + Math.floor((80 * index) / found.length), `osd.${osd} on ${line.path}`);
+      const refuse = (): void => {
+        const runs = dump?.osds.find(({ id }) => id === osd)?.up ?? false;
+        if (runs) throw new MicrocephError("DISK_IN_USE", `osd.${osd} runs on another node`);
+        if (purged.has(uuid)) throw new MicrocephError("REMOVAL_TOO_LATE", `osd.${osd} was removed`);
+      };
+      const key = `disk ${one.main.device.partOf?.disk ?? one.main.device.name}`;
+      const run = () =>
+        daemon.diskTurns.run([key], () => adopt(cluster, one, { devices, withoutMonitors }, tools));
+      report.push(await reported(line, dryRun, tools.signal, run, refuse));
+    }
+    await daemon.disks.look();
+    await cluster.upkeep.settleFacts();
+    cluster.cephView.refresh();
+    return { report };
+  },
 });
-
-async function adoptDisks(
-  { dryRun, withoutMonitors }: { readonly dryRun: boolean; readonly withoutMonitors: boolean },
-  tools: MemberWork,
-): Promise<{ report: AdoptedDisk[] }> {
-  const { cluster, daemon } = tools;
-  if (withoutMonitors) refuseWhileAnswered(cluster);
-  const ceph = withoutMonitors ? null : await commandsOnceKnown(cluster, tools);
-  const { deps } = cluster.deps.cephNode;
-  const call: CallOptions = { deadlineMs: callMs, signal: tools.signal };
-  tools.report(5, "looking for OSDs on the disks of this node");
-  const fsid = fsidOf(cluster.journal.entries());
-  if (fsid === null) throw new MicrocephError("NOT_INITIALIZED", "Ceph is not bootstrapped yet");
-  const [dump, owners, devices] = await Promise.all([
-    ceph?.osdDump(call),
-    diskOwners(deps).then(locateOwners),
-    listBlockDevices(),
-  ]);
-  const found = await findOsds(deps, {
-    devices: devices.filter(({ device }) => !owners.some((owner) => owner.device === device)),
-    registered: dump?.osds.filter(({ destroyed }) => !destroyed) ?? null,
-    fsid,
-  });
-  const purged = purgedOsds(cluster.journal.entries());
-  const report: AdoptedDisk[] = [];
-  // They are known here, under names that their disks have no more.
-  for (const { osd, path } of await movedOsds(deps)) {
-    report.push(
-      await reported({ osd, path }, dryRun, tools.signal, async () => {
-        await startOsd(deps, osd);
-        if (!withoutMonitors) await waitOsdUp(deps, osd, { deadlineMs: upMs, signal: tools.signal });
-      }),
-    );
-  }
-  for (const [index, one] of found.entries()) {
-    const { osd, uuid } = one;
-    const line = { osd, path: one.main.device.stablePath };
-    tools.report(10 + Math.floor((80 * index) / found.length), `osd.${osd} on ${line.path}`);
-    const refuse = (): void => {
-      const runs = dump?.osds.find(({ id }) => id === osd)?.up ?? false;
-      if (runs) throw new MicrocephError("DISK_IN_USE", `osd.${osd} runs on another node`);
-      if (purged.has(uuid)) throw new MicrocephError("REMOVAL_TOO_LATE", `osd.${osd} was removed`);
-    };
-    const key = `disk ${one.main.device.partOf?.disk ?? one.main.device.name}`;
-    const run = () =>
-      daemon.diskTurns.run([key], () => adopt(cluster, one, { devices, withoutMonitors }, tools));
-    report.push(await reported(line, dryRun, tools.signal, run, refuse));
-  }
-  await daemon.disks.look();
-  await cluster.upkeep.settleFacts();
-  cluster.cephView.refresh();
-  return { report };
-}
 
 /** One line of the report: what is found, and what became of it. `refuse` throws what stands in the way, also dry. */
 async function reported(

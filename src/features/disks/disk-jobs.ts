@@ -1,7 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { hostname } from "node:os";
 import { z } from "zod";
-import type { Shape } from "../../api/contract/shape.ts";
 import { listLocalOsds } from "../../ceph/daemons/osd.ts";
 import { controlOsd, type OsdAction, rotateOsdKey } from "../../ceph/daemons/osd-control.ts";
 import { statDisk, surveyDisks, wipeDisk } from "../../ceph/disks/disks.ts";
@@ -27,42 +26,40 @@ export const addDisksJob = defineJob({
   kind: "disk.add",
   request: addRequest,
   needs: "member",
-  run: addDisksHere,
-});
-
-async function addDisksHere(request: Shape<typeof addRequest>, tools: MemberWork): Promise<object> {
-  const { cluster, daemon } = tools;
-  // Taken up again after a crash, Ceph itself may be starting still.
-  if (tools.memory !== null) await untilCephAnswers(cluster, tools);
-  await commandsOnceKnown(cluster, tools);
-  const node = cluster.deps.cephNode;
-  const result = await addDisks(
-    request as AddRequestDraft,
-    {
-      daemons: node.deps,
-      ceph: () => commandsOf(cluster),
-      newUuid: randomUUID,
-      inspect: (path) => statDisk(path),
-      survey: async () => surveyDisks(await daemon.diskOwners()),
-      readTable: (path) => readTable(path, { run: runProgram }),
-      patternTest: patternTest(),
-      host: hostname().split(".")[0] ?? "",
-      guard: node.deps.guard,
-      wipe: (device) => wipeDisk(device),
-      roots: systemRoots,
-      run: runProgram,
-      exclusive: (keys, act) => daemon.diskTurns.run(keys, act),
-      onUp: () => {
-        cluster.upkeep.publishFacts();
-        cluster.cephView.refresh();
+  run: async (request, tools) => {
+    const { cluster, daemon } = tools;
+    // Taken up again after a crash, Ceph itself may be starting still.
+    if (tools.memory !== null) await untilCephAnswers(cluster, tools);
+    await commandsOnceKnown(cluster, tools);
+    const node = cluster.deps.cephNode;
+    const result = await addDisks(
+      request as AddRequestDraft,
+      {
+        daemons: node.deps,
+        ceph: () => commandsOf(cluster),
+        newUuid: randomUUID,
+        inspect: (path) => statDisk(path),
+        survey: async () => surveyDisks(await daemon.diskOwners()),
+        readTable: (path) => readTable(path, { run: runProgram }),
+        patternTest: patternTest(),
+        host: hostname().split(".")[0] ?? "",
+        guard: node.deps.guard,
+        wipe: (device) => wipeDisk(device),
+        roots: systemRoots,
+        run: runProgram,
+        exclusive: (keys, act) => daemon.diskTurns.run(keys, act),
+        onUp: () => {
+          cluster.upkeep.publishFacts();
+          cluster.cephView.refresh();
+        },
       },
-    },
-    tools,
-  );
-  await daemon.disks.look();
-  await shown(cluster);
-  return result;
-}
+      tools,
+    );
+    await daemon.disks.look();
+    await shown(cluster);
+    return result;
+  },
+});
 
 /** Who asks once the job has ended sees what it did, by the word of this node and of Ceph. */
 async function shown({ upkeep, cephView }: MemberContext): Promise<void> {

@@ -1,10 +1,9 @@
 import { z } from "zod";
-import type { Shape } from "../../api/contract/shape.ts";
 import type { CallOptions, CephCommands, OsdDumpEntry } from "../../ceph/command/commands.ts";
 import { purgedOsds } from "../../control/osd-removal.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { DecisionWait } from "../../node/decision-wait.ts";
-import { defineJob, type MemberWork } from "../../node/define-job.ts";
+import { defineJob } from "../../node/define-job.ts";
 import type { JobTools } from "../../node/jobs.ts";
 import { isAlive } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
@@ -36,53 +35,51 @@ export const removeDiskJob = defineJob({
   request: removalRequest,
   needs: "member",
   cancellable: true,
-  run: removeDisk,
-});
-
-async function removeDisk(asked: Shape<typeof removalRequest>, tools: MemberWork): Promise<object> {
-  const { cluster, daemon } = tools;
-  let memory = memorySchema.safeParse(tools.memory).data;
-  if (memory === undefined) {
-    tools.report(1, "checking that the others can do without it");
-    const call: CallOptions = { deadlineMs: callMs, signal: tools.signal };
-    const ceph = commandsOf(cluster);
-    const { uuid, destroyed } = await entryOf(ceph, asked.osd, call);
-    // One that was destroyed holds nothing any more.
-    const { osd, bypass } = asked;
-    const who = { osds: [osd], name: `osd.${osd}`, how: bypassHint };
-    const mode = destroyed || bypass ? "now" : await checkSpare(cluster, ceph, who, asked, call);
-    memory = { uuid, mode, wished: false };
-    tools.remember({ ...memory });
-  }
-  const { uuid, mode } = memory;
-  if (!memory.wished) {
-    cluster.document.setRemoval(uuid, { osd: asked.osd, mode });
-    tools.remember({ uuid, mode, wished: true });
-    cluster.wake("disk removal");
-  }
-  const progress = new DrainProgress();
-  const wait = new DecisionWait(daemon, tools, `the removal of osd.${asked.osd}`);
-  for (;;) {
-    const cluster = runtimeOf(daemon);
-    const { nodes, removals } = cluster.document.view();
-    const owner = [...cluster.journal.members().keys()].find((peer) =>
-      nodes[peer]?.osds.some((one) => one.uuid === uuid),
-    );
-    if (purgedOsds(cluster.journal.entries()).has(uuid)) {
-      if (owner === undefined) return { osd: asked.osd, uuid, cleaned: true };
-      // Its host cleans up when it comes back.
-      if (!isAlive(cluster, owner)) return { osd: asked.osd, uuid, cleaned: false };
-      wait.report(98, "its disk is emptied");
-    } else if (removals[uuid] === undefined && (await isThere(cluster, uuid, tools.signal))) {
-      throw new MicrocephError("CANCELLED", `the removal of osd.${asked.osd} was called off`);
-    } else if (removals[uuid] !== undefined && tools.isCancelled?.()) {
-      await cancelDiskRemoval(daemon, asked.osd);
-    } else {
-      await progress.look(cluster, asked.osd, { ...tools, report: wait.report });
+  run: async (asked, tools) => {
+    const { cluster, daemon } = tools;
+    let memory = memorySchema.safeParse(tools.memory).data;
+    if (memory === undefined) {
+      tools.report(1, "checking that the others can do without it");
+      const call: CallOptions = { deadlineMs: callMs, signal: tools.signal };
+      const ceph = commandsOf(cluster);
+      const { uuid, destroyed } = await entryOf(ceph, asked.osd, call);
+      // One that was destroyed holds nothing any more.
+      const { osd, bypass } = asked;
+      const who = { osds: [osd], name: `osd.${osd}`, how: bypassHint };
+      const mode = destroyed || bypass ? "now" : await checkSpare(cluster, ceph, who, asked, call);
+      memory = { uuid, mode, wished: false };
+      tools.remember({ ...memory });
     }
-    await wait.next();
-  }
-}
+    const { uuid, mode } = memory;
+    if (!memory.wished) {
+      cluster.document.setRemoval(uuid, { osd: asked.osd, mode });
+      tools.remember({ uuid, mode, wished: true });
+      cluster.wake("disk removal");
+    }
+    const progress = new DrainProgress();
+    const wait = new DecisionWait(daemon, tools, `the removal of osd.${asked.osd}`);
+    for (;;) {
+      const cluster = runtimeOf(daemon);
+      const { nodes, removals } = cluster.document.view();
+      const owner = [...cluster.journal.members().keys()].find((peer) =>
+        nodes[peer]?.osds.some((one) => one.uuid === uuid),
+      );
+      if (purgedOsds(cluster.journal.entries()).has(uuid)) {
+        if (owner === undefined) return { osd: asked.osd, uuid, cleaned: true };
+        // Its host cleans up when it comes back.
+        if (!isAlive(cluster, owner)) return { osd: asked.osd, uuid, cleaned: false };
+        wait.report(98, "its disk is emptied");
+      } else if (removals[uuid] === undefined && (await isThere(cluster, uuid, tools.signal))) {
+        throw new MicrocephError("CANCELLED", `the removal of osd.${asked.osd} was called off`);
+      } else if (removals[uuid] !== undefined && tools.isCancelled?.()) {
+        await cancelDiskRemoval(daemon, asked.osd);
+      } else {
+        await progress.look(cluster, asked.osd, { ...tools, report: wait.report });
+      }
+      await wait.next();
+    }
+  },
+});
 
 /** Whether Ceph has it: the end of the request may be heard of before that of the decision. */
 export async function isThere(cluster: MemberContext, uuid: string, signal: AbortSignal): Promise<boolean> {

@@ -86,34 +86,32 @@ export const replaceDiskJob = defineJob({
   kind: "disk.replace",
   request: replacementRequest,
   needs: "member",
-  run: replaceDisk,
+  run: async (asked, tools) => {
+    const { daemon } = tools;
+    const add: AddRequestDraft = {
+      specs: [{ kind: "device", spec: asked.disk, path: asked.disk }],
+      wipe: asked.wipe,
+      encrypt: asked.encrypt,
+      replaces: asked.osd,
+    };
+    const parts: ReplacementParts = {
+      check: () => check(runtimeOf(daemon), asked, tools.signal),
+      ...leavingParts(asked.osd, tools),
+      add: (addTools) => addDisksJob.run(daemon, add as unknown as Json, { ...addTools, id: tools.id }),
+    };
+    const result = await replaceInTurn(parts, tools);
+    const [line] = (result as unknown as DiskReport).report;
+    if (line === undefined || line.report === "Failure") {
+      const why = line?.error ?? "the disk is not there";
+      throw new MicrocephError(
+        "PROGRAM_FAILED",
+        `osd.${asked.osd} keeps its number and waits for another disk: ${why}`,
+        { data: { osd: asked.osd, path: asked.disk } },
+      );
+    }
+    return { osd: asked.osd, path: asked.disk };
+  },
 });
-
-async function replaceDisk(asked: DiskReplacementRequest, tools: MemberWork): Promise<object> {
-  const { daemon } = tools;
-  const add: AddRequestDraft = {
-    specs: [{ kind: "device", spec: asked.disk, path: asked.disk }],
-    wipe: asked.wipe,
-    encrypt: asked.encrypt,
-    replaces: asked.osd,
-  };
-  const parts: ReplacementParts = {
-    check: () => check(runtimeOf(daemon), asked, tools.signal),
-    ...leavingParts(asked.osd, tools),
-    add: (addTools) => addDisksJob.run(daemon, add as unknown as Json, { ...addTools, id: tools.id }),
-  };
-  const result = await replaceInTurn(parts, tools);
-  const [line] = (result as unknown as DiskReport).report;
-  if (line === undefined || line.report === "Failure") {
-    const why = line?.error ?? "the disk is not there";
-    throw new MicrocephError(
-      "PROGRAM_FAILED",
-      `osd.${asked.osd} keeps its number and waits for another disk: ${why}`,
-      { data: { osd: asked.osd, path: asked.disk } },
-    );
-  }
-  return { osd: asked.osd, path: asked.disk };
-}
 
 /** A second replacement would erase the OSD that the first is making. Throws DISK_IN_USE. */
 export function startReplacement({ daemon, start }: Call, asked: DiskReplacementRequest): Job {

@@ -1,13 +1,11 @@
 import type { Job } from "../../api/contract/jobs.ts";
-import { notInitialized } from "../../api/not-initialized.ts";
 import { parseMatch } from "../../ceph/disks/match/parse.ts";
 import { parseSize } from "../../ceph/disks/match/size.ts";
 import type { AddRequestDraft, AuxRequest } from "../../control/add-request.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Call } from "../../node/call.ts";
+import type { Handler } from "../../node/feature.ts";
 import { configuredDisks, inventories } from "../../node/member/cluster-report.ts";
-import type { NodeContext } from "../../node/node-context.ts";
-import type { NodeInventory } from "./contract.ts";
 import { osdJobs } from "./disk-jobs.ts";
 import { type DiskRequest, pathsOf } from "./disk-request.ts";
 import { parseDiskSpecs } from "./disk-spec.ts";
@@ -27,27 +25,15 @@ export function addRequestOf(request: DiskRequest): AddRequestDraft {
     osdMatch: request.osd_match || null,
     wipe: request.wipe ?? false,
     encrypt: request.encrypt ?? false,
-    wal: auxOf(
-      "wal",
-      request.waldev,
-      request.wal_match,
-      request.wal_size,
-      request.walwipe,
-      request.walencrypt,
-    ),
-    db: auxOf("db", request.dbdev, request.db_match, request.db_size, request.dbwipe, request.dbencrypt),
+    wal: auxOf("wal", request),
+    db: auxOf("db", request),
     dryRun: request.dry_run ?? false,
   };
 }
 
-function auxOf(
-  kind: "wal" | "db",
-  device: string | null | undefined,
-  match: string | undefined,
-  size: string | undefined,
-  wipe = false,
-  encrypt = false,
-): AuxRequest | null {
+function auxOf(kind: "wal" | "db", request: DiskRequest): AuxRequest | null {
+  const [device, match, size] = [request[`${kind}dev`], request[`${kind}_match`], request[`${kind}_size`]];
+  const [wipe = false, encrypt = false] = [request[`${kind}wipe`], request[`${kind}encrypt`]];
   if (device) return { from: { kind: "device", path: device }, wipe, encrypt };
   if (!match) return null;
   parseMatch(match);
@@ -58,9 +44,7 @@ function auxOf(
 }
 
 /** The members' disks: this node's as they are now, the others' as each last said. */
-export async function diskInventory(daemon: NodeContext): Promise<NodeInventory[]> {
-  const { cluster } = daemon;
-  if (cluster === null) throw notInitialized();
+export const diskInventory: Handler<"diskInventory"> = async (_, { cluster, daemon }) => {
   await daemon.disks.look();
   const own = cluster.document.view().labels[cluster.self]?.name ?? daemon.settings.name;
   const asOf = new Date(daemon.now()).toISOString();
@@ -68,7 +52,7 @@ export async function diskInventory(daemon: NodeContext): Promise<NodeInventory[
     { location: own, asOf, disks: daemon.disks.all },
     ...inventories(cluster).filter(({ location }) => location !== own),
   ];
-}
+};
 
 /** Begin to restart, stop or start one OSD of this node, or to change its key. Throws NOT_FOUND, naming the node that has it. */
 export async function startOsdJob(

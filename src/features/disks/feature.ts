@@ -27,7 +27,7 @@ export const feature: Feature<typeof diskEndpoints> = {
   handlers: {
     disks: (_, { cluster }) => configuredDisks(cluster),
     availableDisks: (_, { daemon }) => daemon.availableDisks(),
-    diskInventory: (_, { daemon }) => diskInventory(daemon),
+    diskInventory,
     encryptionSupport: async () => {
       const support = await encryptionSupport({ run: runProgram });
       return { supported: support.supported, reason_unsupported: support.supported ? "" : support.reason };

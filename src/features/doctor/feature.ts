@@ -6,7 +6,7 @@ import type { Feature } from "../../node/feature.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
-import { askMember } from "../../node/member-job.ts";
+import { readFrom } from "../../node/member-job.ts";
 import { meshStatusOf } from "../../node/mesh-status.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { cephChecks } from "./ceph-checks.ts";
@@ -69,8 +69,7 @@ async function ask(
   daemon: NodeContext,
   signal: AbortSignal,
 ): Promise<Examined | null> {
-  const get = (path: string): Promise<Json> =>
-    askMember(cluster, id, { method: "GET", path, body: null }, { deadlineMs: askMs, signal });
+  const get = (path: string): Promise<Json> => readFrom(cluster, id, path, { deadlineMs: askMs, signal });
   try {
     const seen = nodeExamination.parse(await get("/1.0/doctor/node"));
     // What is answered at once says what its clock shows halfway.

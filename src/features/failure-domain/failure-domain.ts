@@ -115,11 +115,6 @@ export async function listZones(cluster: MemberContext, signal: AbortSignal): Pr
   });
 }
 
-/** Throws NOT_FOUND or AMBIGUOUS_NODE before a job is begun. */
-export function checkNode(cluster: MemberContext, node: string): void {
-  resolveNode(node, namedMembers(cluster));
-}
-
 const nothing: MovedData = { copies: 0, bytes: 0, pools: [] };
 
 interface Planned {

@@ -1,8 +1,10 @@
 import { unlessGuest } from "../../control/origin.ts";
 import type { Feature } from "../../node/feature.ts";
+import { namedMembers } from "../../node/member/cluster-report.ts";
+import { resolveNode } from "../../node/resolve-node.ts";
 import { failureDomainEndpoints } from "./contract.ts";
 import { crushExecutors } from "./executors.ts";
-import { checkNode, listZones, planDomainJob, setDomainJob, setZoneJob } from "./failure-domain.ts";
+import { listZones, planDomainJob, setDomainJob, setZoneJob } from "./failure-domain.ts";
 import { crushOptions, crushPlanner } from "./planner.ts";
 
 /** Where hosts lie, and over what copies are spread. */
@@ -18,7 +20,8 @@ export const feature: Feature<typeof failureDomainEndpoints> = {
     setFailureDomain: (request, { start }) => start(setDomainJob, request),
     zones: (_, { cluster, signal }) => listZones(cluster, signal),
     setZone: (request, { cluster, start }) => {
-      checkNode(cluster, request.node);
+      // An unknown name is refused before a job begins.
+      resolveNode(request.node, namedMembers(cluster));
       return start(setZoneJob, request);
     },
   },

@@ -1,5 +1,4 @@
 import type { Feature } from "../../node/feature.ts";
-import { commandsOf } from "../../node/runtime-of.ts";
 import { refuseExported } from "../nfs/nfs.ts";
 import { fileSystemEndpoints } from "./contract.ts";
 import { createFolder } from "./create-folder.ts";
@@ -17,7 +16,7 @@ export const feature: Feature<typeof fileSystemEndpoints> = {
   handlers: {
     fileSystems: (_, { cluster, signal }) => listFileSystems(cluster, signal),
     createFileSystem: (request, { cluster, signal }) => createFileSystem(cluster, request, signal),
-    createFolder: (asked, { cluster, signal }) => createFolder(commandsOf(cluster), asked, signal),
+    createFolder: (asked, { ceph, signal }) => createFolder(ceph, asked, signal),
     removeFileSystem: async ({ name, confirmed }, { cluster, signal, start }) => {
       refuseExported(cluster, name);
       return start(removeFileSystemJob, await checkFileSystemRemoval(cluster, name, confirmed, signal));

@@ -7,14 +7,15 @@ import { failOver, managers } from "../../control/fail-over.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { flagTargets } from "../../ids/ceph-name.ts";
 import type { Json } from "../../ids/json.ts";
-import { defineJob, type MemberWork } from "../../node/define-job.ts";
+import { defineJob } from "../../node/define-job.ts";
+import type { Handler } from "../../node/feature.ts";
 import { type NamedMember, namedMembers, osdsOf } from "../../node/member/cluster-report.ts";
 import { isMaintained, type Maintained, maintainedOf, setMaintained } from "../../node/member/maintained.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { finishOn } from "../../node/member-job.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
-import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
+import { commandsOf } from "../../node/runtime-of.ts";
 import {
   type MaintenanceReport,
   type MaintenanceStep,
@@ -36,16 +37,13 @@ interface Step {
 }
 
 /** Throws NOT_FOUND, USAGE. */
-export function checkMaintenance(daemon: NodeContext, request: MaintenanceRequest): void {
-  memberNamed(runtimeOf(daemon), request.node);
+export const maintenance: Handler<"maintenance"> = (request, { cluster, start }) => {
+  resolveNode(request.node, namedMembers(cluster));
   if (request.check_only && request.ignore_check) {
     throw new MicrocephError("USAGE", "--check-only and --ignore-check exclude each other");
   }
-}
-
-function memberNamed(cluster: MemberContext, node: string): NamedMember {
-  return resolveNode(node, namedMembers(cluster));
-}
+  return start(maintenanceJob, request);
+};
 
 /**
  * The job of `cluster maintenance enter` and `exit`. Each step looks before it acts, and what is to be put back is
@@ -55,41 +53,39 @@ export const maintenanceJob = defineJob({
   kind: "cluster.maintenance",
   request: maintenanceParams.extend(maintenanceRequest.shape),
   needs: "member",
-  run: maintain,
-});
-
-async function maintain(request: MaintenanceRequest, tools: MemberWork): Promise<MaintenanceReport> {
-  const { cluster, daemon } = tools;
-  const member = memberNamed(cluster, request.node);
-  const work = new Maintenance(daemon, cluster, member, tools.signal);
-  const enter = request.status === "maintenance";
-  const steps = (enter ? work.entering(request) : work.leaving()).filter(({ check }) =>
-    check ? !request.ignore_check : !request.check_only,
-  );
-  const outcomes: MaintenanceStep[] = [];
-  const report = (done: boolean): MaintenanceReport => {
-    const warnings = enter ? work.warnings() : [];
-    return { node: member.name, done, steps: outcomes, warnings };
-  };
-  let refused = false;
-  for (const [index, { name, check, run }] of steps.entries()) {
-    tools.report(Math.floor((100 * index) / steps.length), request.dry_run ? `dry run: ${name}` : name);
-    let error = "";
-    // Checks change nothing: a dry run is refused as the command would be.
-    if (check || !request.dry_run) {
-      try {
-        await run();
-      } catch (failure) {
-        if (tools.signal.aborted) throw failure;
-        error = messageOf(failure);
+  run: async (request, tools): Promise<MaintenanceReport> => {
+    const { cluster, daemon } = tools;
+    const member = resolveNode(request.node, namedMembers(cluster));
+    const work = new Maintenance(daemon, cluster, member, tools.signal);
+    const enter = request.status === "maintenance";
+    const steps = (enter ? work.entering(request) : work.leaving()).filter(({ check }) =>
+      check ? !request.ignore_check : !request.check_only,
+    );
+    const outcomes: MaintenanceStep[] = [];
+    const report = (done: boolean): MaintenanceReport => {
+      const warnings = enter ? work.warnings() : [];
+      return { node: member.name, done, steps: outcomes, warnings };
+    };
+    let refused = false;
+    for (const [index, { name, check, run }] of steps.entries()) {
+      tools.report(Math.floor((100 * index) / steps.length), request.dry_run ? `dry run: ${name}` : name);
+      let error = "";
+      // Checks change nothing: a dry run is refused as the command would be.
+      if (check || !request.dry_run) {
+        try {
+          await run();
+        } catch (failure) {
+          if (tools.signal.aborted) throw failure;
+          error = messageOf(failure);
+        }
       }
+      outcomes.push({ name, error });
+      refused ||= error !== "" && !(check && request.force);
+      if (refused && !request.dry_run) break;
     }
-    outcomes.push({ name, error });
-    refused ||= error !== "" && !(check && request.force);
-    if (refused && !request.dry_run) break;
-  }
-  return report(!refused);
-}
+    return report(!refused);
+  },
+});
 
 class Maintenance {
   readonly #daemon: NodeContext;
@@ -332,12 +328,7 @@ class Maintenance {
   async #control(action: "stop" | "start", osds: readonly number[]): Promise<void> {
     for (const osd of osds) {
       const context = { deadlineMs: stopMs, signal: this.#signal };
-      await finishOn(
-        this.#cluster,
-        this.#member.id,
-        { method: "POST", path: `/1.0/disks/${osd}/${action}`, body: {} },
-        context,
-      );
+      await finishOn(this.#cluster, this.#member.id, `/1.0/disks/${osd}/${action}`, context);
     }
   }
 }

@@ -75,7 +75,7 @@ export const feature: Feature<typeof endpoints> = {
       return start(removeMemberJob, asked);
     },
     cancelRemoval: ({ node }, { daemon, signal }) => cancelRemoval(daemon, node, signal),
-    renameMember: ({ node, name }, { cluster }) => renameMember(cluster, node, name),
+    renameMember,
     migrate: (request, { daemon, start }) => {
       checkMigration(daemon, request);
       return start(migrateJob, request);

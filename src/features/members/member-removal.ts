@@ -6,7 +6,7 @@ import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microc
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import { shellWord } from "../../ids/shell-word.ts";
 import { DecisionWait } from "../../node/decision-wait.ts";
-import { defineJob, type NodeWork } from "../../node/define-job.ts";
+import { defineJob } from "../../node/define-job.ts";
 import { type NamedMember, namedMembers, osdsOf, presenceOf } from "../../node/member/cluster-report.ts";
 import { expelledBy, type Judgement, judge } from "../../node/member/expulsions.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
@@ -163,74 +163,72 @@ export const removeMemberJob = defineJob({
   // One that leaves is none in the end.
   needs: "node",
   cancellable: true,
-  run: removeMember,
-});
-
-async function removeMember(asked: RemovalRequest, tools: NodeWork): Promise<RemovalReply> {
-  const { daemon } = tools;
-  let target = memorySchema.safeParse(tools.memory).data;
-  if (target === undefined) {
-    const { dead, osds } = outline(daemon, asked);
-    const cluster = runtimeOf(daemon);
-    const { id, name } = memberNamed(cluster, asked.node, spokenOf(asked));
-    // Of one that is dead the copies are lost already: what is asked of the others is only that they serve all.
-    let mode: "drain" | "fewer-copies" = dead ? "fewer-copies" : "drain";
-    if (!dead && osds.length > 0) {
-      tools.report(1, "checking that the others can do without its disks");
-      const call = { deadlineMs: callMs, signal: tools.signal };
-      mode = await checkSpare(cluster, commandsOf(cluster), { osds, name, how: lowerHint }, asked, call);
-    }
-    const { handle } = namedMembers(cluster).find((one) => one.id === id) ?? { handle: "" };
-    target = {
-      ...{ peer: id, name, leaving: dead ? "dead" : "moving", osds: mode, wished: false },
-      ...{ revoke: asked.revoke, handle },
-    };
-    tools.remember({ ...target });
-  }
-  const { peer, name, leaving } = target;
-  // Who is shown out for cause must not take it back; who leaves by its own operator's word may.
-  let isBinding = !target.revoke || peer === runtimeOf(daemon).self;
-  if (!target.wished) {
-    const cluster = runtimeOf(daemon);
-    // Before it is said that it leaves: what is requested of its disks then would be less.
-    for (const { uuid, osd } of osdsOf(cluster, peer)) {
-      // What a member says of itself must not stop its removal.
-      if (!osdUuid.safeParse(uuid).success) continue;
-      cluster.document.setRemoval(uuid, { osd, mode: target.osds });
-    }
-    if (target.revoke) cluster.document.setSetting(revokeSetting(target.handle), peer);
-    if (!isBinding) isBinding = await bind(cluster, { peer, leaving }, tools.signal);
-    cluster.document.setLabels(peer, { leaving });
-    tools.remember({ ...target, wished: true });
-    cluster.wake("removal");
-  }
-  const wait = new DecisionWait(daemon, tools, `the removal of ${name}`);
-  for (;;) {
-    const { lifecycle } = daemon.membership;
-    if (lifecycle.state === "removed" && lifecycle.tombstone.peer === peer) break;
-    const { cluster } = daemon;
-    if (cluster !== null) {
-      if (cluster.journal.tombstones().has(peer) && !cluster.journal.members().has(peer)) break;
-      if (returnedMembers(cluster).includes(peer)) {
-        await cancelRemoval(daemon, peer, tools.signal);
-        throw new MicrocephError("MEMBER_ALIVE", `${name} is back: nothing more of it is removed`);
+  run: async (asked, tools): Promise<RemovalReply> => {
+    const { daemon } = tools;
+    let target = memorySchema.safeParse(tools.memory).data;
+    if (target === undefined) {
+      const { dead, osds } = outline(daemon, asked);
+      const cluster = runtimeOf(daemon);
+      const { id, name } = memberNamed(cluster, asked.node, spokenOf(asked));
+      // Of one that is dead the copies are lost already: what is asked of the others is only that they serve all.
+      let mode: "drain" | "fewer-copies" = dead ? "fewer-copies" : "drain";
+      if (!dead && osds.length > 0) {
+        tools.report(1, "checking that the others can do without its disks");
+        const call = { deadlineMs: callMs, signal: tools.signal };
+        mode = await checkSpare(cluster, commandsOf(cluster), { osds, name, how: lowerHint }, asked, call);
       }
-      const isCancelled = tools.isCancelled?.();
-      if (isCancelled) await cancelRemoval(daemon, peer, tools.signal);
-      if (isCancelled || leavingNow(cluster)(peer) === null) {
-        throw new MicrocephError("CANCELLED", `the removal of ${name} was called off`);
+      const { handle } = namedMembers(cluster).find((one) => one.id === id) ?? { handle: "" };
+      target = {
+        ...{ peer: id, name, leaving: dead ? "dead" : "moving", osds: mode, wished: false },
+        ...{ revoke: asked.revoke, handle },
+      };
+      tools.remember({ ...target });
+    }
+    const { peer, name, leaving } = target;
+    // Who is shown out for cause must not take it back; who leaves by its own operator's word may.
+    let isBinding = !target.revoke || peer === runtimeOf(daemon).self;
+    if (!target.wished) {
+      const cluster = runtimeOf(daemon);
+      // Before it is said that it leaves: what is requested of its disks then would be less.
+      for (const { uuid, osd } of osdsOf(cluster, peer)) {
+        // What a member says of itself must not stop its removal.
+        if (!osdUuid.safeParse(uuid).success) continue;
+        cluster.document.setRemoval(uuid, { osd, mode: target.osds });
       }
+      if (target.revoke) cluster.document.setSetting(revokeSetting(target.handle), peer);
       if (!isBinding) isBinding = await bind(cluster, { peer, leaving }, tools.signal);
-      wait.report(...progressOf(cluster, target));
+      cluster.document.setLabels(peer, { leaving });
+      tools.remember({ ...target, wished: true });
+      cluster.wake("removal");
     }
-    await wait.next();
-  }
-  const left =
-    target.revoke && daemon.membership.lifecycle.state !== "removed"
-      ? await revoke(daemon, { peer, handle: target.handle }, tools)
-      : [];
-  return { name, id: peer, ...(target.revoke ? { left } : {}) };
-}
+    const wait = new DecisionWait(daemon, tools, `the removal of ${name}`);
+    for (;;) {
+      const { lifecycle } = daemon.membership;
+      if (lifecycle.state === "removed" && lifecycle.tombstone.peer === peer) break;
+      const { cluster } = daemon;
+      if (cluster !== null) {
+        if (cluster.journal.tombstones().has(peer) && !cluster.journal.members().has(peer)) break;
+        if (returnedMembers(cluster).includes(peer)) {
+          await cancelRemoval(daemon, peer, tools.signal);
+          throw new MicrocephError("MEMBER_ALIVE", `${name} is back: nothing more of it is removed`);
+        }
+        const isCancelled = tools.isCancelled?.();
+        if (isCancelled) await cancelRemoval(daemon, peer, tools.signal);
+        if (isCancelled || leavingNow(cluster)(peer) === null) {
+          throw new MicrocephError("CANCELLED", `the removal of ${name} was called off`);
+        }
+        if (!isBinding) isBinding = await bind(cluster, { peer, leaving }, tools.signal);
+        wait.report(...progressOf(cluster, target));
+      }
+      await wait.next();
+    }
+    const left =
+      target.revoke && daemon.membership.lifecycle.state !== "removed"
+        ? await revoke(daemon, { peer, handle: target.handle }, tools)
+        : [];
+    return { name, id: peer, ...(target.revoke ? { left } : {}) };
+  },
+});
 
 /** Whether it is decided now; while nobody can decide it, the request alone holds. */
 async function bind(cluster: MemberContext, asked: Judgement, signal: AbortSignal): Promise<boolean> {

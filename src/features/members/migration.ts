@@ -5,7 +5,7 @@ import { countedSpec } from "../../control/counted-spec.ts";
 import { placedDaemons } from "../../control/placed-daemons.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
-import { defineJob, type MemberWork } from "../../node/define-job.ts";
+import { defineJob } from "../../node/define-job.ts";
 import { type NamedMember, namedMembers, presenceOf } from "../../node/member/cluster-report.ts";
 import { requireElectable } from "../../node/member/electorate.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
@@ -116,69 +116,69 @@ export const migrateJob = defineJob({
   kind: "cluster.migrate",
   request: migrationRequest,
   needs: "member",
-  run: migrate,
-});
-
-async function migrate(asked: Shape<typeof migrationRequest>, tools: MemberWork): Promise<MigrationReply> {
-  const { cluster, daemon } = tools;
-  const { document } = cluster;
-  let memory = memorySchema.safeParse(tools.memory).data;
-  if (memory === undefined) {
-    const [from, to] = both(cluster, asked);
-    const moved = movable(cluster, from, to);
-    memory = { from: from.id, to: to.id, until: daemon.now() + migrationMs, moved, wished: false };
-    tools.remember({ ...memory });
-  }
-  const { from, to, until, wished } = memory;
-  let { moved } = memory;
-  const remember = (): void => tools.remember({ from, to, until, moved, wished: true });
-  if (!wished) {
-    document.setLabels(to, { seats: "preferred" });
-    document.setLabels(from, { seats: "away" });
-    remember();
-    cluster.wake("migration");
-  }
-  const named = (peer: PeerId): NamedMember => {
-    const member = namedMembers(cluster).find(({ id }) => id === peer);
-    if (member === undefined)
-      throw new MicrocephError("CANCELLED", "one of the two was removed from the cluster");
-    return member;
-  };
-  try {
-    for (;;) {
-      const left = movable(cluster, named(from), named(to));
-      // What was being placed there when it began.
-      const came = left.filter((part) => !moved.includes(part));
-      if (came.length > 0) {
-        moved = parts.filter((part) => moved.includes(part) || came.includes(part));
-        remember();
-      }
-      // Given to the one, and taken from the other: until then both carry it.
-      const doubled = moved.filter((part) => !left.includes(part) && carried(cluster, named(from)).has(part));
-      if (left.length === 0 && doubled.length === 0) break;
-      if (document.view().labels[from]?.seats !== "away") {
-        throw new MicrocephError("CANCELLED", `the migration away from ${named(from).name} was called off`);
-      }
-      if (daemon.now() > until) {
-        throw new MicrocephError(
-          "DEADLINE_EXCEEDED",
-          `${named(from).name} still carries ${[...left, ...doubled].join(", ")}: microceph explain mon`,
+  run: async (asked, tools): Promise<MigrationReply> => {
+    const { cluster, daemon } = tools;
+    const { document } = cluster;
+    let memory = memorySchema.safeParse(tools.memory).data;
+    if (memory === undefined) {
+      const [from, to] = both(cluster, asked);
+      const moved = movable(cluster, from, to);
+      memory = { from: from.id, to: to.id, until: daemon.now() + migrationMs, moved, wished: false };
+      tools.remember({ ...memory });
+    }
+    const { from, to, until, wished } = memory;
+    let { moved } = memory;
+    const remember = (): void => tools.remember({ from, to, until, moved, wished: true });
+    if (!wished) {
+      document.setLabels(to, { seats: "preferred" });
+      document.setLabels(from, { seats: "away" });
+      remember();
+      cluster.wake("migration");
+    }
+    const named = (peer: PeerId): NamedMember => {
+      const member = namedMembers(cluster).find(({ id }) => id === peer);
+      if (member === undefined)
+        throw new MicrocephError("CANCELLED", "one of the two was removed from the cluster");
+      return member;
+    };
+    try {
+      for (;;) {
+        const left = movable(cluster, named(from), named(to));
+        // What was being placed there when it began.
+        const came = left.filter((part) => !moved.includes(part));
+        if (came.length > 0) {
+          moved = parts.filter((part) => moved.includes(part) || came.includes(part));
+          remember();
+        }
+        // Given to the one, and taken from the other: until then both carry it.
+        const doubled = moved.filter(
+          (part) => !left.includes(part) && carried(cluster, named(from)).has(part),
         );
+        if (left.length === 0 && doubled.length === 0) break;
+        if (document.view().labels[from]?.seats !== "away") {
+          throw new MicrocephError("CANCELLED", `the migration away from ${named(from).name} was called off`);
+        }
+        if (daemon.now() > until) {
+          throw new MicrocephError(
+            "DEADLINE_EXCEEDED",
+            `${named(from).name} still carries ${[...left, ...doubled].join(", ")}: microceph explain mon`,
+          );
+        }
+        tools.report(
+          Math.round((100 * (2 * (moved.length - left.length) - doubled.length)) / (2 * moved.length)),
+          left.length > 0 ? `waiting for ${words(left)}` : `${named(from).name} gives up ${words(doubled)}`,
+        );
+        await daemon.events.next(tools.signal, 1_000);
       }
-      tools.report(
-        Math.round((100 * (2 * (moved.length - left.length) - doubled.length)) / (2 * moved.length)),
-        left.length > 0 ? `waiting for ${words(left)}` : `${named(from).name} gives up ${words(doubled)}`,
-      );
-      await daemon.events.next(tools.signal, 1_000);
+      return { source: named(from).name, destination: named(to).name, moved };
+    } finally {
+      // A daemon that stops takes the job up again, and the request stays until then.
+      if (!tools.signal.aborted) {
+        for (const peer of [from, to]) document.setLabels(peer, { seats: null });
+      }
     }
-    return { source: named(from).name, destination: named(to).name, moved };
-  } finally {
-    // A daemon that stops takes the job up again, and the request stays until then.
-    if (!tools.signal.aborted) {
-      for (const peer of [from, to]) document.setLabels(peer, { seats: null });
-    }
-  }
-}
+  },
+});
 
 function words(of: readonly Part[]): string {
   const names = { voter: "the vote", mon: "the monitor", mgr: "the manager", mds: "the metadata server" };

@@ -2,7 +2,6 @@ import { placedDaemons } from "../../control/placed-daemons.ts";
 import { rekeyedFor, revokePrefix } from "../../control/rekey.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
 import type { JobTools } from "../../node/jobs.ts";
 import { namedMembers, osdsOf } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
@@ -72,15 +71,7 @@ async function ownKeys(cluster: MemberContext, tools: JobTools): Promise<string[
       const what = `${path.replace(/^\/1\.0\/(?:disks|services)\/(.*)\/.*$/, "$1")} of ${name}`;
       tools.report(97, `${what} gets another key`);
       try {
-        await finishOn(
-          cluster,
-          id,
-          { method: "POST", path, body: {} satisfies Json },
-          {
-            deadlineMs: memberMs,
-            signal: tools.signal,
-          },
-        );
+        await finishOn(cluster, id, path, { deadlineMs: memberMs, signal: tools.signal });
       } catch (error) {
         tools.signal.throwIfAborted();
         const why = messageOf(error);

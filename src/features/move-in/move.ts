@@ -33,7 +33,33 @@ export const moveJob = defineJob({
   request: moveRequest,
   needs: "member",
   cancellable: true,
-  run: move,
+  run: async (request, tools): Promise<{ daemon: string; next: string | null }> => {
+    const { cluster, daemon, signal } = tools;
+    await commandsOnceKnown(cluster, tools);
+    const movers = await findMovers(cluster, request.from);
+    const mover = movers.find(({ name }) => name === request.daemon);
+    if (mover === undefined) {
+      const known = movers.map(({ name }) => name).join(", ") || "none";
+      throw new MicrocephError(
+        "NOT_FOUND",
+        `MicroCeph has no ${request.daemon} on this host; it has ${known}`,
+      );
+    }
+    const { type, name } = mover;
+    if (request.back) await moveBack(mover, request, tools);
+    else {
+      // Taken up after a boot, it must not fail and leave an OSD stopped. A monitor may be what Ceph waits for.
+      if (type !== "mon") await untilCephAnswers(cluster, tools);
+      const obstacle = await obstacleOf(cluster, mover, { signal });
+      if (obstacle !== null) throw refusal(`${name}: ${obstacle}`);
+      await (type === "osd" ? moveOsd(mover, request, tools) : moveService(type, mover, tools));
+    }
+    await daemon.disks.look();
+    await cluster.upkeep.settleFacts();
+    const start =
+      type === "osd" ? "snap restart --reload microceph.osd" : `snap start --enable microceph.${type}`;
+    return { daemon: name, next: request.back ? start : null };
+  },
 });
 
 /** One job for each daemon: the same request follows the job that runs. Throws MOVE_REFUSED for any other. */
@@ -49,34 +75,6 @@ export function startMove(request: MoveRequest, { daemon, start }: Call): Job {
   if (running === undefined) return start(moveJob, request);
   if (isDeepStrictEqual(running.request, request)) return shown(running);
   throw refusal(`${request.daemon} is moving already: wait, or \`microceph jobs cancel ${running.id}\``);
-}
-
-async function move(
-  request: MoveRequest,
-  tools: MemberWork,
-): Promise<{ daemon: string; next: string | null }> {
-  const { cluster, daemon, signal } = tools;
-  await commandsOnceKnown(cluster, tools);
-  const movers = await findMovers(cluster, request.from);
-  const mover = movers.find(({ name }) => name === request.daemon);
-  if (mover === undefined) {
-    const known = movers.map(({ name }) => name).join(", ") || "none";
-    throw new MicrocephError("NOT_FOUND", `MicroCeph has no ${request.daemon} on this host; it has ${known}`);
-  }
-  const { type, name } = mover;
-  if (request.back) await moveBack(mover, request, tools);
-  else {
-    // Taken up after a boot, it must not fail and leave an OSD stopped. A monitor may be what Ceph waits for.
-    if (type !== "mon") await untilCephAnswers(cluster, tools);
-    const obstacle = await obstacleOf(cluster, mover, { signal });
-    if (obstacle !== null) throw refusal(`${name}: ${obstacle}`);
-    await (type === "osd" ? moveOsd(mover, request, tools) : moveService(type, mover, tools));
-  }
-  await daemon.disks.look();
-  await cluster.upkeep.settleFacts();
-  const start =
-    type === "osd" ? "snap restart --reload microceph.osd" : `snap start --enable microceph.${type}`;
-  return { daemon: name, next: request.back ? start : null };
 }
 
 async function moveOsd(mover: Mover, request: MoveRequest, tools: MemberWork): Promise<void> {

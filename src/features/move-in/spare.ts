@@ -33,12 +33,10 @@ async function requireQuorumWithout({ id, name }: Mover, { cluster, signal }: Me
 }
 
 async function untilServedWithout({ id, name }: Mover, tools: MemberWork): Promise<void> {
-  const { daemon, cluster, signal } = tools;
+  const { cluster, signal } = tools;
   const { osds } = await commandsOf(cluster).osdDump({ signal });
   if (!osds.some((osd) => osd.up && String(osd.id) === id)) return;
-  await new Rolling(daemon, cluster, false, tools, [])
-    .calm(10, `${name} stops`, Number(id))
-    .catch((error: unknown) => {
-      throw isMicrocephError(error, "UPGRADE_BLOCKED") ? needed(error.message) : error;
-    });
+  await new Rolling(tools, false, []).calm(10, `${name} stops`, Number(id)).catch((error: unknown) => {
+    throw isMicrocephError(error, "UPGRADE_BLOCKED") ? needed(error.message) : error;
+  });
 }

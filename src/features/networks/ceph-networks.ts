@@ -91,22 +91,18 @@ export const networksJob = defineJob({
 
 export async function changeNetworks(change: Change, tools: MemberWork): Promise<NetworksReply> {
   const { cluster, daemon } = tools;
-  const restart = async (): Promise<string[]> => {
-    const { restarted } = await restartInTurn(daemon, { types: ["osd"], all: true, force: false }, tools);
-    return restarted;
-  };
+  const restart = async (): Promise<string[]> =>
+    (await restartInTurn({ types: ["osd"], all: true, force: false }, tools)).restarted;
   const isRestarting = tools.memory !== null && !memorySchema.safeParse(tools.memory).success;
-  if (isRestarting) return answer(networksNow(cluster), await restart());
+  if (isRestarting) return { ...networksNow(cluster), restarted: await restart(), pending: false };
   await untilCephAnswers(cluster, tools);
   let memory = memorySchema.safeParse(tools.memory).data;
   if (memory === undefined) {
     const before = networksNow(cluster);
     const after = checkNetworksChange(cluster, change);
-    memory = {
-      ...{ ...after, wish: randomUUID() },
-      restart: after.clusterNetwork !== before.clusterNetwork,
-    };
-    if (after.publicNetwork === before.publicNetwork && !memory.restart) return answer(after, []);
+    memory = { ...after, wish: randomUUID(), restart: after.clusterNetwork !== before.clusterNetwork };
+    if (after.publicNetwork === before.publicNetwork && !memory.restart)
+      return { ...after, restarted: [], pending: false };
     tools.remember({ ...memory });
   }
   const { wish, publicNetwork, clusterNetwork } = memory;
@@ -123,13 +119,5 @@ export async function changeNetworks(change: Change, tools: MemberWork): Promise
   }
   const pending = memory.restart && change.skip_restart;
   const restarted = memory.restart && !change.skip_restart ? await restart() : [];
-  return answer({ publicNetwork, clusterNetwork }, restarted, pending);
-}
-
-function answer(
-  { publicNetwork, clusterNetwork }: Networks,
-  restarted: string[],
-  pending = false,
-): NetworksReply {
   return { publicNetwork, clusterNetwork, restarted, pending };
 }

@@ -7,10 +7,10 @@ export const feature: Feature<typeof panelEndpoints> = {
   endpoints: panelEndpoints,
   handlers: {
     dashboard: (_, { cluster, signal }) => panelReport(cluster, "dashboard", signal),
-    enableDashboard: (request, { daemon, signal }) => enableDashboard(daemon, request, signal),
-    disableDashboard: (_, { daemon, signal }) => disablePanel(daemon, "dashboard", signal),
+    enableDashboard,
+    disableDashboard: (_, call) => disablePanel("dashboard", call),
     prometheus: (_, { cluster, signal }) => panelReport(cluster, "prometheus", signal),
-    enablePrometheus: (request, { daemon, signal }) => enablePrometheus(daemon, request, signal),
-    disablePrometheus: (_, { daemon, signal }) => disablePanel(daemon, "prometheus", signal),
+    enablePrometheus,
+    disablePrometheus: (_, call) => disablePanel("prometheus", call),
   },
 };

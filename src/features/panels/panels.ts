@@ -1,6 +1,5 @@
 import { randomBytes } from "node:crypto";
 import { z } from "zod";
-import type { Shape } from "../../api/contract/shape.ts";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { whileLoading } from "../../ceph/command/while-refused.ts";
 import { isRefusal } from "../../ceph/command/words.ts";
@@ -12,15 +11,16 @@ import { parseCertificate } from "../../control/given-certificate.ts";
 import { specFor } from "../../control/placed-spec.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { hostPort } from "../../ids/host-port.ts";
+import type { Call } from "../../node/call.ts";
+import type { Handler } from "../../node/feature.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { finishOn } from "../../node/member-job.ts";
-import type { NodeContext } from "../../node/node-context.ts";
-import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
+import { commandsOf } from "../../node/runtime-of.ts";
 import { placedReport } from "../services/placed-report.ts";
 import { givenPair } from "../services/placed-services.ts";
 import { assertPackagesOn } from "../services/service-packages.ts";
-import type { enableDashboardRequest, enablePrometheusRequest, PanelReport } from "./contract.ts";
+import type { PanelReport } from "./contract.ts";
 
 type Panel = "dashboard" | "prometheus";
 type ManagerModule = Panel | "microceph" | "nfs";
@@ -73,13 +73,10 @@ async function isEnabled(ceph: CephCommands, panel: ManagerModule, call: CallOpt
  * Ceph's dashboard, with TLS and a user. Run again it completes. Throws MISSING_PROGRAM where managers do not have it,
  * USAGE, DEADLINE_EXCEEDED.
  */
-export async function enableDashboard(
-  daemon: NodeContext,
-  asked: Shape<typeof enableDashboardRequest>,
-  signal: AbortSignal,
-): Promise<PanelReport> {
-  const cluster = runtimeOf(daemon);
-  const ceph = commandsOf(cluster);
+export const enableDashboard: Handler<"enableDashboard"> = async (
+  asked,
+  { ceph, cluster, daemon, signal },
+) => {
   const call = { deadlineMs: callMs, signal };
   const given = givenPair(asked);
   const pair = given === null ? null : parseCertificate(given, daemon.now());
@@ -100,7 +97,7 @@ export async function enableDashboard(
   await serving(cluster, port, signal);
   const report = await panelReport(cluster, "dashboard", signal);
   return { ...report, user, password };
-}
+};
 
 /**
  * What the dashboard's pages ask. Clusters have it from the start, but for those of an older version, whose managers know
@@ -114,24 +111,14 @@ export async function enableOrchestrator(ceph: CephCommands, call: CallOptions):
 }
 
 /** The figures of the manager that is active, for Prometheus. Throws as `enableDashboard`. */
-export async function enablePrometheus(
-  daemon: NodeContext,
-  asked: Shape<typeof enablePrometheusRequest>,
-  signal: AbortSignal,
-): Promise<PanelReport> {
-  const cluster = runtimeOf(daemon);
+export const enablePrometheus: Handler<"enablePrometheus"> = async (asked, { cluster, signal }) => {
   const port = await enable(cluster, "prometheus", "server_port", asked.port, signal);
   await serving(cluster, port, signal);
   return panelReport(cluster, "prometheus", signal);
-}
+};
 
 /** Idempotent; users, certificate and settings of the dashboard stay. */
-export async function disablePanel(
-  daemon: NodeContext,
-  panel: Panel,
-  signal: AbortSignal,
-): Promise<PanelReport> {
-  const cluster = runtimeOf(daemon);
+export async function disablePanel(panel: Panel, { cluster, signal }: Call): Promise<PanelReport> {
   await commandsOf(cluster).run(["mgr", "module", "disable", panel], { deadlineMs: callMs, signal });
   cluster.document.setService(panel, null);
   return panelReport(cluster, panel, signal);
@@ -181,8 +168,7 @@ async function haveModule(cluster: MemberContext, panel: Panel, signal: AbortSig
     const member = members.find((one) => one.handle === handle);
     if (member === undefined) continue;
     await failOver(ceph, "mgr", handle, call);
-    const request = { method: "POST", path: "/1.0/services/mgr/restart", body: {} } as const;
-    await finishOn(cluster, member.id, request, { deadlineMs: restartMs, signal });
+    await finishOn(cluster, member.id, "/1.0/services/mgr/restart", { deadlineMs: restartMs, signal });
   }
   const look = async (): Promise<true | undefined> =>
     (await managersWithout(ceph, panel, call)).length === 0 ? true : undefined;

@@ -1,6 +1,5 @@
 import type { Feature } from "../../node/feature.ts";
 import { refusalOf } from "../../node/refusal.ts";
-import { commandsOf } from "../../node/runtime-of.ts";
 import { capacityOf } from "./capacity.ts";
 import { poolEndpoints } from "./contract.ts";
 import { copyConditions } from "./copy-conditions.ts";
@@ -20,7 +19,7 @@ export const feature: Feature<typeof poolEndpoints> = {
   jobs: [removePoolJob, setReplicasJob],
   conditions: ({ cluster }) => copyConditions(cluster?.cephView.sharing ?? []),
   handlers: {
-    capacity: (_, { cluster, signal }) => capacityOf(commandsOf(cluster), signal),
+    capacity: (_, { ceph, signal }) => capacityOf(ceph, signal),
     pools: (_, { cluster, signal }) => listPools(cluster, signal),
     createPool: (request, { cluster, signal }) => createPool(cluster, request, signal),
     removePool: async ({ pool, confirmed }, { cluster, signal, start }) =>

@@ -5,8 +5,8 @@ import type { Feature } from "../../node/feature.ts";
 import { recoveryEndpoints } from "./contract.ts";
 import { monitorRebuildEndpoints } from "./monitor-contract.ts";
 import { monitorRebuildPlanner } from "./monitor-rebuild.ts";
-import { checkMonitorRebuild, planMonitorRebuild, rebuildJob } from "./monitor-recovery.ts";
-import { checkRecovery, planRecovery, recoverJob } from "./recovery.ts";
+import { planMonitorRebuild, rebuildJob, rebuildMonitors } from "./monitor-recovery.ts";
+import { planRecovery, recover, recoverJob } from "./recovery.ts";
 import { resetEndpoints } from "./reset-contract.ts";
 import { tellKeys } from "./tell-keys.ts";
 
@@ -26,15 +26,9 @@ export const feature: Feature<typeof endpoints> = {
       await daemon.reset({ keepDisks: keep_disks });
       return { id: daemon.identity.peerId };
     },
-    planRecovery: (_, { daemon, signal }) => planRecovery(daemon, signal),
-    recover: async ({ lost }, { daemon, signal, start }) => {
-      await checkRecovery(daemon, lost, signal);
-      return start(recoverJob, { lost });
-    },
-    planMonitorRebuild: (_, { daemon }) => planMonitorRebuild(daemon),
-    rebuildMonitors: ({ lost }, { daemon, start }) => {
-      checkMonitorRebuild(daemon, lost);
-      return start(rebuildJob, { lost });
-    },
+    planRecovery,
+    recover,
+    planMonitorRebuild,
+    rebuildMonitors,
   },
 };

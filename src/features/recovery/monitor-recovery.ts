@@ -2,14 +2,13 @@ import { randomUUID } from "node:crypto";
 import { z } from "zod";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
-import { defineJob, type MemberWork } from "../../node/define-job.ts";
+import { defineJob } from "../../node/define-job.ts";
+import type { Handler } from "../../node/feature.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import { isAlive, namedMembers, presenceOf } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
-import type { NodeContext } from "../../node/node-context.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
-import { runtimeOf } from "../../node/runtime-of.ts";
-import type { RebuildPlan, RebuildReply } from "./monitor-contract.ts";
+import type { RebuildReply } from "./monitor-contract.ts";
 import { osdHosts, rebuildFor, rebuildRefusal, rebuildRequestOf, requestRebuild } from "./monitor-rebuild.ts";
 
 /** Milliseconds for which the journal may come here later than the document. */
@@ -36,8 +35,7 @@ function refusal(cluster: MemberContext): string | null {
 }
 
 /** What rebuilding the monitors of what the OSDs have would do. */
-export function planMonitorRebuild(daemon: NodeContext): RebuildPlan {
-  const cluster = runtimeOf(daemon);
+export const planMonitorRebuild: Handler<"planMonitorRebuild"> = (_, { cluster }) => {
   const hosts = osdHosts(cluster);
   const names = new Map(namedMembers(cluster).map(({ id, name }) => [id, name]));
   const away = hosts.filter(({ osds, alive }) => osds > 0 && !alive);
@@ -58,7 +56,7 @@ export function planMonitorRebuild(daemon: NodeContext): RebuildPlan {
       "NOT known again: keys of other users (`ceph auth`), settings (`ceph config`), the dashboard's users and modules, and the keys of encrypted disks: those that are locked now stay locked. A node that was restored from a backup gives them back",
     ],
   };
-}
+};
 
 function declared(cluster: MemberContext, names: readonly string[]): PeerId[] {
   const members = namedMembers(cluster);
@@ -71,12 +69,12 @@ function declared(cluster: MemberContext, names: readonly string[]): PeerId[] {
 }
 
 /** Refuse at once what could not be rebuilt. Throws RECOVERY_REFUSED, NOT_FOUND. */
-export function checkMonitorRebuild(daemon: NodeContext, names: readonly string[]): void {
-  const cluster = runtimeOf(daemon);
-  const lost = declared(cluster, names);
-  const why = refusal(cluster) ?? rebuildRefusal(osdHosts(cluster), lost);
+export const rebuildMonitors: Handler<"rebuildMonitors"> = ({ lost }, { cluster, start }) => {
+  const peers = declared(cluster, lost);
+  const why = refusal(cluster) ?? rebuildRefusal(osdHosts(cluster), peers);
   if (why !== null) throw new MicrocephError("RECOVERY_REFUSED", why);
-}
+  return start(rebuildJob, { lost });
+};
 
 /**
  * The job of `cluster recover --monitors-from-osds`: the request goes into the document, one decision follows from it,
@@ -86,49 +84,44 @@ export const rebuildJob = defineJob({
   kind: "monitors.rebuild",
   request: z.object({ lost: z.array(z.string()) }),
   needs: "member",
-  run: rebuildMonitors,
+  run: async ({ lost }, tools): Promise<RebuildReply> => {
+    const { cluster, daemon } = tools;
+    const { document, journal } = cluster;
+    let memory = memorySchema.safeParse(tools.memory).data;
+    if (memory === undefined) {
+      memory = { wish: randomUUID(), wished: false };
+      tools.remember({ ...memory });
+    }
+    const { wish } = memory;
+    if (!memory.wished) {
+      if (rebuildFor(journal.entries(), wish) === undefined) {
+        requestRebuild(cluster, { id: wish, lost: declared(cluster, lost) });
+      }
+      tools.remember({ ...memory, wished: true });
+      cluster.wake("rebuild");
+    }
+    let goneSince: number | null = null;
+    for (;;) {
+      const entry = rebuildFor(journal.entries(), wish);
+      if (entry?.state === "done") {
+        const { hosts, fileSystems } = resultSchema.parse(entry.result);
+        const [monitor] = (entry.body as { monitors: { name: string }[] }).monitors;
+        return { monitor: monitor?.name ?? "", hosts, file_systems: fileSystems };
+      }
+      if (entry?.state === "abandoned") throw new MicrocephError("RECOVERY_REFUSED", entry.reason);
+      const isGone = entry === undefined && rebuildRequestOf(document.view().settings)?.id !== wish;
+      goneSince = isGone ? (goneSince ?? performance.now()) : null;
+      if (goneSince !== null && performance.now() - goneSince > lagMs) {
+        const why = rebuildRefusal(osdHosts(cluster), []) ?? "another rebuild was asked for";
+        throw new MicrocephError("RECOVERY_REFUSED", why);
+      }
+      tools.report(
+        entry === undefined ? 5 : 30,
+        entry === undefined
+          ? "waiting for the holder of the lease"
+          : "OSDs give their maps, and a monitor is made of them",
+      );
+      await daemon.events.next(tools.signal, 1_000);
+    }
+  },
 });
-
-async function rebuildMonitors(
-  { lost }: { readonly lost: readonly string[] },
-  tools: MemberWork,
-): Promise<RebuildReply> {
-  const { cluster, daemon } = tools;
-  const { document, journal } = cluster;
-  let memory = memorySchema.safeParse(tools.memory).data;
-  if (memory === undefined) {
-    memory = { wish: randomUUID(), wished: false };
-    tools.remember({ ...memory });
-  }
-  const { wish } = memory;
-  if (!memory.wished) {
-    if (rebuildFor(journal.entries(), wish) === undefined) {
-      requestRebuild(cluster, { id: wish, lost: declared(cluster, lost) });
-    }
-    tools.remember({ ...memory, wished: true });
-    cluster.wake("rebuild");
-  }
-  let goneSince: number | null = null;
-  for (;;) {
-    const entry = rebuildFor(journal.entries(), wish);
-    if (entry?.state === "done") {
-      const { hosts, fileSystems } = resultSchema.parse(entry.result);
-      const [monitor] = (entry.body as { monitors: { name: string }[] }).monitors;
-      return { monitor: monitor?.name ?? "", hosts, file_systems: fileSystems };
-    }
-    if (entry?.state === "abandoned") throw new MicrocephError("RECOVERY_REFUSED", entry.reason);
-    const isGone = entry === undefined && rebuildRequestOf(document.view().settings)?.id !== wish;
-    goneSince = isGone ? (goneSince ?? performance.now()) : null;
-    if (goneSince !== null && performance.now() - goneSince > lagMs) {
-      const why = rebuildRefusal(osdHosts(cluster), []) ?? "another rebuild was asked for";
-      throw new MicrocephError("RECOVERY_REFUSED", why);
-    }
-    tools.report(
-      entry === undefined ? 5 : 30,
-      entry === undefined
-        ? "waiting for the holder of the lease"
-        : "OSDs give their maps, and a monitor is made of them",
-    );
-    await daemon.events.next(tools.signal, 1_000);
-  }
-}

@@ -2,7 +2,7 @@ import { z } from "zod";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import { defineJob, type MemberWork } from "../../node/define-job.ts";
-import type { JobTools } from "../../node/jobs.ts";
+import type { Handler } from "../../node/feature.ts";
 import { fsidOf, recoveryOf } from "../../node/member/cluster-facts.ts";
 import { type NamedMember, namedMembers, presenceOf } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
@@ -13,11 +13,9 @@ import {
   type RecoveryRequest,
   recoveryRequest,
 } from "../../node/member/recovery.ts";
-import type { NodeContext } from "../../node/node-context.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
-import { runtimeOf } from "../../node/runtime-of.ts";
 import type { DecisionNumber } from "../../state/journal/types.ts";
-import type { RecoveryPlan, RecoveryReply } from "./contract.ts";
+import type { RecoveryReply } from "./contract.ts";
 
 const askMs = 1_500;
 /** Milliseconds in which a daemon that has just started learns who does not answer. */
@@ -45,21 +43,15 @@ interface Survey {
 async function survey(cluster: MemberContext, signal: AbortSignal): Promise<Survey> {
   const { self, mesh, journal, quorum } = cluster;
   const voters = cluster.voters();
+  const headOf = async (peer: PeerId): Promise<DecisionNumber | null> => {
+    const body = { after: 0, hash: "", limit: 0 };
+    return headReply.parse(await mesh.request(peer, methods.journalPull, body, { deadlineMs: askMs, signal }))
+      .head;
+  };
   const members = await Promise.all(
     namedMembers(cluster).map(async (member): Promise<Known> => {
       const state = presenceOf(cluster, member.id);
-      const asked =
-        state === "failed"
-          ? null
-          : await mesh
-              .request(
-                member.id,
-                methods.journalPull,
-                { after: 0, hash: "", limit: 0 },
-                { deadlineMs: askMs, signal },
-              )
-              .then((reply) => headReply.parse(reply).head)
-              .catch(() => null);
+      const asked = state === "failed" ? null : await headOf(member.id).catch(() => null);
       const last = member.id === self ? journal.head() : asked;
       return { ...member, voter: voters.includes(member.id), presence: state, last };
     }),
@@ -86,8 +78,7 @@ async function survey(cluster: MemberContext, signal: AbortSignal): Promise<Surv
 }
 
 /** What a recovery would do, with what each member last knew. */
-export async function planRecovery(daemon: NodeContext, signal: AbortSignal): Promise<RecoveryPlan> {
-  const cluster = runtimeOf(daemon);
+export const planRecovery: Handler<"planRecovery"> = async (_, { cluster, daemon, signal }) => {
   const { members, refused, generation } = await survey(cluster, signal);
   const { nodes } = cluster.document.view();
   const monitors = new Set(cluster.deps.cephNode.access?.monitors.map(({ name }) => name));
@@ -113,7 +104,7 @@ export async function planRecovery(daemon: NodeContext, signal: AbortSignal): Pr
       `whoever of them comes back has neither vote nor monitor until it is given them again`,
     ],
   };
-}
+};
 
 function calledLost(cluster: MemberContext, names: readonly string[]): PeerId[] {
   return names.map((name) => resolveNode(name, namedMembers(cluster), "dead").id);
@@ -147,12 +138,8 @@ function declared(cluster: MemberContext, { members, refused }: Survey, names: r
  * A survey that is certain about those who are declared lost: a daemon that was started again in the middle of this
  * holds them for alive or suspect at first, although they do not answer.
  */
-async function surveyOnceCertain(
-  daemon: NodeContext,
-  names: readonly string[],
-  tools: JobTools,
-): Promise<Survey> {
-  const cluster = runtimeOf(daemon);
+async function surveyOnceCertain(names: readonly string[], tools: MemberWork): Promise<Survey> {
+  const { cluster, daemon } = tools;
   const end = performance.now() + presenceMs;
   for (;;) {
     const found = await survey(cluster, tools.signal);
@@ -167,14 +154,10 @@ async function surveyOnceCertain(
 }
 
 /** Refuse at once what could not be recovered. */
-export async function checkRecovery(
-  daemon: NodeContext,
-  lost: readonly string[],
-  signal: AbortSignal,
-): Promise<void> {
-  const cluster = runtimeOf(daemon);
+export const recover: Handler<"recover"> = async ({ lost }, { cluster, signal, start }) => {
   declared(cluster, await survey(cluster, signal), lost);
-}
+  return start(recoverJob, { lost });
+};
 
 /**
  * The job of `cluster recover`: what was declared goes to disk; then this voter's etcd becomes a cluster of its
@@ -185,50 +168,41 @@ export const recoverJob = defineJob({
   kind: "cluster.recover",
   request: z.object({ lost: z.array(z.string()) }),
   needs: "member",
-  run: recoverCluster,
-});
-
-async function recoverCluster(
-  { lost }: { readonly lost: readonly string[] },
-  tools: MemberWork,
-): Promise<RecoveryReply> {
-  const { cluster, daemon } = tools;
-  let request: RecoveryRequest | undefined = recoveryRequest.safeParse(tools.memory).data;
-  if (request === undefined) {
-    const known = await surveyOnceCertain(daemon, lost, tools);
-    request = { generation: known.generation, lost: declared(cluster, known, lost), agreed: null };
-    tools.remember({ ...request });
-  }
-  const { generation } = request;
-  const isSaid = (): boolean => (recoveryOf(cluster.journal.entries())?.generation ?? 1) >= generation;
-  if (!isSaid()) {
-    putRecoveryRequest(cluster.deps.store, request);
-    if (cluster.voter.generation < generation) {
-      // Until here nothing has changed, and after a crash the others may be back.
-      const { refused } = await survey(cluster, tools.signal);
-      if (refused !== null) {
-        dropRecoveryRequest(cluster.deps.store);
-        throw new MicrocephError("RECOVERY_REFUSED", refused);
+  run: async ({ lost }, tools): Promise<RecoveryReply> => {
+    const { cluster, daemon } = tools;
+    let request: RecoveryRequest | undefined = recoveryRequest.safeParse(tools.memory).data;
+    if (request === undefined) {
+      const known = await surveyOnceCertain(lost, tools);
+      request = { generation: known.generation, lost: declared(cluster, known, lost), agreed: null };
+      tools.remember({ ...request });
+    }
+    const { generation } = request;
+    const isSaid = (): boolean => (recoveryOf(cluster.journal.entries())?.generation ?? 1) >= generation;
+    if (!isSaid()) {
+      putRecoveryRequest(cluster.deps.store, request);
+      if (cluster.voter.generation < generation) {
+        // Until here nothing has changed, and after a crash the others may be back.
+        const { refused } = await survey(cluster, tools.signal);
+        if (refused !== null) {
+          dropRecoveryRequest(cluster.deps.store);
+          throw new MicrocephError("RECOVERY_REFUSED", refused);
+        }
+        tools.report(20, "this voter's etcd becomes a cluster of its own");
+        await cluster.voter.recover(generation);
       }
-      tools.report(20, "this voter's etcd becomes a cluster of its own");
-      await cluster.voter.recover(generation);
+      while (!isSaid()) {
+        tools.report(40, "taking the lease, and recording who is left");
+        cluster.wake("recovery");
+        await daemon.events.next(tools.signal, 500);
+      }
     }
-    while (!isSaid()) {
-      tools.report(40, "taking the lease, and recording who is left");
-      cluster.wake("recovery");
-      await daemon.events.next(tools.signal, 500);
+    const end = performance.now() + cephMs;
+    const hasCeph = fsidOf(cluster.journal.entries()) !== null;
+    while (hasCeph && !cluster.cephView.answers && performance.now() < end) {
+      tools.report(60, "waiting for Ceph's monitors");
+      cluster.cephView.refresh();
+      await daemon.events.next(tools.signal, 1_000);
     }
-  }
-  const end = performance.now() + cephMs;
-  const hasCeph = fsidOf(cluster.journal.entries()) !== null;
-  while (hasCeph && !cluster.cephView.answers && performance.now() < end) {
-    tools.report(60, "waiting for Ceph's monitors");
-    cluster.cephView.refresh();
-    await daemon.events.next(tools.signal, 1_000);
-  }
-  const reply: RecoveryReply = {
-    ...{ survivor: daemon.settings.name, generation },
-    ceph: hasCeph && cluster.cephView.answers,
-  };
-  return { ...reply };
-}
+    return { survivor: daemon.settings.name, generation, ceph: hasCeph && cluster.cephView.answers };
+  },
+});

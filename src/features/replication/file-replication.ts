@@ -9,9 +9,10 @@ import { waitUntil } from "../../ceph/daemons/wait-until.ts";
 import { placedDaemons } from "../../control/placed-daemons.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
+import type { Handler } from "../../node/feature.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
-import { askMember } from "../../node/member-job.ts";
+import { readFrom } from "../../node/member-job.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { type FileSystem, fileSystemsOf } from "../file-systems/file-systems.ts";
 import {
@@ -129,14 +130,12 @@ async function pathOf(
  * Mirror a folder's snapshots to the file system of the same name at another site. Cut off at any point, it completes
  * when it is asked for again. Throws NOT_FOUND, USAGE, REPLICATION_CONFLICT, what Ceph refuses.
  */
-export async function enableFileReplication(
-  cluster: MemberContext,
-  asked: Shape<typeof enableFileReplicationRequest>,
-  signal: AbortSignal,
-): Promise<ReplicatedFileSystem> {
+export const enableFileReplication: Handler<"enableFileReplication"> = async (
+  asked,
+  { ceph, cluster, signal },
+) => {
   const { volume, remote: site } = asked;
   const call = { deadlineMs: callMs, signal };
-  const ceph = commandsOf(cluster);
   const remote = await remoteOf(ceph, site, call);
   await volumeOf(ceph, volume, call);
   const path = await pathOf(ceph, asked, call);
@@ -170,7 +169,7 @@ export async function enableFileReplication(
     if (!isRefusal(error, "EEXIST")) throw error;
   });
   return fileReplicationOf(cluster, volume, signal);
-}
+};
 
 /**
  * Mirror a folder no more, or, with none named, the whole file system. What is at the other site stays. Throws NOT_FOUND,
@@ -276,20 +275,15 @@ async function progressOf(
   const hosts = namedMembers(cluster).filter(({ handle }) => placed.some((one) => one.handle === handle));
   const path = `/1.0/replication/cephfs/progress?volume=${encodeURIComponent(volume)}`;
   const ask = (peer: PeerId): Promise<FolderProgress[]> =>
-    askMember(cluster, peer, { method: "GET", path, body: null }, { deadlineMs: askMs, signal })
+    readFrom(cluster, peer, path, { deadlineMs: askMs, signal })
       .then((said) => z.array(folderProgress).parse(said))
       .catch(() => []);
   return (await Promise.all(hosts.map(({ id }) => ask(id)))).flat();
 }
 
 /** What this node's daemon says of a file system's folders; nothing where there is none. */
-export async function fileProgressHere(
-  cluster: MemberContext,
-  volume: string,
-  signal: AbortSignal,
-): Promise<FolderProgress[]> {
+export const fileProgressHere: Handler<"fileProgress"> = async ({ volume }, { ceph, cluster, signal }) => {
   const call = { deadlineMs: callMs, signal };
-  const ceph = commandsOf(cluster);
   const { id } = await volumeOf(ceph, volume, call);
   const { handle, deps } = cluster.deps.cephNode;
   const socket = deps.paths.adminSocket("cephfs-mirror", handle);
@@ -305,4 +299,4 @@ export async function fileProgressHere(
     }
   }
   return found;
-}
+};

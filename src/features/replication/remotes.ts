@@ -1,7 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
-import type { Shape } from "../../api/contract/shape.ts";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { CephProgram, type ForeignAccess } from "../../ceph/command/rbd.ts";
 import { isCephKey } from "../../ceph/config/keyring.ts";
@@ -9,15 +8,10 @@ import { addressVector } from "../../ceph/config/monitor-address.ts";
 import { removeRemoteConfs, writeRemoteConf } from "../../ceph/config/remote-conf.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
+import type { Handler } from "../../node/feature.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
-import {
-  type ExportReply,
-  type exportRequest,
-  type importRequest,
-  type RemoteRow,
-  siteName,
-} from "./contract.ts";
+import { type RemoteRow, siteName } from "./contract.ts";
 
 const callMs = 30_000;
 
@@ -65,12 +59,7 @@ export async function accessFor(
 }
 
 /** A token with which another site reaches this one: to mirror images. Idempotent. */
-export async function exportCluster(
-  cluster: MemberContext,
-  { remote }: Shape<typeof exportRequest>,
-  signal: AbortSignal,
-): Promise<ExportReply> {
-  const ceph = commandsOf(cluster);
+export const exportCluster: Handler<"exportCluster"> = async ({ remote }, { ceph, cluster, signal }) => {
   const call = { deadlineMs: callMs, signal };
   const given = await accessFor(cluster, remote, call);
   const importerKey = (await isOtherClient(ceph, remote, call))
@@ -78,7 +67,7 @@ export async function exportCluster(
     : await ceph.authGetOrCreate(`client.${remote}`, peerCapabilities, call);
   const { fsid } = cluster.deps.cephNode.access ?? {};
   return { remote, token: encoded({ fsid, ...given, importer: remote, importerKey }) };
-}
+};
 
 /** Throws USAGE for what is none. */
 export function readToken(token: string): Remote {
@@ -90,13 +79,10 @@ export function readToken(token: string): Remote {
 }
 
 /** Keep how a site is reached, once it has answered. Throws USAGE, NAME_TAKEN, CEPH_REFUSED, DEADLINE_EXCEEDED. */
-export async function importRemote(
-  cluster: MemberContext,
-  name: string,
-  { token, local_name }: Shape<typeof importRequest>,
-  signal: AbortSignal,
-): Promise<RemoteRow> {
-  const ceph = commandsOf(cluster);
+export const importRemote: Handler<"importRemote"> = async (
+  { name, token, local_name },
+  { ceph, cluster, signal },
+) => {
   const call = { deadlineMs: callMs, signal };
   const remote = readToken(token);
   if (remote.fsid === cluster.deps.cephNode.access?.fsid) {
@@ -126,7 +112,7 @@ export async function importRemote(
   await writeRemoteFiles(cluster, name, signal);
   const exported = await exportedTo(ceph, call);
   return { name, local_name, imported: true, exported: exported.includes(name) };
-}
+};
 
 /** The last import of each site, by its name. */
 export function importsOf({ document }: MemberContext): Record<string, Json> {

@@ -1,16 +1,19 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { Draft, Shape } from "../../api/contract/shape.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import type { Call } from "../../node/call.ts";
 import { type CephWork, defineJob, type JobKind } from "../../node/define-job.ts";
+import type { Handler } from "../../node/feature.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
-import { type RemoteRow, type ReplicatedPool, type SiteReply, siteRequest } from "./contract.ts";
+import { type ReplicatedPool, type SiteReply, siteRequest } from "./contract.ts";
 import { listFileReplication } from "./file-replication.ts";
 import { forgetRemote, listRemotes } from "./remotes.ts";
 import { callMs, handOverMs, here, listReplication, lookMs, specOf } from "./replication.ts";
 
 /** Throws NOT_FOUND where nothing is mirrored with that site. */
-export async function checkSite(cluster: MemberContext, remote: string, signal: AbortSignal): Promise<void> {
-  if ((await mirroredWith(cluster, remote, signal)).length > 0) return;
+export async function startTurn(job: typeof promoteSiteJob, asked: Shape<typeof siteRequest>, call: Call) {
+  const { remote } = asked;
+  if ((await mirroredWith(call.cluster, remote, call.signal)).length > 0) return call.start(job, asked);
   throw new MicrocephError("NOT_FOUND", `nothing is mirrored with a site ${remote}`, { data: { remote } });
 }
 
@@ -74,11 +77,7 @@ async function turnSite(
 }
 
 /** Throws NOT_FOUND, REMOTE_IN_USE. */
-export async function removeRemote(
-  cluster: MemberContext,
-  name: string,
-  signal: AbortSignal,
-): Promise<RemoteRow> {
+export const removeRemote: Handler<"removeRemote"> = async ({ name }, { cluster, signal }) => {
   const row = (await listRemotes(cluster, signal)).find((one) => one.name === name);
   if (row === undefined) throw new MicrocephError("NOT_FOUND", `there is no site ${name}`);
   const pools = (await mirroredWith(cluster, name, signal)).map(({ pool }) => pool);
@@ -95,4 +94,4 @@ export async function removeRemote(
   }
   await forgetRemote(cluster, name, { deadlineMs: callMs, signal });
   return { ...row, imported: false, exported: false };
-}
+};

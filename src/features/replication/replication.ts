@@ -5,16 +5,10 @@ import { CephProgram, type ForeignAccess, withKeyFile } from "../../ceph/command
 import { whileRefused } from "../../ceph/command/while-refused.ts";
 import { isRefusal } from "../../ceph/command/words.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import type { Handler } from "../../node/feature.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
-import type {
-  configureReplicationRequest,
-  disableReplicationRequest,
-  enableReplicationRequest,
-  ReplicatedImage,
-  ReplicatedPool,
-  resyncRequest,
-} from "./contract.ts";
+import type { configureReplicationRequest, ReplicatedImage, ReplicatedPool } from "./contract.ts";
 import { accessFor, remoteOf } from "./remotes.ts";
 
 export const callMs = 60_000;
@@ -139,11 +133,7 @@ async function imagePools(cluster: MemberContext, call: CallOptions): Promise<st
  * Mirror a pool, or one image of it, with another site, in both directions. Cut off at any point, it completes when it is
  * asked for again. Throws NOT_FOUND, USAGE, REPLICATION_CONFLICT, what Ceph refuses.
  */
-export async function enableReplication(
-  cluster: MemberContext,
-  asked: Shape<typeof enableReplicationRequest>,
-  signal: AbortSignal,
-): Promise<ReplicatedPool> {
+export const enableReplication: Handler<"enableReplication"> = async (asked, { cluster, signal }) => {
   const { pool, image, type, schedule } = asked;
   if (type === "snapshot" && image === undefined) {
     throw new MicrocephError("USAGE", "snapshots are mirrored of single images: POOL/IMAGE");
@@ -191,7 +181,7 @@ export async function enableReplication(
     await enableImage(rbd, { pool, image, type, schedule }, call);
   }
   return replicationOf(cluster, pool, signal);
-}
+};
 
 async function foreignInfo(
   site: CephProgram,
@@ -287,11 +277,7 @@ async function setSchedule(
 }
 
 /** Throws USAGE for an image that is not mirrored by snapshots, NOT_FOUND. */
-export async function configureReplication(
-  cluster: MemberContext,
-  asked: Shape<typeof configureReplicationRequest>,
-  signal: AbortSignal,
-): Promise<ReplicatedPool> {
+export const configureReplication: Handler<"configureReplication"> = async (asked, { cluster, signal }) => {
   const call = { deadlineMs: callMs, signal };
   const rbd = here(cluster);
   const { mirroring } = await imageOf(rbd, specOf(asked), call);
@@ -300,17 +286,16 @@ export async function configureReplication(
   }
   await setSchedule(rbd, asked, call);
   return replicationOf(cluster, asked.pool, signal);
-}
+};
 
 /**
  * Mirror a pool, or an image, no more. What copies at the other site removes each copy as soon as it hears of it, unless
  * that was promoted before. Throws NOT_FOUND, REPLICATION_CONFLICT, DATA_LOSS_UNCONFIRMED, what Ceph refuses.
  */
-export async function disableReplication(
-  cluster: MemberContext,
-  { pool, image, confirmed }: Shape<typeof disableReplicationRequest>,
-  signal: AbortSignal,
-): Promise<{ pool: string }> {
+export const disableReplication: Handler<"disableReplication"> = async (
+  { pool, image, confirmed },
+  { cluster, signal },
+) => {
   const call = { deadlineMs: callMs, signal };
   const rbd = here(cluster);
   const report = await replicationOf(cluster, pool, signal);
@@ -351,14 +336,13 @@ export async function disableReplication(
   // The other site's daemon enters itself as a peer until it sees, within half a minute, that it is to copy no more.
   await whileRefused(["EBUSY"], part, { deadlineMs: handOverMs, intervalMs: lookMs, signal });
   return { pool };
-}
+};
 
 /** Copy images anew from the other site; what was written here alone is lost. Throws NOT_FOUND, DATA_LOSS_UNCONFIRMED. */
-export async function resyncReplication(
-  cluster: MemberContext,
-  { pool, image, confirmed }: Shape<typeof resyncRequest>,
-  signal: AbortSignal,
-): Promise<{ images: string[] }> {
+export const resyncReplication: Handler<"resyncReplication"> = async (
+  { pool, image, confirmed },
+  { cluster, signal },
+) => {
   const report = await replicationOf(cluster, pool, signal);
   const images = report.images.filter(
     (one) => !one.is_primary && (image === undefined || one.image === image),
@@ -377,4 +361,4 @@ export async function resyncReplication(
     await here(cluster).text("rbd", ["mirror", "image", "resync", spec], { deadlineMs: callMs, signal });
   }
   return { images: specs };
-}
+};

@@ -4,7 +4,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import { type NamedMember, namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
-import { askMember } from "../../node/member-job.ts";
+import { readFrom } from "../../node/member-job.ts";
 import { isInstalled } from "../../process/is-installed.ts";
 import { installedPrograms } from "../upgrade/contract.ts";
 import { specOf } from "./placed-report.ts";
@@ -140,8 +140,7 @@ export async function assertInstalled<Member extends { readonly name: string }>(
 
 async function missingOn(cluster: MemberContext, peer: PeerId, signal: AbortSignal): Promise<string[]> {
   try {
-    const request = { method: "GET", path: "/1.0/programs", body: null } as const;
-    const said = await askMember(cluster, peer, request, { deadlineMs: askMs, signal });
+    const said = await readFrom(cluster, peer, "/1.0/programs", { deadlineMs: askMs, signal });
     return installedPrograms.parse(said).missing_packages;
   } catch {
     signal.throwIfAborted();

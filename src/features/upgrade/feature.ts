@@ -3,7 +3,7 @@ import type { Feature } from "../../node/feature.ts";
 import { cephBuild, etcdVersion } from "../../node/program-versions.ts";
 import { productVersion } from "../../version/version.ts";
 import { missingPackages } from "../services/service-packages.ts";
-import { checkRestart, restartServiceJob } from "../services/service-restart.ts";
+import { restartServiceJob, startRestart } from "../services/service-restart.ts";
 import { upgradeConditions } from "./conditions.ts";
 import { upgradeEndpoints } from "./contract.ts";
 import { rotationJob } from "./key-rotation.ts";
@@ -24,7 +24,7 @@ export const feature: Feature<typeof upgradeEndpoints> = {
       ]);
       return { ceph, etcd, product: productVersion, nfs, missing_packages: missingPackages() };
     },
-    planUpgrade: ({ all }, { daemon, signal }) => planUpgrade(daemon, all, signal),
+    planUpgrade,
     upgrade: async (request, { daemon, signal, start }) => {
       await checkUpgrade(daemon, signal);
       return start(upgradeJob, request);
@@ -34,13 +34,7 @@ export const feature: Feature<typeof upgradeEndpoints> = {
       await checkUpgrade(daemon, signal);
       return start(rotationJob, request);
     },
-    rekeyService: async ({ service }, { daemon, start }) => {
-      await checkRestart(daemon, service);
-      return start(restartServiceJob, { service, rekey: true });
-    },
-    restartService: async ({ service }, { daemon, start }) => {
-      await checkRestart(daemon, service);
-      return start(restartServiceJob, { service });
-    },
+    rekeyService: ({ service }, call) => startRestart(service, true, call),
+    restartService: ({ service }, call) => startRestart(service, false, call),
   },
 };

@@ -6,7 +6,7 @@ import { nobody, renewSetting } from "../../control/rekey.ts";
 import { renewEntity } from "../../control/renew-key.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { isPeerId } from "../../ids/ids.ts";
-import type { JobTools } from "../../node/jobs.ts";
+import type { CephWork } from "../../node/define-job.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
@@ -31,21 +31,12 @@ interface Renewal {
  * follows from what Ceph says then: interrupted anywhere, the next run goes on.
  */
 export async function renewKeys(
-  daemon: NodeContext,
-  cluster: MemberContext,
-  {
-    rolling,
-    shutOut,
-    tools,
-    warnings,
-  }: {
-    readonly rolling: Rolling;
-    readonly shutOut: boolean;
-    readonly tools: JobTools;
-    readonly warnings: string[];
-  },
+  tools: CephWork,
+  rolling: Rolling,
+  shutOut: boolean,
+  warnings: string[],
 ): Promise<Renewal> {
-  const ceph = commandsOf(cluster);
+  const { ceph, cluster, daemon } = tools;
   const call: CallOptions = { deadlineMs: callMs, signal: tools.signal };
   const renewed: string[] = [];
   const percent = 99;

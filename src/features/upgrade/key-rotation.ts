@@ -6,7 +6,7 @@ import { nobody, renewSetting } from "../../control/rekey.ts";
 import { renewBootstrapKeys } from "../../control/renew-key.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { peerId } from "../../ids/ids.ts";
-import { type CephWork, defineJob } from "../../node/define-job.ts";
+import { defineJob } from "../../node/define-job.ts";
 import { replaceOwnKeys } from "../members/revocation.ts";
 import { placedKeys } from "../services/placed-keys.ts";
 import { type RotationReply, rotationRequest } from "./contract.ts";
@@ -23,45 +23,43 @@ export const rotationJob = defineJob({
   kind: rollingKinds.keys,
   request: rotationRequest,
   needs: "ceph",
-  run: rotateKeys,
-});
-
-async function rotateKeys({ force }: { readonly force: boolean }, tools: CephWork): Promise<RotationReply> {
-  const { ceph, cluster, daemon, signal } = tools;
-  const memory: z.infer<typeof memorySchema> = memorySchema.safeParse(tools.memory).data ?? {
-    peer: nobody(randomBytes),
-    done: [],
-    warnings: [],
-  };
-  const { done, warnings } = memory;
-  tools.remember(memory);
-  await untilTurn(daemon, tools);
-  const rolling = new Rolling(daemon, cluster, force, tools, warnings);
-  const call = { deadlineMs: callMs, signal };
-  const entities = (await keyHolders(ceph, call)).map(({ entity }) => entity);
-  // The journal still names the daemons of removed members, whose keys are gone.
-  const holders = placedKeys(cluster).filter(
-    ({ entity }) => entities.includes(entity) && !done.includes(entity),
-  );
-  const away = holders.flatMap(({ entity, reachable }) => (reachable ? [] : [entity]));
-  if (away.length > 0 && !force) {
-    throw new MicrocephError(
-      "UPGRADE_BLOCKED",
-      `${away.join(", ")} cannot take another key now: its host is away, or it is being placed`,
-    );
-  }
-  for (const [index, holder] of holders.entries()) {
-    if (!holder.reachable) continue;
-    const percent = Math.floor((90 * index) / holders.length);
-    await rolling.calm(percent, holder.entity, holder.type === "osd" ? Number(holder.id) : null);
-    await rolling.restart(percent, holder, { rekey: true });
-    done.push(holder.entity);
+  run: async ({ force }, tools): Promise<RotationReply> => {
+    const { ceph, cluster, daemon, signal } = tools;
+    const memory: z.infer<typeof memorySchema> = memorySchema.safeParse(tools.memory).data ?? {
+      peer: nobody(randomBytes),
+      done: [],
+      warnings: [],
+    };
+    const { done, warnings } = memory;
     tools.remember(memory);
-  }
-  await rolling.calm(90, "client.admin and mon. get other keys", null);
-  await renewBootstrapKeys(ceph, call);
-  // Last: a manager's former key could have read them.
-  await replaceOwnKeys(daemon, { setting: renewSetting, peer: peerId(memory.peer) }, 95, tools);
-  const renewed = [...done, ...entities.filter(isBootstrapKey), ...sharedKeys];
-  return { renewed, left: entities.filter((entity) => !renewed.includes(entity)), warnings };
-}
+    await untilTurn(daemon, tools);
+    const rolling = new Rolling(tools, force, warnings);
+    const call = { deadlineMs: callMs, signal };
+    const entities = (await keyHolders(ceph, call)).map(({ entity }) => entity);
+    // The journal still names the daemons of removed members, whose keys are gone.
+    const holders = placedKeys(cluster).filter(
+      ({ entity }) => entities.includes(entity) && !done.includes(entity),
+    );
+    const away = holders.flatMap(({ entity, reachable }) => (reachable ? [] : [entity]));
+    if (away.length > 0 && !force) {
+      throw new MicrocephError(
+        "UPGRADE_BLOCKED",
+        `${away.join(", ")} cannot take another key now: its host is away, or it is being placed`,
+      );
+    }
+    for (const [index, holder] of holders.entries()) {
+      if (!holder.reachable) continue;
+      const percent = Math.floor((90 * index) / holders.length);
+      await rolling.calm(percent, holder.entity, holder.type === "osd" ? Number(holder.id) : null);
+      await rolling.restart(percent, holder, { rekey: true });
+      done.push(holder.entity);
+      tools.remember(memory);
+    }
+    await rolling.calm(90, "client.admin and mon. get other keys", null);
+    await renewBootstrapKeys(ceph, call);
+    // Last: a manager's former key could have read them.
+    await replaceOwnKeys(daemon, { setting: renewSetting, peer: peerId(memory.peer) }, 95, tools);
+    const renewed = [...done, ...entities.filter(isBootstrapKey), ...sharedKeys];
+    return { renewed, left: entities.filter((entity) => !renewed.includes(entity)), warnings };
+  },
+});

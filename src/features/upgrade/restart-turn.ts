@@ -4,7 +4,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { JobTools } from "../../node/jobs.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
-import { askMember } from "../../node/member-job.ts";
+import { readFrom } from "../../node/member-job.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { runtimeOf } from "../../node/runtime-of.ts";
 
@@ -34,8 +34,7 @@ async function runningOnes(cluster: MemberContext, signal: AbortSignal): Promise
   const alive = namedMembers(cluster).filter((member) => member.alive);
   const found = await Promise.all(
     alive.map(async ({ id, name }) => {
-      const request = { method: "GET", path: "/1.0/jobs", body: null } as const;
-      const said = await askMember(cluster, id, request, { deadlineMs: askMs, signal }).catch(() => []);
+      const said = await readFrom(cluster, id, "/1.0/jobs", { deadlineMs: askMs, signal }).catch(() => []);
       const jobs = z.array(runningJob).safeParse(said).data ?? [];
       return jobs.map((one) => ({ ...one, on: name }));
     }),

@@ -1,12 +1,11 @@
-import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
+import type { RequestContext } from "../../api/handlers.ts";
+import type { CephCommands } from "../../ceph/command/commands.ts";
 import type { RunningDaemon } from "../../ceph/plan/rolling.ts";
 import { failOver } from "../../control/fail-over.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import type { JobTools } from "../../node/jobs.ts";
+import type { MemberWork } from "../../node/define-job.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
 import { finishOn } from "../../node/member-job.ts";
-import type { NodeContext } from "../../node/node-context.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { areSpare } from "../maintenance/spare-osds.ts";
 
@@ -22,31 +21,21 @@ const neededMs = 30_000;
 
 /** Restarts one daemon after the other, each only while all data is whole and stays served without it. */
 export class Rolling {
-  readonly #daemon: NodeContext;
-  readonly #cluster: MemberContext;
   readonly #force: boolean;
-  readonly #tools: JobTools;
+  readonly #tools: MemberWork;
   readonly #warnings: string[];
 
-  constructor(
-    daemon: NodeContext,
-    cluster: MemberContext,
-    force: boolean,
-    tools: JobTools,
-    warnings: string[],
-  ) {
-    this.#daemon = daemon;
-    this.#cluster = cluster;
+  constructor(tools: MemberWork, force: boolean, warnings: string[]) {
     this.#force = force;
     this.#tools = tools;
     this.#warnings = warnings;
   }
 
   get #ceph(): CephCommands {
-    return commandsOf(this.#cluster);
+    return commandsOf(this.#tools.cluster);
   }
 
-  #call(): CallOptions {
+  #call(): RequestContext {
     return { deadlineMs: callMs, signal: this.#tools.signal };
   }
 
@@ -64,10 +53,7 @@ export class Rolling {
       const needed =
         restless.length === 0 &&
         osd !== null &&
-        !(await areSpare(this.#daemon, this.#ceph, [osd], {
-          deadlineMs: callMs,
-          signal: this.#tools.signal,
-        }));
+        !(await areSpare(this.#tools.daemon, this.#ceph, [osd], this.#call()));
       if (restless.length === 0 && !needed) return;
       neededSince = needed ? (neededSince ?? performance.now()) : null;
       const why = needed ? `data is not served while osd.${osd} restarts` : restless.join("; ");
@@ -79,7 +65,7 @@ export class Rolling {
         return;
       }
       this.#tools.report(percent, `before ${before}: ${why}`);
-      await this.#daemon.events.next(this.#tools.signal, 1_000);
+      await this.#tools.daemon.events.next(this.#tools.signal, 1_000);
     }
   }
 
@@ -109,7 +95,7 @@ export class Rolling {
     { rekey = false } = {},
   ): Promise<void> {
     const { type, id, host } = step;
-    const member = namedMembers(this.#cluster).find(({ handle }) => handle === host);
+    const member = namedMembers(this.#tools.cluster).find(({ handle }) => handle === host);
     if (member === undefined) return;
     this.#tools.report(
       percent,
@@ -118,11 +104,9 @@ export class Rolling {
     if (type === "mgr" || type === "mds") await failOver(this.#ceph, type, host, this.#call());
     const verb = rekey ? "rekey" : "restart";
     const path = type === "osd" ? `/1.0/disks/${id}/${verb}` : `/1.0/services/${type}/${verb}`;
-    await finishOn(
-      this.#cluster,
-      member.id,
-      { method: "POST", path, body: {} },
-      { deadlineMs: restartMs, signal: this.#tools.signal },
-    );
+    await finishOn(this.#tools.cluster, member.id, path, {
+      deadlineMs: restartMs,
+      signal: this.#tools.signal,
+    });
   }
 }

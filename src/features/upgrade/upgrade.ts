@@ -1,5 +1,4 @@
 import { z } from "zod";
-import type { Shape } from "../../api/contract/shape.ts";
 import {
   knowsNewerKeys,
   nextRelease,
@@ -17,12 +16,11 @@ import { daemonOffBy } from "../../control/placed-daemons.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { Handle } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
-import { type CephWork, defineJob } from "../../node/define-job.ts";
-import type { JobTools } from "../../node/jobs.ts";
+import { defineJob, type MemberWork } from "../../node/define-job.ts";
+import type { Handler } from "../../node/feature.ts";
 import { type NamedMember, namedMembers, osdsOf } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
-import { askMember } from "../../node/member-job.ts";
-import type { NodeContext } from "../../node/node-context.ts";
+import { readFrom } from "../../node/member-job.ts";
 import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
 import {
   type InstalledPrograms,
@@ -36,8 +34,6 @@ import { olderKeys, renewKeys } from "./key-renewal.ts";
 import { severalRanks } from "./metadata-ranks.ts";
 import { rollingKinds, untilTurn } from "./restart-turn.ts";
 import { Rolling } from "./rolling-restart.ts";
-
-type UpgradeRequest = Shape<typeof upgradeRequest>;
 
 const callMs = 30_000;
 const askMs = 10_000;
@@ -64,11 +60,7 @@ const mappedService = z
 const serviceMap = z.object({
   services: z
     .object({ rgw: mappedService, "rbd-mirror": mappedService, "cephfs-mirror": mappedService })
-    .default({
-      rgw: { daemons: {} },
-      "rbd-mirror": { daemons: {} },
-      "cephfs-mirror": { daemons: {} },
-    }),
+    .prefault({}),
 });
 
 interface Gathered extends RollingFacts {
@@ -77,12 +69,7 @@ interface Gathered extends RollingFacts {
 }
 
 /** What an upgrade would restart, and in which order. Throws what Ceph's monitors refuse. */
-export async function planUpgrade(
-  daemon: NodeContext,
-  all: boolean,
-  signal: AbortSignal,
-): Promise<UpgradePlan> {
-  const cluster = runtimeOf(daemon);
+export const planUpgrade: Handler<"planUpgrade"> = async ({ all }, { cluster, signal }) => {
   const facts = await gather(cluster, signal);
   const ceph = commandsOf(cluster);
   const { monMap } = await ceph.quorumStatus({ deadlineMs: callMs, signal });
@@ -114,7 +101,7 @@ export async function planUpgrade(
     older_clients: older.clients,
     warnings,
   };
-}
+};
 
 const memorySchema = z.object({
   steps: z.array(z.object({ type: z.enum(rollingOrder), id: z.string(), host: z.string() })),
@@ -135,10 +122,10 @@ interface InTurn {
  * on with what is left. Throws UPGRADE_BLOCKED.
  */
 export async function restartInTurn(
-  daemon: NodeContext,
   { types, all, force }: InTurn,
-  tools: JobTools,
+  tools: MemberWork,
 ): Promise<{ restarted: string[]; warnings: string[] }> {
+  const { daemon } = tools;
   const cluster = runtimeOf(daemon);
   let memory = memorySchema.safeParse(tools.memory).data;
   await untilTurn(daemon, tools);
@@ -152,7 +139,7 @@ export async function restartInTurn(
     tools.remember(memory as unknown as Json);
   }
   const { steps, done, warnings } = memory;
-  const work = new Rolling(daemon, cluster, force, tools, warnings);
+  const work = new Rolling(tools, force, warnings);
   for (const [index, step] of steps.entries()) {
     const name = `${step.type}.${step.id}`;
     if (done.includes(name)) continue;
@@ -172,7 +159,18 @@ export const upgradeJob = defineJob({
   request: upgradeRequest,
   needs: "ceph",
   cancellable: true,
-  run: upgradeCluster,
+  run: async ({ all, force, shut_out: shutOut }, tools): Promise<UpgradeReply> => {
+    const { cluster } = tools;
+    const turns = { types: null, all, force };
+    const { restarted, warnings } = await restartInTurn(turns, tools);
+    const facts = await gather(cluster, tools.signal);
+    const release = await requireRelease(cluster, facts, tools.signal);
+    const rolling = new Rolling(tools, force, warnings);
+    const late = withoutNewerKeys(facts);
+    const { renewed, clients } =
+      late.length === 0 ? await renewKeys(tools, rolling, shutOut, warnings) : { renewed: [], clients: [] };
+    return { restarted, release, renewed: [...renewed], older_clients: [...clients], warnings };
+  },
 });
 
 /** The job of `ceph orch restart`. */
@@ -181,27 +179,8 @@ export const restartInTurnJob = defineJob({
   request: restartInTurnRequest,
   needs: "ceph",
   cancellable: true,
-  run: ({ service }, tools) =>
-    restartInTurn(tools.daemon, { types: [service], all: true, force: false }, tools),
+  run: ({ service }, tools) => restartInTurn({ types: [service], all: true, force: false }, tools),
 });
-
-async function upgradeCluster(
-  { all, force, shut_out: shutOut }: UpgradeRequest,
-  tools: CephWork,
-): Promise<UpgradeReply> {
-  const { cluster, daemon } = tools;
-  const turns = { types: null, all, force };
-  const { restarted, warnings } = await restartInTurn(daemon, turns, tools);
-  const facts = await gather(cluster, tools.signal);
-  const release = await requireRelease(cluster, facts, tools.signal);
-  const rolling = new Rolling(daemon, cluster, force, tools, warnings);
-  const late = withoutNewerKeys(facts);
-  const { renewed, clients } =
-    late.length === 0
-      ? await renewKeys(daemon, cluster, { rolling, shutOut, tools, warnings })
-      : { renewed: [], clients: [] };
-  return { restarted, release, renewed: [...renewed], older_clients: [...clients], warnings };
-}
 
 /** Why these daemons cannot go over to what is installed; null when they can. */
 async function obstacle(
@@ -334,8 +313,7 @@ async function installedOn(
     return { name, handle, programs: null, problem };
   }
   try {
-    const request = { method: "GET", path: "/1.0/programs", body: null } as const;
-    const said = await askMember(cluster, id, request, { deadlineMs: askMs, signal });
+    const said = await readFrom(cluster, id, "/1.0/programs", { deadlineMs: askMs, signal });
     const programs = installedPrograms.parse(said);
     return { name, handle, programs, problem: programs.ceph === "" ? "Ceph is not installed there" : "" };
   } catch (error) {

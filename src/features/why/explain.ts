@@ -4,7 +4,7 @@ import { closest } from "../../ids/closest.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import { configuredDisks, namedMembers, presenceOf } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
-import { metadataOf } from "../../node/member-job.ts";
+import { readFrom } from "../../node/member-job.ts";
 import { type Nameable, resolveNode } from "../../node/resolve-node.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import { type Explanation, explanation } from "./contract.ts";
@@ -163,12 +163,7 @@ async function plannedReasons(
   if (holder === null) throw new MicrocephError("NO_QUORUM", "nobody holds the lease, so nothing is planned");
   if (holder !== cluster.self) {
     const path = `/1.0/mesh/explain/${encodeURIComponent(subject)}`;
-    const { body } = await cluster.forward(
-      holder,
-      { method: "GET", path, body: null },
-      { deadlineMs: askMs, signal },
-    );
-    return explanation.parse(metadataOf(body));
+    return explanation.parse(await readFrom(cluster, holder, path, { deadlineMs: askMs, signal }));
   }
   const known = cluster.voter.reasons();
   const reasons = known.get(subject);

@@ -2,7 +2,7 @@ import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.t
 import type { PeerId } from "../../ids/ids.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
-import { metadataOf } from "../../node/member-job.ts";
+import { readFrom } from "../../node/member-job.ts";
 import { type ClusterPlan, clusterPlan } from "./contract.ts";
 
 const askMs = 8_000;
@@ -14,10 +14,8 @@ export async function planOf(
   signal: AbortSignal,
 ): Promise<ClusterPlan> {
   if (holder === null || holder === cluster.self) return ownPlan(cluster, holder);
-  const request = { method: "GET", path: "/1.0/plan", body: null };
   try {
-    const { body } = await cluster.forward(holder, request, { deadlineMs: askMs, signal });
-    return clusterPlan.parse(metadataOf(body));
+    return clusterPlan.parse(await readFrom(cluster, holder, "/1.0/plan", { deadlineMs: askMs, signal }));
   } catch (error) {
     // One of the release before knows its plan by subject only.
     if (!isMicrocephError(error, "NOT_FOUND")) throw error;
