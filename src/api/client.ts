@@ -285,7 +285,8 @@ function connectionError(error: unknown, socketPath: string): MicrocephError {
   }
 }
 
-function pause(ms: number, signal?: AbortSignal): Promise<void> {
+/** Ends at once when the signal aborts. */
+export function pause(ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const timer = setTimeout(done, ms);
     function done(): void {
@@ -294,5 +295,6 @@ function pause(ms: number, signal?: AbortSignal): Promise<void> {
       resolve();
     }
     signal?.addEventListener("abort", done, { once: true });
+    if (signal?.aborted) done();
   });
 }

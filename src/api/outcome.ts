@@ -1,4 +1,5 @@
 import type { FastifyReply, FastifyRequest } from "fastify";
+import { fieldsOf, type Json } from "../ids/json.ts";
 import { jobError } from "./client.ts";
 import type { Job } from "./contract/jobs.ts";
 import type { Handlers, RequestContext } from "./handlers.ts";
@@ -35,8 +36,7 @@ export async function outcome(started: Job, wait: (id: string) => Promise<Job>):
   let job = started;
   while (job.state === "running") job = await wait(job.id);
   if (job.state === "failure") throw jobError(job);
-  const made = job.result;
-  return made !== null && typeof made === "object" && !Array.isArray(made) ? { ...made, ...job } : job;
+  return { ...fieldsOf(job.result as Json), ...job };
 }
 
 /** As `outcome`, of a job of this node, until the caller leaves; the job goes on. */

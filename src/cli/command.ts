@@ -109,3 +109,8 @@ function reading<Taker extends Argument | Option>(taker: Taker, read?: Reader<un
 export function shortFormat(to: Command): void {
   to.addOption(new Option("-f <format>", "short for --format").choices(formats));
 }
+
+/** `microceph cluster upgrade` */
+export function pathOf(command: Command): string {
+  return command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`;
+}

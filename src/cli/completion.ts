@@ -1,5 +1,6 @@
 import type { Argument, Command } from "commander";
 import type { ApiClient } from "../api/client.ts";
+import { pathOf } from "./command.ts";
 
 /** Milliseconds that a person who pressed the tab key waits for names. */
 const namesMs = 1_500;
@@ -65,7 +66,7 @@ interface Valued extends Pick<Argument, "argChoices"> {
 async function valuesOf(of: Valued, path: string, client: () => ApiClient): Promise<readonly string[]> {
   if (of.argChoices) return of.argChoices;
   const called = /[<[]([a-z-]+)/.exec(of.flags ?? "")?.[1] ?? of.name();
-  const find = names[`${path} ${called}`] ?? names[called];
+  const find = names[`${path} ${called}`.replace("microceph ", "")] ?? names[called];
   if (find === undefined) return [];
   try {
     const found = await find(client().within(namesMs));
@@ -102,18 +103,5 @@ function follow(
 
 /** Its own, and those of all commands above. */
 function optionsOf(command: Command): Command["options"] {
-  return [command, ...ancestors(command)].flatMap((one) => one.options);
-}
-
-function ancestors(command: Command): Command[] {
-  return command.parent === null ? [] : [command.parent, ...ancestors(command.parent)];
-}
-
-/** `mesh approve`, without the program's own name. */
-function pathOf(command: Command): string {
-  return [command, ...ancestors(command)]
-    .slice(0, -1)
-    .map((one) => one.name())
-    .reverse()
-    .join(" ");
+  return [...command.options, ...(command.parent === null ? [] : optionsOf(command.parent))];
 }

@@ -1,3 +1,4 @@
+import { pause } from "../api/client.ts";
 import { runCli } from "./program.ts";
 
 /** Exit code of a program ended by Ctrl-C, as shells report it. */
@@ -55,18 +56,7 @@ runCli(process.argv.slice(2), {
     return interruptSignal();
   },
   now: () => performance.now(),
-  pause: (ms) =>
-    new Promise((resolve) => {
-      const signal = interruptSignal();
-      const done = (): void => {
-        clearTimeout(timer);
-        signal.removeEventListener("abort", done);
-        resolve();
-      };
-      const timer = setTimeout(done, ms);
-      signal.addEventListener("abort", done);
-      if (signal.aborted) done();
-    }),
+  pause: (ms) => pause(ms, interruptSignal()),
   ask: (question) => askOnTerminal(question, interruptSignal()),
   every: (ms, run) => {
     const timer = setInterval(run, ms);

@@ -3,6 +3,7 @@ import { type ExitCode, isMicrocephError, MicrocephError } from "../errors/micro
 import { loadCommands } from "../features/commands.ts";
 import { installedVersions } from "../version/installed.ts";
 import type { CliCommand } from "./command.ts";
+import { pathOf } from "./command.ts";
 import { candidates } from "./completion.ts";
 import { completionCommand } from "./completion-command.ts";
 import { reportFailure } from "./failure.ts";
@@ -113,11 +114,6 @@ function typedCommand(program: Command, args: readonly string[]): Command {
     typed = typed.commands.find((one) => one.name() === arg || one.aliases().includes(arg)) ?? typed;
   }
   return typed;
-}
-
-/** `microceph cluster upgrade` */
-function pathOf(command: Command): string {
-  return command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`;
 }
 
 /** What commander refuses is a usage error. */

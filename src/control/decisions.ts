@@ -3,6 +3,7 @@ import { nfsSettings } from "../ceph/daemons/nfs-config.ts";
 import { ipAddress, isEndpoint } from "../ids/address.ts";
 import { fsid, handle, osdId, type PeerId, peerId } from "../ids/ids.ts";
 import type { Json } from "../ids/json.ts";
+import { fieldsOf } from "../ids/json.ts";
 import { nfsClusterId, nfsRank } from "../ids/nfs.ts";
 import type { Entry } from "../state/journal/types.ts";
 
@@ -259,7 +260,7 @@ export function laneWithout(isAway: (peer: PeerId) => boolean): (entry: Entry) =
 }
 
 function subjectOf(body: Json): string {
-  const subject = body !== null && typeof body === "object" && !Array.isArray(body) ? body.peer : undefined;
+  const subject = fieldsOf(body).peer;
   return typeof subject === "string" ? subject : JSON.stringify(body);
 }
 

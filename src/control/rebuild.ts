@@ -1,6 +1,5 @@
 import { rm } from "node:fs/promises";
 import type { QuorumStatus } from "../ceph/command/commands.ts";
-import { isUnanswered } from "../ceph/command/words.ts";
 import { monState, startMon, waitMonInQuorum } from "../ceph/daemons/mon.ts";
 import { type Collected, collectOsdMaps, rebuildMon, rebuiltFor } from "../ceph/daemons/mon-rebuild.ts";
 import { hostOf } from "../ceph/plan/moves.ts";
@@ -171,14 +170,7 @@ export function rebuildUndo(node: CephNode): Undo {
 /** Throws RECOVERY_REFUSED when the monitors, or this node's own one, answer. */
 async function refuseWhileAnswered(node: CephNode, signal: AbortSignal): Promise<void> {
   await refuseWhileRunning(node);
-  const { commands } = node;
-  if (commands === null) return;
-  try {
-    await commands.quorumStatus({ deadlineMs: lookMs, signal });
-  } catch (error) {
-    if (isUnanswered(error)) return;
-    throw error;
-  }
+  if ((await quorumOrNull(node.commands, { deadlineMs: lookMs, signal })) === null) return;
   throw new MicrocephError("RECOVERY_REFUSED", "the monitors answer: nothing has to be rebuilt");
 }
 

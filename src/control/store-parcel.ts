@@ -5,6 +5,7 @@ import type { Duplex } from "node:stream";
 import { z } from "zod";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import type { Json } from "../ids/json.ts";
+import { jsonIn } from "../ids/json.ts";
 
 /**
  * A monitor store on its way between two hosts: one line of JSON, which lists the files, then their bytes one after
@@ -57,7 +58,7 @@ export async function receiveStore(
   const reader = new Reader(stream);
   let line = "";
   while (line === "") line = await reader.line(maxHeaderBytes);
-  const parsed = header.safeParse(parseJson(line));
+  const parsed = header.safeParse(jsonIn(line));
   if (!parsed.success) throw new MicrocephError("UNSUPPORTED_BY_PEER", "what arrived is no monitor store");
   const { note, files } = parsed.data;
   if (files.reduce((sum, { size }) => sum + size, 0) > maxStoreBytes) {
@@ -92,14 +93,6 @@ function write(stream: Duplex, chunk: string | Buffer): Promise<void> {
   return new Promise((resolve, reject) => {
     stream.write(chunk, (error) => (error ? reject(error) : resolve()));
   });
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 /** Takes a stream apart into lines and files. */

@@ -85,3 +85,10 @@ export function parseOutput(text: string): Json {
     return trimmed;
   }
 }
+
+/** For `catch`: these refusals are expected, and come to undefined. */
+export function tolerate(...errnos: readonly string[]): (error: unknown) => undefined {
+  return (error) => {
+    if (!errnos.some((errno) => isRefusal(error, errno))) throw error;
+  };
+}

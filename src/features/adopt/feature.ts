@@ -2,6 +2,7 @@ import { isGuest } from "../../control/origin.ts";
 import type { Feature } from "../../node/feature.ts";
 import { olderMembers } from "../../node/member/older-members.ts";
 import { checkFresh } from "../members/bootstrap.ts";
+import { info, warning } from "../status/condition.ts";
 import { adminKeyIn, adoptJob } from "./adoption.ts";
 import { adoptEndpoints } from "./contract.ts";
 import { guestGuards } from "./guards.ts";
@@ -22,10 +23,8 @@ export const feature: Feature<typeof adoptEndpoints> = {
     const older = olderMembers(cluster).flatMap((peer) => nodes[peer]?.name ?? []);
     const text = `upgrade microceph on ${older.join(", ")}: an older release may bootstrap a second Ceph, and gets no new vote`;
     return [
-      ...(isGuest(cluster.journal.entries())
-        ? [{ code: "CEPH_ADOPTED", severity: "info", text: guestText } as const]
-        : []),
-      ...(older.length > 0 ? [{ code: "MEMBER_TOO_OLD", severity: "warning", text } as const] : []),
+      ...(isGuest(cluster.journal.entries()) ? [info("CEPH_ADOPTED", guestText)] : []),
+      ...(older.length > 0 ? [warning("MEMBER_TOO_OLD", text)] : []),
     ];
   },
   handlers: {

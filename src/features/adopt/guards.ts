@@ -1,4 +1,4 @@
-import { isRefusal } from "../../ceph/command/words.ts";
+import { tolerate } from "../../ceph/command/words.ts";
 import { storeFsid } from "../../ceph/daemons/mon.ts";
 import { monitorOn } from "../../ceph/plan/named-monitors.ts";
 import { decidedMonitors } from "../../control/ceph-planner.ts";
@@ -68,13 +68,9 @@ async function isTaken(type: string, node: string, { cluster, signal }: Call): P
     );
   }
   if (placedDaemons(entries).some((one) => one.type === type && one.handle === handle)) return false;
-  try {
-    await ceph.run(["auth", "get", `${type}.${handle}`], { signal });
-    return true;
-  } catch (error) {
-    if (isRefusal(error, "ENOENT")) return false;
-    throw error;
-  }
+  return (
+    (await ceph.run(["auth", "get", `${type}.${handle}`], { signal }).catch(tolerate("ENOENT"))) !== undefined
+  );
 }
 
 const noRestart = asGuest<{ readonly skip_restart: boolean }>(

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { isRefusal } from "../../ceph/command/words.ts";
+import { tolerate } from "../../ceph/command/words.ts";
 import { keyedCapabilities } from "../../ceph/config/keyring.ts";
 import { quorumSize } from "../../ceph/plan/quorum.ts";
 import { isOurRack, rackOf } from "../../ceph/plan/topology.ts";
@@ -122,9 +122,7 @@ async function decide(
     for (const { handle } of members) {
       await ceph
         .run(["auth", "caps", `${type}.${handle}`, ...capabilities], { deadlineMs: callMs, signal })
-        .catch((error: unknown) => {
-          if (!isRefusal(error, "ENOENT")) throw error;
-        });
+        .catch(tolerate("ENOENT"));
     }
     // Named, so that the planner records those that run and starts no others beside them.
     const targets = members.flatMap(({ id, services }) => (services.includes(type) ? id : []));

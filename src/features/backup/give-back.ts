@@ -1,6 +1,6 @@
 import type { CephCommands } from "../../ceph/command/commands.ts";
 import { configuredFor } from "../../ceph/command/status-schemas.ts";
-import { isRefusal } from "../../ceph/command/words.ts";
+import { tolerate } from "../../ceph/command/words.ts";
 import { cephKeyKind, isCephKey, renderKeyring } from "../../ceph/config/keyring.ts";
 import { olderKind } from "../../ceph/plan/key-renewal.ts";
 import { acceptOlderKeys } from "../../control/renew-key.ts";
@@ -71,10 +71,7 @@ export async function giveBack(
   // Monitors that were made anew take the newer kind only.
   if (clients.some(({ key }) => cephKeyKind(key) === olderKind)) await acceptOlderKeys(ceph, call);
   for (const { entity, key, caps } of clients) {
-    const known = await ceph.run(["auth", "get", entity], call).catch((error: unknown) => {
-      if (isRefusal(error, "ENOENT")) return undefined;
-      throw error;
-    });
+    const known = await ceph.run(["auth", "get", entity], call).catch(tolerate("ENOENT"));
     if (known !== undefined) continue;
     await unlessRefused(`auth ${entity}`, () =>
       ceph.runWithInput(["auth", "import"], renderKeyring([{ entity, key, capabilities: caps }]), call),

@@ -1,6 +1,7 @@
 import { createCipheriv, createDecipheriv, randomBytes, scrypt } from "node:crypto";
 import { z } from "zod";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import { jsonIn } from "../../ids/json.ts";
 
 /**
  * A backup at rest: a line that says what it is, a line of JSON that anybody may read, and what only the passphrase
@@ -62,7 +63,7 @@ export async function unseal(file: Buffer, passphrase: string): Promise<Buffer> 
   if (second < 0 || second > maxLineBytes || file.length < second + 1 + tagBytes) {
     throw refuse("the backup is cut short");
   }
-  const header = headerSchema.safeParse(parsed(file.toString("utf8", first + 1, second))).data;
+  const header = headerSchema.safeParse(jsonIn(file.toString("utf8", first + 1, second))).data;
   if (header === undefined) throw refuse("the backup was made by a version that this one cannot read");
   const key = await keyOf(passphrase, Buffer.from(header.salt, "base64"), header.N);
   const decipher = createDecipheriv("aes-256-gcm", key, Buffer.from(header.iv, "base64"), {
@@ -87,12 +88,4 @@ function keyOf(passphrase: string, salt: Buffer, N: number): Promise<Buffer> {
       error ? reject(error) : resolve(key),
     );
   });
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

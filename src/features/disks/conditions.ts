@@ -1,5 +1,6 @@
 import { configuredDisks } from "../../node/member/cluster-report.ts";
 import type { NodeContext } from "../../node/node-context.ts";
+import { info, warning } from "../status/condition.ts";
 import type { Condition } from "../status/contract.ts";
 
 /** Of OSDs in these states there is nothing to say, or Ceph says it itself. */
@@ -12,8 +13,6 @@ export function osdConditions({ cluster }: NodeContext): Condition[] {
     .filter(({ state }) => !untold.includes(state))
     .map(({ osd, location, reason }): Condition => {
       const text = `osd.${osd} on ${location} does not run${reason ? `: ${reason}` : ""}`;
-      return reason === "stopped by an operator"
-        ? { code: "OSD_STOPPED", severity: "info", text }
-        : { code: "OSD_DOWN", severity: "warning", text };
+      return reason === "stopped by an operator" ? info("OSD_STOPPED", text) : warning("OSD_DOWN", text);
     });
 }

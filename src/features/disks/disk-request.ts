@@ -1,7 +1,6 @@
 import type { Draft } from "../../api/contract/shape.ts";
-import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { diskRequestFields } from "./contract.ts";
-import { parseDiskSpecs } from "./disk-spec.ts";
+import { parseDiskSpecs, refuse } from "./disk-spec.ts";
 
 /** What `disk add` asks for, in MicroCeph's keys. No schema library: the CLI uses it too. */
 export type DiskRequest = Draft<typeof diskRequestFields>;
@@ -9,10 +8,6 @@ export type DiskRequest = Draft<typeof diskRequestFields>;
 export function pathsOf({ path }: Pick<DiskRequest, "path">): readonly string[] {
   if (path === undefined || path === "") return [];
   return typeof path === "string" ? [path] : path;
-}
-
-function refuse(message: string): never {
-  throw new MicrocephError("USAGE", message);
 }
 
 /** Throws USAGE, in MicroCeph's words, for what cannot go together: nothing of a request is ever ignored. */

@@ -11,7 +11,7 @@ const smallestLoopBytes = 2 ** 30;
 const largestLoopBytes = 64 * 2 ** 40;
 const mostLoops = 100;
 
-function refuse(message: string): never {
+export function refuse(message: string): never {
   throw new MicrocephError("USAGE", message);
 }
 

@@ -36,6 +36,9 @@ interface Step {
   run(): Promise<void>;
 }
 
+const check = (name: string, run: Step["run"]): Step => ({ name, check: true, run });
+const change = (name: string, run: Step["run"]): Step => ({ name, check: false, run });
+
 /** Throws NOT_FOUND, USAGE. */
 export const maintenance: Handler<"maintenance"> = (request, { cluster, start }) => {
   resolveNode(request.node, namedMembers(cluster));
@@ -139,21 +142,14 @@ class Maintenance {
     const { handle, name } = this.#member;
     const osds = this.#osds.join(" ");
     const steps: Step[] = [
-      {
-        name: `Check if osds [${osds}] in node '${name}' are ok-to-stop.`,
-        check: true,
-        run: () => this.#okToStop(),
-      },
-      {
-        name: `Check if there are at least a majority of mon services, 1 mds service, and 1 mgr service in the cluster besides those in node '${name}'.`,
-        check: true,
-        run: () => this.#othersServe(),
-      },
+      check(`Check if osds [${osds}] in node '${name}' are ok-to-stop.`, () => this.#okToStop()),
+      check(
+        `Check if there are at least a majority of mon services, 1 mds service, and 1 mgr service in the cluster besides those in node '${name}'.`,
+        () => this.#othersServe(),
+      ),
     ];
-    steps.push({
-      name: `Remember that node '${name}' is in maintenance.`,
-      check: false,
-      run: async () => {
+    steps.push(
+      change(`Remember that node '${name}' is in maintenance.`, async () => {
         const before = maintainedOf(this.#cluster.document, handle);
         const flags = set_noout ? await this.#hostFlags() : [];
         // One that somebody set before stays when maintenance ends.
@@ -163,34 +159,17 @@ class Maintenance {
           noout: before?.noout || noout,
           stopped: before?.stopped ?? [],
         });
-      },
-    });
-    if (set_noout) {
-      steps.push(
-        {
-          name: `Run \`ceph osd set-group noout ${this.#flagged.join(" ")}\`.`,
-          check: false,
-          run: async () => {
-            if (this.#osds.length > 0) await this.#run("osd", "set-group", "noout", ...this.#flagged);
-          },
-        },
-        {
-          name: `Assert node '${name}' has 'noout' flag set.`,
-          check: false,
-          run: () => this.#assertNoout(true),
-        },
-      );
-    }
-    steps.push({
-      name: `Hand over what is active in node '${name}': manager and metadata server.`,
-      check: false,
-      run: () => this.#failOver(),
-    });
+      }),
+    );
+    if (set_noout) steps.push(...this.#noout("set"));
+    steps.push(
+      change(`Hand over what is active in node '${name}': manager and metadata server.`, () =>
+        this.#failOver(),
+      ),
+    );
     if (stop_osds) {
-      steps.push({
-        name: `Stop osd service in node '${name}'.`,
-        check: false,
-        run: async () => {
+      steps.push(
+        change(`Stop osd service in node '${name}'.`, async () => {
           const { nodes } = this.#cluster.document.view();
           const running = (nodes[this.#member.id]?.osds ?? [])
             .filter(({ osd, state }) => this.#osds.includes(osd) && state !== "stopped")
@@ -201,8 +180,8 @@ class Maintenance {
             this.#remember({ ...memory, stopped });
           }
           await this.#control("stop", running);
-        },
-      });
+        }),
+      );
     }
     return steps;
   }
@@ -213,34 +192,22 @@ class Maintenance {
     const stopped = (memory?.stopped ?? []).filter((osd) => this.#osds.includes(osd));
     const steps: Step[] = [];
     if (stopped.length > 0) {
-      steps.push({
-        name: `Start osd service in node '${name}'.`,
-        check: false,
-        run: () => this.#control("start", stopped),
-      });
+      steps.push(change(`Start osd service in node '${name}'.`, () => this.#control("start", stopped)));
     }
-    if (memory === null || memory.noout) {
-      steps.push(
-        {
-          name: `Run \`ceph osd unset-group noout ${this.#flagged.join(" ")}\`.`,
-          check: false,
-          run: async () => {
-            if (this.#osds.length > 0) await this.#run("osd", "unset-group", "noout", ...this.#flagged);
-          },
-        },
-        {
-          name: `Assert node '${name}' has 'noout' flag unset.`,
-          check: false,
-          run: () => this.#assertNoout(false),
-        },
-      );
-    }
-    steps.push({
-      name: `Forget that node '${name}' is in maintenance.`,
-      check: false,
-      run: async () => this.#remember(null),
-    });
+    if (memory === null || memory.noout) steps.push(...this.#noout("unset"));
+    steps.push(change(`Forget that node '${name}' is in maintenance.`, async () => this.#remember(null)));
     return steps;
+  }
+
+  #noout(verb: "set" | "unset"): Step[] {
+    return [
+      change(`Run \`ceph osd ${verb}-group noout ${this.#flagged.join(" ")}\`.`, async () => {
+        if (this.#osds.length > 0) await this.#run("osd", `${verb}-group`, "noout", ...this.#flagged);
+      }),
+      change(`Assert node '${this.#member.name}' has 'noout' flag ${verb}.`, () =>
+        this.#assertNoout(verb === "set"),
+      ),
+    ];
   }
 
   #call(): CallOptions {

@@ -1,6 +1,7 @@
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import type { MeshStatus } from "../mesh/contract.ts";
+import { warning } from "../status/condition.ts";
 import type { Condition } from "../status/contract.ts";
 import { leftOutConditions } from "./left-out-conditions.ts";
 import { quorumConditions } from "./quorum-conditions.ts";
@@ -9,15 +10,10 @@ import { quorumConditions } from "./quorum-conditions.ts";
 export function memberConditions({ cluster }: NodeContext, mesh: MeshStatus): Condition[] {
   const found = mesh.members
     .filter(({ presence }) => presence === "failed")
-    .map(({ name }): Condition => {
-      return { code: "MEMBER_FAILED", severity: "warning", text: `${name} does not answer` };
-    });
+    .map(({ name }) => warning("MEMBER_FAILED", `${name} does not answer`));
   if (mesh.members.filter(({ voter }) => voter).length === 2) {
-    found.push({
-      code: "TWO_VOTERS",
-      severity: "warning",
-      text: "two voters: no failure is tolerated until the third has joined",
-    });
+    const text = "two voters: no failure is tolerated until the third has joined";
+    found.push(warning("TWO_VOTERS", text));
   }
   const nodes = cluster?.document.view().nodes ?? {};
   const members = cluster === null ? [] : namedMembers(cluster);

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import type { CallOptions } from "../../ceph/command/commands.ts";
 import { runConfirmed } from "../../ceph/command/confirmed.ts";
-import { isRefusal } from "../../ceph/command/words.ts";
+import { tolerate } from "../../ceph/command/words.ts";
 import { entityOf, keyedDaemons } from "../../ceph/daemons/keyed-daemon.ts";
 import { type DeparturePlan, planDepartures } from "../../ceph/plan/departure.ts";
 import type { QuorumMember } from "../../ceph/plan/quorum.ts";
@@ -137,9 +137,7 @@ export class Departures {
     const isOurs = (type: string): boolean => !isGuest(entries) || placed.some((one) => one.type === type);
     // A manager or metadata server that stops to answer is replaced at once, not after its grace time.
     for (const type of ["mgr", "mds"].filter(isOurs)) {
-      await runConfirmed(ceph, [type, "fail", handle], call()).catch((error: unknown) => {
-        if (!isRefusal(error, "ENOENT") && !isRefusal(error, "EINVAL")) throw error;
-      });
+      await runConfirmed(ceph, [type, "fail", handle], call()).catch(tolerate("ENOENT", "EINVAL"));
     }
     for (const type of keyedDaemons.filter(isOurs)) await ceph.authRemove(entityOf(type, handle), call());
     for (const { nfs } of placed) {

@@ -56,7 +56,9 @@ export const feature: Feature<typeof endpoints> = {
     },
     tokens: (_, { cluster }) =>
       listTokens(cluster.document).map(({ name, expiresAt, usedBy }) => ({
-        ...{ name, expires_at: expiresAt, used_by: usedBy },
+        name,
+        expires_at: expiresAt,
+        used_by: usedBy,
       })),
     revokeToken: ({ name }, { cluster, daemon }) => {
       revokeToken(cluster, name, daemon.now());

@@ -1,3 +1,4 @@
+import { warning } from "../status/condition.ts";
 import type { Condition } from "../status/contract.ts";
 
 /** Members of which not everything is known to the others: there was no room for it. */
@@ -8,11 +9,10 @@ export function leftOutConditions(
     const counts = Object.entries(leftOut).map(([what, count]) => `${count} ${what}`);
     if (counts.length === 0) return [];
     return [
-      {
-        code: "FACTS_LEFT_OUT",
-        severity: "warning",
-        text: `${name} has more than members can tell each other: ${counts.join(", ")} are left out of lists`,
-      },
+      warning(
+        "FACTS_LEFT_OUT",
+        `${name} has more than members can tell each other: ${counts.join(", ")} are left out of lists`,
+      ),
     ];
   });
 }

@@ -1,5 +1,6 @@
 import { shellWord } from "../../ids/shell-word.ts";
 import type { MeshStatus, MonitorCounts } from "../mesh/contract.ts";
+import { info, warning } from "../status/condition.ts";
 import type { Condition } from "../status/contract.ts";
 
 /** Milliseconds in which a monitor that is started is in quorum. */
@@ -10,12 +11,12 @@ export function quorumConditions(mesh: MeshStatus, monitorsShortMs: number): Con
   const { monitors, members } = mesh;
   const found: Condition[] = [];
   if (monitors && monitors.inQuorum < monitors.wanted && monitorsShortMs >= monitorStartMs) {
-    found.push({ code: "MONITORS_FEW", severity: "warning", text: fewMonitors(monitors, members) });
+    found.push(warning("MONITORS_FEW", fewMonitors(monitors, members)));
   }
   for (const { name, maintenance } of members) {
     if (!maintenance) continue;
     const text = `${name} is in maintenance; at its end: microceph cluster maintenance exit ${shellWord(name)}`;
-    found.push({ code: "IN_MAINTENANCE", severity: "info", text });
+    found.push(info("IN_MAINTENANCE", text));
   }
   return found;
 }

@@ -6,7 +6,7 @@ import { meshStatusOf } from "../../node/mesh-status.ts";
 import { openWindow } from "../../node/node-reset.ts";
 import { candidate, inSight } from "../../node/nodes-in-sight.ts";
 import { parsePeer } from "../../node/static-peers.ts";
-import { conflictConditions } from "./conditions.ts";
+import { warning } from "../status/condition.ts";
 import { meshEndpoints, type NamedNodes } from "./contract.ts";
 
 const dayMs = 86_400_000;
@@ -14,7 +14,8 @@ const dayMs = 86_400_000;
 /** Who is there, who may join, and where other nodes are. */
 export const feature: Feature<typeof meshEndpoints> = {
   endpoints: meshEndpoints,
-  conditions: conflictConditions,
+  conditions: (_, { conflicts }) =>
+    conflicts.map(({ kind, detail }) => warning(kind.toUpperCase().replaceAll("-", "_"), detail)),
   handlers: {
     mesh: (_, { daemon }) => meshStatusOf(daemon),
     approve: ({ nodes, all }, { cluster }) => {

@@ -3,6 +3,7 @@ import { addressIn } from "../../node/interface-facts.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import type { MeshStatus } from "../mesh/contract.ts";
+import { warning } from "../status/condition.ts";
 import type { Condition } from "../status/contract.ts";
 
 /** Members whose daemons nobody reaches. */
@@ -14,6 +15,6 @@ export function networkConditions({ cluster }: NodeContext, { members }: MeshSta
     if (network === null || presence === "failed" || addresses.length === 0) return [];
     if (addressIn(addresses, network) !== null) return [];
     const text = `${name} has no address in Ceph's public network ${network} (it has ${addresses.join(", ")}), so its daemons are not reached: microceph cluster network set --public ${network},SUBNET`;
-    return [{ code: "OUTSIDE_PUBLIC_NETWORK", severity: "warning", text }];
+    return [warning("OUTSIDE_PUBLIC_NETWORK", text)];
   });
 }

@@ -1,7 +1,7 @@
 import { z } from "zod";
-import type { Planner, Proposal } from "../../control/controller.ts";
+import type { Planner } from "../../control/controller.ts";
 import { kinds, lanes, networksBody } from "../../control/decisions.ts";
-import type { Json } from "../../ids/json.ts";
+import { jsonIn } from "../../ids/json.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { Entry } from "../../state/journal/types.ts";
@@ -13,14 +13,6 @@ export type NetworksRequest = z.infer<typeof networksBody>;
 
 export function requestNetworks(runtime: MemberContext, request: NetworksRequest): void {
   runtime.document.setSetting(specKey, JSON.stringify(request));
-}
-
-function specOf(settings: Readonly<Record<string, string>>): NetworksRequest | null {
-  try {
-    return networksBody.parse(JSON.parse(settings[specKey] ?? ""));
-  } catch {
-    return null;
-  }
 }
 
 const named = z.object({ wish: z.string() });
@@ -36,8 +28,9 @@ export function networksFor(entries: readonly Entry[], wish: string): Entry | un
 export function networksPlanner(runtime: MemberContext): Planner {
   return async () => {
     const { document, journal } = runtime;
-    const request = specOf(document.view().settings);
-    if (request === null) return [];
+    const text = document.view().settings[specKey];
+    const request = text === undefined ? undefined : networksBody.safeParse(jsonIn(text)).data;
+    if (request === undefined) return [];
     const entries = journal.entries();
     const followed = networksFor(entries, request.wish);
     if (followed?.state === "open") return [];
@@ -45,10 +38,7 @@ export function networksPlanner(runtime: MemberContext): Planner {
       document.setSetting(specKey, null);
       return [];
     }
-    const proposal: Proposal = {
-      ...{ kind: kinds.networks, body: { ...request } as Json, agent: null, lane: lanes.seats },
-      reason: "an operator changed the networks",
-    };
-    return [proposal];
+    const reason = "an operator changed the networks";
+    return [{ kind: kinds.networks, body: request, agent: null, reason, lane: lanes.seats }];
   };
 }

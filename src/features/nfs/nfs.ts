@@ -25,6 +25,7 @@ import type { FileSystemRow } from "../file-systems/contract.ts";
 import { listFileSystems } from "../file-systems/file-systems.ts";
 import { type FollowedService, namesOf, specOf } from "../services/placed-report.ts";
 import { putSpec, refusePort, targetsOf, unwant, zoneOf } from "../services/placed-services.ts";
+import { warning } from "../status/condition.ts";
 import type { Condition } from "../status/contract.ts";
 import type { disableNfsRequest, enableNfsRequest, NfsExportRow, nfsExportRequest } from "./contract.ts";
 import { nfsBinds } from "./nfs-binds.ts";
@@ -207,10 +208,9 @@ export function exportConditions(services: Readonly<Record<string, Json>>): Cond
         why: "it is for some clients only, and at the common address gateways cannot tell who asks; create it again for all (microceph nfs export), or take NFS off the address (microceph enable ingress --service)",
       })),
   ];
-  return reasons.map(({ pseudo, why }) => ({
-    ...{ code: "NFS_EXPORT_HIDDEN", severity: "warning" },
-    text: `no NFS gateway shows ${pseudo}: ${why}`,
-  }));
+  return reasons.map(({ pseudo, why }) =>
+    warning("NFS_EXPORT_HIDDEN", `no NFS gateway shows ${pseudo}: ${why}`),
+  );
 }
 
 /** Throws FILE_SYSTEM_EXPORTED: what clients have mounted is not taken from under them. */

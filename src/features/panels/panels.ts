@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { whileLoading } from "../../ceph/command/while-refused.ts";
-import { isRefusal } from "../../ceph/command/words.ts";
+import { tolerate } from "../../ceph/command/words.ts";
 import { listens } from "../../ceph/daemons/listens.ts";
 import { waitUntil } from "../../ceph/daemons/wait-until.ts";
 import { panelPorts } from "../../ceph/plan/panels.ts";
@@ -19,7 +19,7 @@ import { finishOn } from "../../node/member-job.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { placedReport } from "../services/placed-report.ts";
 import { givenPair } from "../services/placed-services.ts";
-import { assertPackagesOn } from "../services/service-packages.ts";
+import { assertInstalled, missingOn } from "../services/service-packages.ts";
 import type { PanelReport } from "./contract.ts";
 
 type Panel = "dashboard" | "prometheus";
@@ -163,7 +163,7 @@ async function haveModule(cluster: MemberContext, panel: Panel, signal: AbortSig
   const without = await managersWithout(ceph, panel, call);
   if (without.length === 0) return;
   const members = namedMembers(cluster).filter(({ handle }) => without.includes(handle));
-  await assertPackagesOn(cluster, panel, members, signal);
+  await assertInstalled(panel, { members, ask: ({ id }) => missingOn(cluster, id, signal) });
   for (const handle of without) {
     const member = members.find((one) => one.handle === handle);
     if (member === undefined) continue;
@@ -223,13 +223,9 @@ async function reload(ceph: CephCommands, panel: Panel, call: CallOptions): Prom
 
 /** The password of the user, when one was made. */
 async function ensureUser(ceph: CephCommands, another: boolean, call: CallOptions): Promise<string | null> {
-  const known = await ceph.run(["dashboard", "ac-user-show", user], call).then(
-    () => true,
-    (error: unknown) => {
-      if (isRefusal(error, "ENOENT")) return false;
-      throw error;
-    },
-  );
+  const known = await ceph
+    .run(["dashboard", "ac-user-show", user], call)
+    .then(() => true, tolerate("ENOENT"));
   if (known && !another) return null;
   // What the dashboard asks of a password besides its length: letters of both kinds, digits, a sign.
   const password = `${randomBytes(18).toString("base64url")}-aA1`;

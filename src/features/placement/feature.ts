@@ -2,6 +2,7 @@ import { deferredText, isDeferred } from "../../control/origin.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Call } from "../../node/call.ts";
 import type { Feature } from "../../node/feature.ts";
+import { warning } from "../status/condition.ts";
 import { bootstrapCephJob, checkCephBootstrap } from "./bootstrap-ceph.ts";
 import { placementEndpoints } from "./contract.ts";
 import { applyPolicy, placementJob, placementStatus, policyService, requireStorageRole } from "./policy.ts";
@@ -15,9 +16,7 @@ export const feature: Feature<typeof placementEndpoints> = {
   endpoints: placementEndpoints,
   jobs: [bootstrapCephJob, placementJob],
   conditions: ({ cluster }) =>
-    isDeferred(cluster?.journal.entries() ?? [])
-      ? [{ code: "CEPH_DEFERRED", severity: "warning", text: deferredText }]
-      : [],
+    isDeferred(cluster?.journal.entries() ?? []) ? [warning("CEPH_DEFERRED", deferredText)] : [],
   guards: {
     addDisks: (request, call) => {
       requireCeph(request, call);

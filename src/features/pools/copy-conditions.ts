@@ -1,4 +1,5 @@
 import type { SharedHosts } from "../../ceph/plan/shared-hosts.ts";
+import { warning } from "../status/condition.ts";
 import type { Condition } from "../status/contract.ts";
 
 /** Pools that are named; more are counted. */
@@ -17,7 +18,7 @@ export function copyConditions(found: readonly SharedHosts[]): Condition[] {
         ? "microceph cluster failure-domain set auto"
         : `ceph osd pool set ${pools.length === 1 ? pools[0] : "POOL"} crush_rule ${mendedBy.rule ?? "RULE"}`;
     const text = `${which}, although ${hosts} hosts have disks: ${command}`;
-    return { code: "COPIES_SHARE_HOST", severity: "warning", text };
+    return warning("COPIES_SHARE_HOST", text);
   });
 }
 

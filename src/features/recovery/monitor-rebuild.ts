@@ -1,9 +1,10 @@
 import { z } from "zod";
 import { monitorAddresses, speakV2Only } from "../../ceph/config/monitor-address.ts";
-import type { Planner, Proposal } from "../../control/controller.ts";
+import type { Planner } from "../../control/controller.ts";
 import { kinds, lanes, type RebuildBody, rebuildBody } from "../../control/decisions.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
+import { jsonIn } from "../../ids/json.ts";
 import { fsidOf, networksOf } from "../../node/member/cluster-facts.ts";
 import { isAlive } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
@@ -26,11 +27,7 @@ export function requestRebuild(runtime: MemberContext, request: RebuildRequest):
 
 /** The request that nothing has followed from yet. */
 export function rebuildRequestOf(settings: Readonly<Record<string, string>>): RebuildRequest | null {
-  try {
-    return specSchema.parse(JSON.parse(settings[specKey] ?? ""));
-  } catch {
-    return null;
-  }
+  return specKey in settings ? (specSchema.safeParse(jsonIn(settings[specKey])).data ?? null) : null;
 }
 
 /** What followed from the request. */
@@ -107,9 +104,6 @@ export function monitorRebuildPlanner(runtime: MemberContext): Planner {
       hosts: asked.map((host) => ({ peer: host.peer, handle: host.handle as RebuildBody["handle"] })),
     };
     const reason = `all monitors are lost; the OSDs of ${asked.map((host) => host.handle).join(", ")} have the maps`;
-    const proposal: Proposal = {
-      ...{ kind: kinds.rebuild, body: body as unknown as Json, agent: self, reason, lane: lanes.rebuild },
-    };
-    return [proposal];
+    return [{ kind: kinds.rebuild, body: body as unknown as Json, agent: self, reason, lane: lanes.rebuild }];
   };
 }

@@ -4,7 +4,7 @@ import { askAdminSocket } from "../../ceph/command/admin-socket.ts";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { adminConnection, CephProgram } from "../../ceph/command/rbd.ts";
 import { whileLoading } from "../../ceph/command/while-refused.ts";
-import { isRefusal } from "../../ceph/command/words.ts";
+import { isRefusal, tolerate } from "../../ceph/command/words.ts";
 import { waitUntil } from "../../ceph/daemons/wait-until.ts";
 import { placedDaemons } from "../../control/placed-daemons.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
@@ -67,13 +67,11 @@ const words = (...more: string[]): string[] => ["fs", "snapshot", "mirror", ...m
 
 /** Peers of a file system by their uuids; null for one that is not mirrored, or while nothing mirrors at all. */
 async function peersOf(ceph: CephCommands, volume: string, call: CallOptions): Promise<Peers | null> {
-  try {
-    return peersSchema.parse(await ceph.run(words("peer_list", volume), call));
-  } catch (error) {
-    // Not mirrored; the module is not loaded.
-    if (["EINVAL", "ENOTSUP", "EOPNOTSUPP"].some((errno) => isRefusal(error, errno))) return null;
-    throw error;
-  }
+  // Not mirrored; the module is not loaded.
+  const said = await ceph
+    .run(words("peer_list", volume), call)
+    .catch(tolerate("EINVAL", "ENOTSUP", "EOPNOTSUPP"));
+  return said === undefined ? null : peersSchema.parse(said);
 }
 
 /** Throws NOT_FOUND. */
@@ -165,9 +163,7 @@ export const enableFileReplication: Handler<"enableFileReplication"> = async (
     const { monHost, client, key } = remote;
     await ceph.run(words("peer_add", volume, `client.${client}@${site}`, volume, monHost, key), call);
   }
-  await ceph.run(words("add", volume, path), call).catch((error: unknown) => {
-    if (!isRefusal(error, "EEXIST")) throw error;
-  });
+  await ceph.run(words("add", volume, path), call).catch(tolerate("EEXIST"));
   return fileReplicationOf(cluster, volume, signal);
 };
 

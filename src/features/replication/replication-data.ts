@@ -11,7 +11,9 @@ export function remoteData(rows: readonly RemoteRow[]): object[] {
 }
 
 const brief = ({ image, is_primary, last_update }: ReplicatedImage): object => ({
-  ...{ name: image, is_primary, last_local_update: last_update },
+  name: image,
+  is_primary,
+  last_local_update: last_update,
 });
 const typeOf = ({ type }: ReplicatedImage): string => (type === "journal" ? "journaling" : type);
 
@@ -40,7 +42,9 @@ export function imageData(one: ReplicatedImage): object {
     ...{ ...brief(one), name: `${one.pool}/${one.image}` },
     ...{ id: one.global_id, type: typeOf(one), status: one.state },
     remotes: one.peers.map(({ name, state, last_update }) => ({
-      ...{ name, status: state, last_remote_update: last_update },
+      name,
+      status: state,
+      last_remote_update: last_update,
     })),
   };
 }
@@ -55,7 +59,8 @@ export function foldersData(volumes: readonly ReplicatedFileSystem[]): object {
     mirrored.map(({ volume, folders }) => [
       volume,
       folders.map(({ path }) => ({
-        ...{ resource_path: path, resource_type: subvolume.test(path) ? "subvolume" : "directory" },
+        resource_path: path,
+        resource_type: subvolume.test(path) ? "subvolume" : "directory",
       })),
     ]),
   );

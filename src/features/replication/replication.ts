@@ -3,7 +3,7 @@ import type { Shape } from "../../api/contract/shape.ts";
 import type { CallOptions } from "../../ceph/command/commands.ts";
 import { CephProgram, type ForeignAccess, withKeyFile } from "../../ceph/command/rbd.ts";
 import { whileRefused } from "../../ceph/command/while-refused.ts";
-import { isRefusal } from "../../ceph/command/words.ts";
+import { isRefusal, tolerate } from "../../ceph/command/words.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Handler } from "../../node/feature.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
@@ -111,7 +111,9 @@ async function reportOn(rbd: CephProgram, pool: string, call: CallOptions): Prom
       ...{ state: said?.state ?? "unknown", description: said?.description ?? "" },
       ...{ last_update: said?.last_update ?? "", global_id: said?.global_id ?? "" },
       peers: (said?.peer_sites ?? []).map(({ site_name: name, state, last_update }) => ({
-        ...{ name, state, last_update },
+        name,
+        state,
+        last_update,
       })),
     });
   }
@@ -262,11 +264,11 @@ async function setSchedule(
   const where = ["--pool", pool, "--image", image];
   const words = ["mirror", "snapshot", "schedule"];
   // `rbd` ends with ENOENT where there is none.
-  const said = await rbd.json("rbd", [...words, "ls", ...where], call).catch((error: unknown) => {
-    if (isRefusal(error, "ENOENT")) return [];
-    throw error;
-  });
-  const kept = z.array(z.object({ interval: z.string() })).parse(said);
+  const said = await rbd.json("rbd", [...words, "ls", ...where], call).catch(tolerate("ENOENT"));
+  const kept = z
+    .array(z.object({ interval: z.string() }))
+    .default([])
+    .parse(said);
   // The new one first: there is always one.
   if (kept.every(({ interval }) => interval !== schedule)) {
     await rbd.text("rbd", [...words, "add", ...where, schedule], call);

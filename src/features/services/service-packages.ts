@@ -1,4 +1,4 @@
-import { accessSync } from "node:fs";
+import { existsSync } from "node:fs";
 import type { PlacedService } from "../../control/placed-spec.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
@@ -35,16 +35,7 @@ const filesOf: Readonly<Record<string, readonly string[]>> = {
 const programOf: Readonly<Record<string, string>> = { "nfs-ganesha": "ganesha.nfsd" };
 
 function hasPackage(name: string): boolean {
-  return filesOf[name]?.some(isFile) ?? isInstalled(programOf[name] ?? name);
-}
-
-function isFile(path: string): boolean {
-  try {
-    accessSync(path);
-    return true;
-  } catch {
-    return false;
-  }
+  return filesOf[name]?.some(existsSync) ?? isInstalled(programOf[name] ?? name);
 }
 
 /** Packages for services that this host does not have. */
@@ -91,29 +82,16 @@ export async function assertPackages(
   });
 }
 
-/** As `assertPackages`, for every one of these members. */
-export function assertPackagesOn(
-  cluster: MemberContext,
-  service: PackagedService,
-  members: readonly NamedMember[],
-  signal: AbortSignal,
-): Promise<void> {
-  return assertInstalled(service, { members, ask: ({ id }) => missingOn(cluster, id, signal) });
-}
-
 /** Throws MISSING_PROGRAM unless all of these members, or so many of them, have what the service needs. */
 export async function assertInstalled<Member extends { readonly name: string }>(
   service: PackagedService,
-  {
-    members,
-    ask,
-    count = members.length,
-  }: {
+  hosts: {
     readonly members: readonly Member[];
     readonly ask: (member: Member) => Promise<readonly string[]>;
     readonly count?: number;
   },
 ): Promise<void> {
+  const { members, ask, count = members.length } = hosts;
   const needed = packagesOf[service];
   const missing = new Set<string>();
   const without: string[] = [];
@@ -138,7 +116,11 @@ export async function assertInstalled<Member extends { readonly name: string }>(
   );
 }
 
-async function missingOn(cluster: MemberContext, peer: PeerId, signal: AbortSignal): Promise<string[]> {
+export async function missingOn(
+  cluster: MemberContext,
+  peer: PeerId,
+  signal: AbortSignal,
+): Promise<string[]> {
   try {
     const said = await readFrom(cluster, peer, "/1.0/programs", { deadlineMs: askMs, signal });
     return installedPrograms.parse(said).missing_packages;

@@ -1,6 +1,7 @@
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import type { MeshStatus } from "../mesh/contract.ts";
+import { fault, warning } from "./condition.ts";
 import type { Condition } from "./contract.ts";
 
 /** Askings of Ceph in a row without an answer: an election ends sooner. */
@@ -11,38 +12,27 @@ export function statusConditions({ cluster, loop }: NodeContext, { lease }: Mesh
   const found: Condition[] = [];
   if (lease.quorum === "lost") {
     const since = lease.lostSince ? ` since ${lease.lostSince}` : "";
-    found.push({
-      code: "QUORUM_LOST",
-      severity: "error",
-      text: `no majority of the voters is reachable: nothing can be decided${since}; if they are gone for good: microceph cluster recover --dry-run`,
-    });
+    const text = `no majority of the voters is reachable: nothing can be decided${since}; if they are gone for good: microceph cluster recover --dry-run`;
+    found.push(fault("QUORUM_LOST", text));
   }
   const hasCeph = cluster !== null && fsidOf(cluster.journal.entries()) !== null;
   if (lease.quorum === "ok" && hasCeph && cluster.cephView.misses >= missesShown) {
-    found.push({
-      code: "MONITORS_SILENT",
-      severity: "error",
-      text: "Ceph's monitors do not answer, although the cluster can decide; if their stores are lost on every host: microceph cluster recover --monitors-from-osds --dry-run",
-    });
+    const text =
+      "Ceph's monitors do not answer, although the cluster can decide; if their stores are lost on every host: microceph cluster recover --monitors-from-osds --dry-run";
+    found.push(fault("MONITORS_SILENT", text));
   }
   const lost = cluster?.voter.lost ?? cluster?.voter.refused ?? null;
-  if (lost !== null) found.push({ code: "VOTER_STOPPED", severity: "error", text: lost });
+  if (lost !== null) found.push(fault("VOTER_STOPPED", lost));
   if (lost === null && cluster?.quorum.ownSilent === true) {
-    found.push({
-      code: "VOTER_SILENT",
-      severity: "warning",
-      text: "the etcd of this node does not answer: this voter counts as one that is away",
-    });
+    const text = "the etcd of this node does not answer: this voter counts as one that is away";
+    found.push(warning("VOTER_SILENT", text));
   }
   if (loop.slow) {
-    found.push({
-      code: "EVENT_LOOP_SLOW",
-      severity: "warning",
-      text: "this daemon gets too little CPU, or has too much to do: it answers and notices late",
-    });
+    const text = "this daemon gets too little CPU, or has too much to do: it answers and notices late";
+    found.push(warning("EVENT_LOOP_SLOW", text));
   }
   for (const { path, text } of cluster?.document.problems() ?? []) {
-    found.push({ code: "DOCUMENT_PROBLEM", severity: "warning", text: `${path || "document"}: ${text}` });
+    found.push(warning("DOCUMENT_PROBLEM", `${path || "document"}: ${text}`));
   }
   return found;
 }

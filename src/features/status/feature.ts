@@ -78,7 +78,14 @@ export const feature: Feature<typeof endpoints> = {
         .entries()
         .slice(-limit)
         .map(({ id, number, kind, state, reason, agent, openedAt, closedAt }) => ({
-          ...{ id, number, kind, state, reason, agent, openedAt, closedAt },
+          id,
+          number,
+          kind,
+          state,
+          reason,
+          agent,
+          openedAt,
+          closedAt,
         })),
   },
 };

@@ -5,6 +5,7 @@ import type { Feature } from "../../node/feature.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { placedReport, specOf } from "../services/placed-report.ts";
 import { givenPair } from "../services/placed-services.ts";
+import { warning } from "../status/condition.ts";
 import { type openPageRequest, type PageLinks, uiEndpoints } from "./contract.ts";
 import { PageHost } from "./page-host.ts";
 
@@ -18,7 +19,7 @@ export const feature: Feature<typeof uiEndpoints> = {
   conditions: (node) => {
     const { trouble } = node.resident(PageHost);
     const text = `this node does not serve the web page: ${trouble}`;
-    return trouble === null ? [] : [{ code: "PAGE_NOT_SERVED", severity: "warning", text }];
+    return trouble === null ? [] : [warning("PAGE_NOT_SERVED", text)];
   },
   handlers: {
     openPage: (asked, { daemon }) => openPage(daemon, asked),

@@ -1,6 +1,7 @@
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { placedKeys } from "../services/placed-keys.ts";
+import { info } from "../status/condition.ts";
 import type { Condition } from "../status/contract.ts";
 import { keyConditions } from "./key-conditions.ts";
 import { versionConditions } from "./version-conditions.ts";
@@ -12,11 +13,8 @@ export function upgradeConditions(node: NodeContext): Condition[] {
   const pending = refresh?.pending ?? null;
   if (pending !== null) {
     const snap = settings.snap ?? "microceph";
-    found.push({
-      code: "REFRESH_READY",
-      severity: "info",
-      text: `snapd has ${pending} of this snap ready, and installs it when it likes unless refreshes are held: snap refresh --hold ${snap} on each member, then snap refresh ${snap} on one after the other`,
-    });
+    const text = `snapd has ${pending} of this snap ready, and installs it when it likes unless refreshes are held: snap refresh --hold ${snap} on each member, then snap refresh ${snap} on one after the other`;
+    found.push(info("REFRESH_READY", text));
   }
   if (cluster === null) return found;
   const { nodes } = cluster.document.view();

@@ -1,4 +1,5 @@
 import { type KeyedMember, olderClients } from "../../ceph/plan/key-renewal.ts";
+import { warning } from "../status/condition.ts";
 import type { Condition } from "../status/contract.ts";
 
 /** Who is named; more are counted. */
@@ -11,7 +12,7 @@ export function keyConditions(
 ): Condition[] {
   const clients = olderClients({ older, daemons });
   const ours = older.length - clients.length;
-  const condition = (text: string): Condition => ({ code: "OLDER_KEYS", severity: "warning", text });
+  const condition = (text: string): Condition => warning("OLDER_KEYS", text);
   if (ours > 0 || clients.length === 0) {
     const who = ours === 0 ? "Ceph accepts keys" : `${ours} of the cluster's own keys are`;
     return [condition(`${who} of a kind that can be broken (CVE-2025-30156): microceph cluster upgrade run`)];

@@ -1,4 +1,5 @@
 import { supportProblem } from "../../version/program-support.ts";
+import { info } from "../status/condition.ts";
 import type { Condition } from "../status/contract.ts";
 
 /** What one member has installed; empty where it has not said so. */
@@ -19,6 +20,6 @@ export function versionConditions(members: readonly MemberPrograms[], nowMs: num
   }
   return [...found].map(([problem, names]): Condition => {
     const who = names.length === members.length ? "" : ` (on ${names.sort().join(", ")})`;
-    return { code: "VERSION_UNSUPPORTED", severity: "info", text: `${problem}${who}` };
+    return info("VERSION_UNSUPPORTED", `${problem}${who}`);
   });
 }

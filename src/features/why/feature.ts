@@ -28,7 +28,12 @@ export const feature: Feature<typeof whyEndpoints> = {
       const entries = decisionsOf(cluster, of).slice(-limit);
       const deciders = decidersSince(cluster, entries[0]?.openedNumber.revision ?? 0);
       return entries.map(({ id, state, reason, openedAt, closedAt }) => ({
-        ...{ id, state, reason, openedAt, closedAt, holder: deciders.get(id) ?? "" },
+        id,
+        state,
+        reason,
+        openedAt,
+        closedAt,
+        holder: deciders.get(id) ?? "",
       }));
     },
   },

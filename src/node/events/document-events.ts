@@ -1,4 +1,5 @@
 import type { Handle, PeerId } from "../../ids/ids.ts";
+import { fieldsOf } from "../../ids/json.ts";
 import type { ClusterDocument, NodeFacts } from "../../state/document/cluster-document.ts";
 import type { NewEvent } from "./event-log.ts";
 
@@ -63,11 +64,9 @@ function disksOf(facts: NodeFacts | undefined): string[] {
   if (facts === undefined) return [];
   const disks = Array.isArray(facts.disks) ? facts.disks : [];
   const taken = new Set(facts.osds.map(({ path }) => path));
-  const paths = disks.flatMap((disk) =>
-    disk !== null && typeof disk === "object" && !Array.isArray(disk) && typeof disk.path === "string"
-      ? [disk.path.slice(0, 512)]
-      : [],
-  );
+  const paths = disks
+    .map(fieldsOf)
+    .flatMap(({ path }) => (typeof path === "string" ? [path.slice(0, 512)] : []));
   return [
     ...paths.filter((path) => !taken.has(path)).map((path) => JSON.stringify({ path, osd: null })),
     ...facts.osds.map(({ path, osd }) => JSON.stringify({ path, osd })),

@@ -1,5 +1,6 @@
 import { kinds, voterBody } from "../../control/decisions.ts";
 import type { Handle, PeerId } from "../../ids/ids.ts";
+import { fieldsOf } from "../../ids/json.ts";
 import { admitKind, removeKind } from "../../state/journal/members.ts";
 import type { Entry, JournalRecord } from "../../state/journal/types.ts";
 import type { NewEvent } from "./event-log.ts";
@@ -35,11 +36,17 @@ export function journalEvents(
 
 /** What has come about with the end of a decision. */
 function followUp(kind: string, { body }: Entry, handleOf: (peer: PeerId) => Handle | null): NewEvent[] {
-  const peer = subjectOf(body);
-  if (peer === null) return [];
+  const { peer: named, handle } = fieldsOf(body);
+  if (typeof named !== "string") return [];
+  const peer = named as PeerId;
   switch (kind) {
     case admitKind:
-      return [{ type: "member.joined", data: { peer, handle: handleIn(body) ?? handleOf(peer) } }];
+      return [
+        {
+          type: "member.joined",
+          data: { peer, handle: typeof handle === "string" ? handle : handleOf(peer) },
+        },
+      ];
     case removeKind:
       return [{ type: "member.removed", data: { peer, handle: handleOf(peer) } }];
     case kinds.voter: {
@@ -51,14 +58,4 @@ function followUp(kind: string, { body }: Entry, handleOf: (peer: PeerId) => Han
     default:
       return [];
   }
-}
-
-function subjectOf(body: Entry["body"]): PeerId | null {
-  if (body === null || typeof body !== "object" || Array.isArray(body)) return null;
-  return typeof body.peer === "string" ? (body.peer as PeerId) : null;
-}
-
-function handleIn(body: Entry["body"]): string | null {
-  if (body === null || typeof body !== "object" || Array.isArray(body)) return null;
-  return typeof body.handle === "string" ? body.handle : null;
 }

@@ -1,6 +1,7 @@
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { handle, isHandle, isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
+import { fieldsOf } from "../../ids/json.ts";
 import type { ClusterKey } from "../../mesh/identity/cluster-key.ts";
 import type {
   AdmissionFacts,
@@ -29,12 +30,10 @@ export function admissionControl(
   const { membership } = deps;
 
   async function through(via: PeerId, method: string, body: Json): Promise<ClaimOutcome> {
-    const reply = await mesh.request(via, method, body, { deadlineMs: deliverMs });
-    if (reply !== null && typeof reply === "object" && !Array.isArray(reply)) {
-      if (reply.outcome === "accepted") return { outcome: "accepted" };
-      if (reply.outcome === "later") return { outcome: "later" };
-      if (reply.outcome === "refused") return { outcome: "refused", code: String(reply.code) };
-    }
+    const reply = fieldsOf(await mesh.request(via, method, body, { deadlineMs: deliverMs }));
+    if (reply.outcome === "accepted") return { outcome: "accepted" };
+    if (reply.outcome === "later") return { outcome: "later" };
+    if (reply.outcome === "refused") return { outcome: "refused", code: String(reply.code) };
     return { outcome: "unreachable", detail: "no answer" };
   }
 
@@ -119,9 +118,7 @@ export function admissionFacts(runtime: MemberContext): Omit<AdmissionFacts, "ou
 }
 
 function admissionOf(entry: Entry): (Reservation & { readonly state: Entry["state"] }) | null {
-  const { body } = entry;
-  if (body === null || typeof body !== "object" || Array.isArray(body)) return null;
-  const { peer, name, handle: text } = body;
+  const { peer, name, handle: text } = fieldsOf(entry.body);
   if (!isPeerId(peer) || !isHandle(text)) return null;
   return {
     entry: entry.id,

@@ -5,6 +5,7 @@ import { changedNetworks } from "../../control/networks.ts";
 import { bootstrapOf, foundKind, originOf } from "../../control/origin.ts";
 import { renumberingOf } from "../../control/renumber.ts";
 import { type EntryId, type Fsid, isPeerId, type PeerId } from "../../ids/ids.ts";
+import { fieldsOf } from "../../ids/json.ts";
 import { type KeyStep, keyStepSchema, maxSuccession } from "../../mesh/identity/succession.ts";
 import { compareNumbers } from "../../state/journal/numbers.ts";
 import { replaceKeyKind } from "../../state/journal/seals.ts";
@@ -24,8 +25,7 @@ export interface FoundBody {
 /** The founding, as the journal has it. */
 export function foundingOf(entries: readonly Entry[]): FoundBody | null {
   const body = entries.find((entry) => entry.kind === foundKind)?.body;
-  if (body === null || body === undefined || typeof body !== "object" || Array.isArray(body)) return null;
-  const { founder, name, publicNetwork, clusterNetwork, acceptors, v2Only } = body;
+  const { founder, name, publicNetwork, clusterNetwork, acceptors, v2Only } = fieldsOf(body);
   if (!isPeerId(founder) || typeof name !== "string" || typeof publicNetwork !== "string") return null;
   return {
     founder,

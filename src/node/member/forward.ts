@@ -1,6 +1,7 @@
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
+import { fieldsOf } from "../../ids/json.ts";
 import type { Deadline } from "../../mesh/host/deadline.ts";
 import { methods } from "./member-rpc.ts";
 
@@ -37,16 +38,11 @@ export async function forwardTo(
   const waitedMs = await linked(deps, peer, { deadlineMs, signal });
   // What may take longer, as the wait for a job, has a longer deadline here too.
   const rest = { deadlineMs: deadlineMs - waitedMs, signal };
-  const reply = await deps.request(peer, methods.forward, { ...request }, rest);
-  if (
-    reply === null ||
-    typeof reply !== "object" ||
-    Array.isArray(reply) ||
-    typeof reply.status !== "number"
-  ) {
+  const { status, body = null } = fieldsOf(await deps.request(peer, methods.forward, { ...request }, rest));
+  if (typeof status !== "number") {
     throw new MicrocephError("PEER_UNREACHABLE", "the other member's answer cannot be read");
   }
-  return { status: reply.status, body: reply.body ?? null };
+  return { status, body };
 }
 
 /** Wait for a link to a member that is there, for at most half of the time; the milliseconds that it took. */

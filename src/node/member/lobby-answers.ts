@@ -1,4 +1,5 @@
 import type { PeerId } from "../../ids/ids.ts";
+import { fieldsOf } from "../../ids/json.ts";
 import { type Contact, maxContactAddresses, maxContacts } from "../../mesh/lobby/messages.ts";
 import type { MemberView } from "../../mesh/membership/context.ts";
 import { nearestFirst } from "../interface-facts.ts";
@@ -15,14 +16,7 @@ export function memberView(runtime: MemberContext): MemberView {
     standing: (peer) => {
       const admission = runtime.journal
         .entries()
-        .findLast(
-          ({ kind, body }) =>
-            kind === admitKind &&
-            body !== null &&
-            typeof body === "object" &&
-            !Array.isArray(body) &&
-            body.peer === peer,
-        );
+        .findLast(({ kind, body }) => kind === admitKind && fieldsOf(body).peer === peer);
       return {
         head: runtime.journal.head(),
         certificate: runtime.journal.members().get(peer)?.certificate ?? null,

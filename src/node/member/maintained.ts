@@ -1,4 +1,5 @@
 import { z } from "zod";
+import { jsonIn } from "../../ids/json.ts";
 import type { DocumentStore } from "../../state/document/document-store.ts";
 
 /** What maintenance has changed for a member, to be put back when it ends. */
@@ -19,12 +20,8 @@ const settingOf = (handle: string): string => `maintenance.${handle}`;
 export function maintainedOf(document: Pick<DocumentStore, "view">, handle: string): Maintained | null {
   const text = document.view().settings[settingOf(handle)];
   if (text === undefined) return null;
-  try {
-    return schema.parse(JSON.parse(text));
-  } catch {
-    // It says at least that somebody wanted it; what was changed is not known.
-    return { at: "", noout: true, stopped: [] };
-  }
+  // It says at least that somebody wanted it; what was changed is not known.
+  return schema.safeParse(jsonIn(text)).data ?? { at: "", noout: true, stopped: [] };
 }
 
 export function setMaintained(

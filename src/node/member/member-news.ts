@@ -1,5 +1,6 @@
 import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
+import { fieldsOf } from "../../ids/json.ts";
 import type { MemberContext } from "./member-context.ts";
 
 /** Nothing to be shown: a reason for the others to look. */
@@ -37,7 +38,7 @@ export class MemberNews {
   /** A hint, or an event of another member. */
   eventHeard(from: PeerId, body: Json): void {
     const { cephView, quorum, relay } = this.#member;
-    const hint = hintIn(body);
+    const { hint } = fieldsOf(body);
     if (hint === "ceph") {
       cephView.refresh();
       this.cephChanged();
@@ -54,9 +55,4 @@ export class MemberNews {
     if (!before) this.#member.clusterEvents.voterLost(from);
     this.#member.wake("seat");
   }
-}
-
-function hintIn(body: Json): Hint | null {
-  if (body === null || typeof body !== "object" || Array.isArray(body)) return null;
-  return body.hint === "ceph" || body.hint === "lease" ? body.hint : null;
 }

@@ -13,6 +13,14 @@ export interface Metric {
   readonly read: () => number | null | readonly Sample[];
 }
 
+/** For what only a member can read. */
+export function onMember<Member>(member: () => Member | null) {
+  return (read: (member: Member) => ReturnType<Metric["read"]>) => () => {
+    const now = member();
+    return now === null ? null : read(now);
+  };
+}
+
 /** https://prometheus.io/docs/instrumenting/exposition_formats/ */
 export function renderMetrics(metrics: readonly Metric[]): string {
   return metrics.map(renderMetric).join("");
