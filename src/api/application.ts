@@ -15,6 +15,7 @@ import { withDeadline } from "./deadline.ts";
 import { asyncReply, codedError, errorReply, syncReply } from "./envelopes.ts";
 import type { EventStreams } from "./event-stream.ts";
 import type { ForwardRequest, RequestContext, Served } from "./handlers.ts";
+import { forwardedHeader } from "./handlers.ts";
 import { bodyLimitBytes, type ConnectionLimits, connectionLimits } from "./limits.ts";
 import { ownFields } from "./microceph-fields.ts";
 import { outcomeReply, wantsSteps } from "./microceph-replies.ts";
@@ -22,9 +23,6 @@ import { addMicrocluster, type Successor } from "./microcluster.ts";
 import { describeRoutes } from "./openapi.ts";
 import { callerOf, lookSeconds, outcome, ownOutcome, patienceMs, wantsOutcome } from "./outcome.ts";
 import { type Route, waitingMs } from "./route.ts";
-
-/** Marks a request that another member handed over: it is answered here and nowhere else. */
-export const forwardedHeader = "x-microceph-forwarded";
 
 /** Of the two seconds that an answer may take, what the operation gets. */
 const defaultDeadlineMs = 1900;
@@ -34,6 +32,7 @@ const longestParam = 4096;
 
 export interface RoutesOptions {
   readonly version: string;
+  /** Milliseconds that an operation gets; default `defaultDeadlineMs`. */
   readonly deadlineMs?: number;
   readonly connections?: ConnectionLimits;
 }
@@ -118,14 +117,14 @@ function addRoute(
           request,
           answer,
           (context) => forward(target, forwardRequest(route, endpoint, request), context),
-          patienceMs(request, forwardedHeader),
+          patienceMs(request),
         ).catch((error: unknown) => {
           if (route.method === "GET" || !isMicrocephError(error, "DEADLINE_EXCEEDED")) throw error;
           const message = `${target} did not answer in time, and may have begun it: see microceph jobs list --target ${target}`;
           throw new MicrocephError("DEADLINE_EXCEEDED", message, { cause: error });
         });
         if (forwarded === undefined) return;
-        if (forwarded.status !== 202 || !wantsOutcome(request, forwardedHeader)) {
+        if (forwarded.status !== 202 || !wantsOutcome(request)) {
           return sendRaw(answer, forwarded.status, forwarded.body);
         }
         const { metadata: started } = forwarded.body as unknown as { readonly metadata: Job };
@@ -139,7 +138,7 @@ function addRoute(
           (handlers[name] as AnyHandler).call(handlers, input, context),
         );
         if (endpoint.reply) return syncReply(result);
-        if (wantsOutcome(request, forwardedHeader)) {
+        if (wantsOutcome(request)) {
           return sendOutcome(answer, await ownOutcome(result as Job, handlers, waiting(answer)));
         }
         const accepted = asyncReply(result as { id: string });

@@ -17,15 +17,8 @@ export function syncReply(metadata: unknown): Envelope {
 }
 
 export function asyncReply(job: { readonly id: string }): Envelope {
-  return {
-    type: "async",
-    status: "Operation created",
-    status_code: 100,
-    operation: `/1.0/jobs/${job.id}`,
-    error_code: 0,
-    error: "",
-    metadata: job,
-  };
+  const operation = `/1.0/jobs/${job.id}`;
+  return { ...syncReply(job), type: "async", status: "Operation created", status_code: 100, operation };
 }
 
 export function errorReply(error: MicrocephError): ErrorEnvelope {

@@ -52,3 +52,6 @@ export interface Served {
     context: RequestContext,
   ) => Promise<ForwardReply | undefined>;
 }
+
+/** Marks a request that another member handed over: it is answered here and nowhere else. */
+export const forwardedHeader = "x-microceph-forwarded";

@@ -4,7 +4,7 @@ import { z } from "zod";
 import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
 import { adoptRequest } from "../features/adopt/contract.ts";
 import type { bootstrapRequest, ClusterMember } from "../features/members/contract.ts";
-import { defaultTokenSeconds, tokenRequest } from "../features/members/token-contract.ts";
+import { defaultTokenSeconds, tokenRequest } from "../features/members/contract.ts";
 import { readyQuery } from "../features/status/contract.ts";
 import type { Job } from "./contract/jobs.ts";
 import type { Shape } from "./contract/shape.ts";

@@ -3,6 +3,7 @@ import { fieldsOf, type Json } from "../ids/json.ts";
 import { jobError } from "./client.ts";
 import type { Job } from "./contract/jobs.ts";
 import type { Handlers, RequestContext } from "./handlers.ts";
+import { forwardedHeader } from "./handlers.ts";
 import { busyMemberSeconds, longestWaitSeconds } from "./route.ts";
 
 /** Seconds of one look at a job whose end is waited for. */
@@ -13,7 +14,7 @@ export const lookSeconds = 25;
  * outcome. They all name themselves, as programs in Go and Python, and curl, do; ours do not, and neither does a member
  * that hands a request on. `Prefer: respond-async` (RFC 7240) has the job at once.
  */
-export function wantsOutcome({ headers }: Pick<FastifyRequest, "headers">, forwardedHeader: string): boolean {
+export function wantsOutcome({ headers }: Pick<FastifyRequest, "headers">): boolean {
   if (headers["user-agent"] === undefined || headers[forwardedHeader] !== undefined) return false;
   return !/\brespond-async\b/i.test(String(headers.prefer ?? ""));
 }
@@ -22,12 +23,9 @@ export function wantsOutcome({ headers }: Pick<FastifyRequest, "headers">, forwa
  * Milliseconds that the caller gives another member: as `Prefer: wait` says (RFC 7240), or some seconds where it waits for
  * the outcome of a change anyway. Who gives up early cannot know whether the change was begun.
  */
-export function patienceMs(
-  request: Pick<FastifyRequest, "headers" | "method">,
-  forwardedHeader: string,
-): number {
+export function patienceMs(request: Pick<FastifyRequest, "headers" | "method">): number {
   const [, said] = /\bwait=(\d+)/i.exec(String(request.headers.prefer ?? "")) ?? [];
-  const usual = request.method !== "GET" && wantsOutcome(request, forwardedHeader) ? busyMemberSeconds : 0;
+  const usual = request.method !== "GET" && wantsOutcome(request) ? busyMemberSeconds : 0;
   return Math.min(Number(said ?? usual), longestWaitSeconds) * 1000;
 }
 

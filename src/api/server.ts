@@ -1,19 +1,15 @@
 import type { FastifyInstance, InjectOptions } from "fastify";
 import type { Logger } from "pino";
 import type { Json } from "../ids/json.ts";
-import { buildRoutes, forwardedHeader } from "./application.ts";
+import { buildRoutes, type RoutesOptions } from "./application.ts";
 import { type ControlSocket, openControlSocket } from "./control-socket.ts";
 import { EventStreams } from "./event-stream.ts";
 import type { ForwardReply, ForwardRequest, Handlers, Served } from "./handlers.ts";
-import type { ConnectionLimits } from "./limits.ts";
+import { forwardedHeader } from "./handlers.ts";
 
-export interface ApiServerOptions {
+export interface ApiServerOptions extends RoutesOptions {
   /** `<state>/control.socket` */
   readonly socketPath: string;
-  readonly version: string;
-  /** Milliseconds that an operation gets; default 1900, so that the answer is out within two seconds. */
-  readonly deadlineMs?: number;
-  readonly connections?: ConnectionLimits;
 }
 
 export interface ApiServerDeps extends Served {

@@ -226,12 +226,11 @@ export function laneOf(entry: Pick<Entry, "kind" | "body">): string {
     // Not behind the changes that wait for the monitors: those wait for this.
     case kinds.rebuild:
       return lanes.rebuild;
-    case kinds.daemon: {
-      const { type, handle: name } = daemonBody.parse(entry.body);
-      return `${type}.${name}`;
-    }
+    case kinds.daemon:
     case kinds.daemonOut: {
-      const { type, handle: name } = daemonOutBody.parse(entry.body);
+      const { type, handle: name } = (entry.kind === kinds.daemon ? daemonBody : daemonOutBody).parse(
+        entry.body,
+      );
       return `${type}.${name}`;
     }
     case kinds.osdDrain:

@@ -11,3 +11,8 @@ export function done(reason: string, result: Json = null): Outcome {
 export function because(outcome: string, { reason }: Pick<Entry, "reason">): string {
   return reason === "" ? outcome : `${outcome}: ${reason}`;
 }
+
+/** The end of one whose agent promises nothing any more. */
+export function agentGone(reason: string): Outcome {
+  return { state: "abandoned", reason, cancelAcknowledged: false, agentGone: true };
+}

@@ -4,7 +4,7 @@ import type { Json } from "../ids/json.ts";
 import type { Entry } from "../state/journal/types.ts";
 import type { Executor, Outcome } from "./controller.ts";
 import { bootstrapBody, kinds, monitorBody, monitorOutBody, voterBody, voterOutBody } from "./decisions.ts";
-import { because, done } from "./done.ts";
+import { agentGone, because, done } from "./done.ts";
 import type { ExecutorDeps, Executors } from "./executor-deps.ts";
 import { handOver } from "./hand-over.ts";
 import { renumberExecutor } from "./renumber.ts";
@@ -54,8 +54,7 @@ export function cephExecutors(
     if (entry.openedNumber.generation < deps.current(entry.id).number.generation) {
       // Its learner was one of an etcd that is no more: what its agent did, or does, gives it no vote.
       await deps.voters.takeOut(handle, signal);
-      const reason = "it was begun before the recovery";
-      return { state: "abandoned", reason, cancelAcknowledged: false, agentGone: true };
+      return agentGone("it was begun before the recovery");
     }
     if (replaces !== undefined) await deps.voters.remove(replaces, handle);
     const members = await deps.voters.addLearner(handle);
@@ -63,8 +62,7 @@ export function cephExecutors(
     if (given === null) {
       // Out of etcd it has no vote, whatever its agent has begun.
       await deps.voters.takeOut(handle, signal);
-      const reason = `${handle} went away before it had its vote`;
-      return { state: "abandoned", reason, cancelAcknowledged: false, agentGone: true };
+      return agentGone(`${handle} went away before it had its vote`);
     }
     await deps.voters.promote(handle, signal);
     return done(because(`${handle} is a voter`, entry));
@@ -162,12 +160,7 @@ export function cephExecutors(
       if (gone) {
         // Should it live after all: its agent asks before each step whether the entry is open.
         if (entry.kind === kinds.voter) await deps.voters.takeOut(voterBody.parse(entry.body).handle, signal);
-        return {
-          state: "abandoned",
-          reason: "its node is dead, and is or was removed",
-          cancelAcknowledged: false,
-          agentGone: true,
-        };
+        return agentGone("its node is dead, and is or was removed");
       }
       try {
         return await executor(entry, signal);

@@ -15,14 +15,13 @@ import type { Backend, Front, IngressSettings } from "../ceph/daemons/ingress-co
 import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
 import { canonicalAddress } from "../ids/address.ts";
 import type { Handle } from "../ids/ids.ts";
-import type { Json } from "../ids/json.ts";
 import type { DecisionNumber } from "../state/journal/types.ts";
 import { readCertificate } from "./certificates.ts";
 import { settingsOf } from "./placed-daemons.ts";
 import { PlacedHere, type PlacedMemory } from "./placed-here.ts";
 
 export interface IngressDeps extends DaemonDeps {
-  readonly memory: PlacedMemory & { put(key: string, value: Json): void };
+  readonly memory: PlacedMemory;
   /** Name of the interface that has an address in this network (CIDR); null when none has. */
   readonly interfaceIn: (network: string) => string | null;
   /** Have this host's gateway leave the common address where that has the same port, or listen there again. */

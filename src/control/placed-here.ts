@@ -1,4 +1,5 @@
 import { z } from "zod";
+import type { Json } from "../ids/json.ts";
 import type { DecisionNumber } from "../state/journal/types.ts";
 import { decisionNumber, isLater } from "./numbers.ts";
 
@@ -6,10 +7,7 @@ const changed = z.object({ changes: z.literal(true) });
 
 export interface PlacedMemory {
   get(key: string): unknown;
-  put(
-    key: string,
-    value: { readonly generation: number; readonly revision: number; readonly changes?: true },
-  ): void;
+  put(key: string, value: Json): void;
   delete(key: string): void;
 }
 

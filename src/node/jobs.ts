@@ -1,26 +1,15 @@
 import { randomUUID } from "node:crypto";
 import type { Logger } from "pino";
+import type { Job } from "../api/contract/jobs.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import type { Json } from "../ids/json.ts";
 
-export type JobState = "running" | "success" | "failure";
-
 /** One long operation of this node: recorded at each step, resumed after a crash. */
-export interface JobRecord {
-  readonly id: string;
-  readonly kind: string;
+export interface JobRecord extends Job {
   readonly request: Json;
-  readonly state: JobState;
-  /** 0 to 100. */
-  readonly progress: number;
-  /** What it is doing now, for people. */
-  readonly step: string;
   /** Kind-specific durable memory of the runner: chosen ids, finished parts. */
   readonly memory: Json;
   readonly result: Json;
-  readonly error: { readonly code: string; readonly message: string } | null;
-  readonly createdAt: string;
-  readonly updatedAt: string;
 }
 
 export interface JobTools {

@@ -1,31 +1,18 @@
 import type {
-  Admission,
+  MemberStatus,
   MeshStatus,
   MonitorCounts,
-  NodeState,
   PendingNode,
-  Presence,
+  SelfStatus,
 } from "../features/mesh/contract.ts";
-import type { ClusterId, Fsid, Handle, PeerId } from "../ids/ids.ts";
+import type { PeerId } from "../ids/ids.ts";
 
 /** What this daemon knows, gathered without waiting for anyone. */
 export interface MeshFacts {
   /** Milliseconds since the epoch. */
   readonly now: number;
-  readonly self: {
-    readonly id: PeerId;
-    readonly name: string;
-    readonly handle: Handle | null;
-    readonly state: NodeState;
-    readonly window: { readonly open: boolean; readonly until: string | null };
-    readonly waitingFor: readonly string[];
-  };
-  readonly cluster: {
-    readonly id: ClusterId;
-    readonly name: string;
-    readonly fsid: Fsid | null;
-    readonly admission: Admission;
-  } | null;
+  readonly self: Omit<SelfStatus, "waitingFor"> & { readonly waitingFor: readonly string[] };
+  readonly cluster: MeshStatus["cluster"];
   readonly lease: {
     readonly holder: PeerId | null;
     readonly epoch: number | null;
@@ -36,19 +23,7 @@ export interface MeshFacts {
     readonly lastDecision: { readonly number: number; readonly at: string } | null;
   };
   readonly monitors?: MonitorCounts | null;
-  readonly members: readonly {
-    readonly id: PeerId;
-    readonly name: string;
-    readonly handle: Handle;
-    readonly addresses: readonly string[];
-    readonly presence: Presence;
-    readonly lastSeen: number | null;
-    readonly voter: boolean;
-    readonly services: readonly string[];
-    readonly zone: string | null;
-    readonly maintenance?: boolean;
-    readonly leaving?: boolean;
-  }[];
+  readonly members: readonly (Omit<MemberStatus, "lastSeen"> & { readonly lastSeen: number | null })[];
   readonly pending: readonly PendingNode[];
   readonly conflicts: readonly { readonly kind: string; readonly detail: string }[];
 }
@@ -74,8 +49,6 @@ export function meshReport(facts: MeshFacts): MeshStatus {
       .sort((a, b) => (a.handle < b.handle ? -1 : 1))
       .map((member) => ({
         ...member,
-        addresses: [...member.addresses],
-        services: [...member.services],
         lastSeen: member.lastSeen === null ? null : new Date(member.lastSeen).toISOString(),
       })),
     pending: [...facts.pending],

@@ -1,8 +1,7 @@
 // A network that loses packets or carries them one way only, and processes that stand still. Real Ceph.
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Health } from "../../src/features/status/contract.ts";
-import type { JournalEntry } from "../../src/features/status/journal-contract.ts";
+import type { Health, JournalEntry } from "../../src/features/status/contract.ts";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
 import { healthyTrio, trio } from "../lab/support/healthy-trio.ts";
 import type { Lab } from "../lab/support/lab.ts";

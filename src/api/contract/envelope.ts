@@ -39,14 +39,11 @@ export function syncEnvelope<S extends z.ZodType>(metadata: S) {
 
 /** Envelope of a request that goes on as a job; `operation` is the job's path. */
 export function asyncEnvelope<S extends z.ZodType>(metadata: S) {
-  return z.object({
+  return syncEnvelope(metadata).extend({
     type: z.literal("async"),
     status: z.literal("Operation created"),
     status_code: z.literal(100),
     operation: z.string(),
-    error_code: z.literal(0),
-    error: z.literal(""),
-    metadata,
   });
 }
 

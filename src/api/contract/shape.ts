@@ -23,6 +23,9 @@ export const name = z.string().min(1).max(253);
 export const nodeReference = z.string().min(1).max(253);
 /** Anything JSON can carry; a recursive schema would end as a dangling reference in the OpenAPI document. */
 export const json = z.custom<Json>((value) => value !== undefined);
+/** A switch that is off unless it is given. */
+export const flag = (description: string) => z.boolean().default(false).describe(description);
+
 /** Text for people. */
 export const text = z.string().max(4096);
 

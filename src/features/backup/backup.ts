@@ -9,6 +9,7 @@ import type { Handler } from "../../node/feature.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { productVersion } from "../../version/version.ts";
+import { configDump } from "../config/ceph-config.ts";
 import { type CephRecords, type Contents, cephRecords, pack } from "./contents.ts";
 import { seal, shortestPassphrase } from "./sealed-file.ts";
 
@@ -81,9 +82,6 @@ const authDump = z.object({
     z.object({ entity: z.string(), key: z.string(), caps: z.record(z.string(), z.string()).default({}) }),
   ),
 });
-const configDump = z.array(
-  z.object({ section: z.string(), name: z.string(), value: z.string(), mask: z.string().default("") }),
-);
 
 /** Null, with the reason in the log, while Ceph does not answer: the rest is worth keeping without. */
 async function recordsOf(

@@ -5,9 +5,6 @@ import { name, type Shape } from "../../api/contract/shape.ts";
 const path = z.string().min(2).max(4096).describe("absolute path of the file on this node");
 const passphrase = z.string().min(1).max(1024);
 
-export const backupRequest = z.strictObject({ path, passphrase });
-export const restoreRequest = z.strictObject({ path, passphrase });
-
 /** The file that was written. */
 const backupReply = z.object({
   path: z.string(),
@@ -37,12 +34,12 @@ export type RestoreReply = Shape<typeof restoreReply>;
 export const backupEndpoints = {
   backup: {
     summary: "Write the cluster, but for its data, into a file on this node that only the passphrase opens",
-    body: backupRequest,
+    body: z.strictObject({ path, passphrase }),
     reply: backupReply,
   },
   restore: {
     summary: "Make this fresh node the only voter of the cluster in a backup",
-    body: restoreRequest,
+    body: z.strictObject({ path, passphrase }),
     reply: restoreReply,
   },
 } as const satisfies Record<string, Endpoint>;

@@ -19,7 +19,7 @@ import { type ConfigReply, type ConfigRow, configChange, type configReset } from
 
 const callMs = 30_000;
 
-const dumpSchema = z.array(
+export const configDump = z.array(
   z.object({ section: z.string(), name: z.string(), value: z.string(), mask: z.string().default("") }),
 );
 const scalar = z.union([z.string(), z.number(), z.boolean()]).transform(String);
@@ -51,7 +51,7 @@ function networkRows(cluster: MemberContext): ConfigRow[] {
 /** What is set in the monitors' database, for whom. */
 export async function listConfig(cluster: MemberContext, signal: AbortSignal): Promise<ConfigRow[]> {
   const said = await commandsOf(cluster).run(["config", "dump"], { deadlineMs: callMs, signal });
-  return dumpSchema
+  return configDump
     .parse(said)
     .map((one) => ({
       ...{ key: one.name, value: isSecret(one.name) ? "(hidden)" : one.value },
@@ -70,7 +70,7 @@ function isSecret(name: string): boolean {
 export const showOption: Handler<"configOption"> = async ({ key }, { ceph, cluster, signal }) => {
   const call = { deadlineMs: callMs, signal };
   const help = await helpOf(cluster, key, call);
-  const dump = dumpSchema.parse(await ceph.run(["config", "dump"], call));
+  const dump = configDump.parse(await ceph.run(["config", "dump"], call));
   return {
     ...{ key, type: help.type, description: help.desc, default: help.default, min: help.min, max: help.max },
     ...{ choices: help.enum_values, runtime: help.can_update_at_runtime },

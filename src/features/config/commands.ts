@@ -3,8 +3,14 @@ import { type CliCommand, command } from "../../cli/command.ts";
 import type { Table } from "../../cli/render/table.ts";
 import type { Session } from "../../cli/session.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { ClientKeyReply } from "./client-keys-contract.ts";
-import type { ClientConfigRow, ClientOption, ConfigOption, ConfigReply, ConfigRow } from "./contract.ts";
+import type {
+  ClientConfigRow,
+  ClientKeyReply,
+  ClientOption,
+  ConfigOption,
+  ConfigReply,
+  ConfigRow,
+} from "./contract.ts";
 
 const sectionOption = ["--section <who>", "section: global, osd, osd.3, client.rgw, … (global)"] as const;
 const waitOption = ["--wait", "wait until the restarts have finished"] as const;

@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
-import { type Shape, text } from "../../api/contract/shape.ts";
+import { flag, type Shape, text } from "../../api/contract/shape.ts";
+import { plainName } from "../../ids/label.ts";
 
 const optionName = z
   .string()
@@ -16,7 +17,6 @@ const optionValue = z
 const configRow = z.object({ key: z.string(), value: z.string(), section: z.string() });
 export type ConfigRow = Shape<typeof configRow>;
 
-const configParams = z.strictObject({ key: optionName });
 export const configOption = z.object({
   key: z.string(),
   type: z.string(),
@@ -36,7 +36,7 @@ export const configChange = z.strictObject({
   value: optionValue,
   section: sectionName.default("global"),
   wait: z.boolean().default(true).describe("for MicroCeph's clients; a job is waited for by its id"),
-  skip_restart: z.boolean().default(false).describe("daemons that would have to be restarted are not"),
+  skip_restart: flag("daemons that would have to be restarted are not"),
 });
 export const configReset = configChange.omit({ value: true });
 
@@ -75,7 +75,17 @@ export const clientConfigRequest = z.strictObject({
   host: z.string().min(1).max(253).default("*"),
   wait: z.boolean().default(true).describe("for MicroCeph's clients"),
 });
-const clientConfigReset = z.strictObject({ host: z.string().min(1).max(253).default("*") });
+
+export const clientKeyRequest = z.strictObject({
+  older: flag("of the kind that kernels before Linux 7.0 and Ceph 18 and older need; Ceph then accepts both"),
+});
+const clientKeyReply = z.object({
+  entity: z.string(),
+  key: z.string(),
+  /** Who has a key of the older kind after this: while there is one, Ceph accepts such keys. */
+  older_clients: z.array(z.string()),
+});
+export type ClientKeyReply = Shape<typeof clientKeyReply>;
 
 export const configEndpoints = {
   config: {
@@ -84,7 +94,7 @@ export const configEndpoints = {
   },
   configOption: {
     summary: "One option of Ceph: what it means, what it may be, and what it is set to",
-    params: configParams,
+    params: z.strictObject({ key: optionName }),
     reply: configOption,
   },
   changeConfig: {
@@ -109,7 +119,15 @@ export const configEndpoints = {
   resetClientConfig: {
     summary: "Remove options of Ceph's clients on the members' hosts",
     params: clientConfigParams,
-    body: clientConfigReset,
+    body: z.strictObject({ host: z.string().min(1).max(253).default("*") }),
     reply: z.array(clientConfigRow),
+  },
+  rekeyClient: {
+    summary: "Give a client outside the cluster another key; its former one stops working",
+    params: z.strictObject({
+      client: plainName(100).describe("with or without `client.`"),
+    }),
+    body: clientKeyRequest,
+    reply: clientKeyReply,
   },
 } as const satisfies Record<string, Endpoint>;

@@ -2,11 +2,8 @@ import type { Feature, Handler } from "../../node/feature.ts";
 import { changeConfigJob, checkConfig, listConfig, showOption } from "./ceph-config.ts";
 import { listClientConfig, setClientConfig } from "./client-config.ts";
 import { rekeyClient } from "./client-keys.ts";
-import { clientKeyEndpoints } from "./client-keys-contract.ts";
 import { configEndpoints } from "./contract.ts";
 import { followClientOptions, limitLogs } from "./upkeep.ts";
-
-const endpoints = { ...configEndpoints, ...clientKeyEndpoints };
 
 const change: Handler<"resetConfig"> = async (request, { cluster, signal, start }) => {
   await checkConfig(cluster, request, signal);
@@ -14,8 +11,8 @@ const change: Handler<"resetConfig"> = async (request, { cluster, signal, start 
 };
 
 /** Options of Ceph and its clients. */
-export const feature: Feature<typeof endpoints> = {
-  endpoints,
+export const feature: Feature<typeof configEndpoints> = {
+  endpoints: configEndpoints,
   jobs: [changeConfigJob],
   upkeep: (member) => [...followClientOptions(member), ...limitLogs(member)],
   handlers: {

@@ -1,8 +1,7 @@
 import type { Routes } from "../../api/route.ts";
-import type { clientKeyEndpoints } from "./client-keys-contract.ts";
 import type { configEndpoints } from "./contract.ts";
 
-export const routes: Routes<typeof configEndpoints & typeof clientKeyEndpoints> = {
+export const routes: Routes<typeof configEndpoints> = {
   config: { method: "GET", path: "/1.0/configs", deadline: "ceph" },
   configOption: { method: "GET", path: "/1.0/configs/{key}", deadline: "ceph" },
   changeConfig: { method: "PUT", path: "/1.0/configs", deadline: "ceph" },

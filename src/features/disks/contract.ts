@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
-import { name, type Shape, text, time } from "../../api/contract/shape.ts";
+import { flag, name, type Shape, text, time } from "../../api/contract/shape.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
 import { checkDiskRequest } from "./disk-request.ts";
 
@@ -67,8 +67,8 @@ export const diskRequestFields = z.strictObject({
     .union([z.string(), z.array(z.string().min(1)).max(1000)], "it takes a path, or a list of up to 1000")
     .default([])
     .describe("block devices, or one loop,SIZE,COUNT"),
-  all_available: z.boolean().default(false).describe("every disk that is available"),
-  wipe: z.boolean().default(false).describe("erase what is on the devices; refused while in use"),
+  all_available: flag("every disk that is available"),
+  wipe: flag("erase what is on the devices; refused while in use"),
   encrypt: z.boolean().default(false),
   waldev: device.default(null).describe("device for the write-ahead log of the one OSD"),
   walwipe: z.boolean().default(false),
@@ -81,7 +81,7 @@ export const diskRequestFields = z.strictObject({
   wal_size: size.default("").describe("size of each, 4GiB"),
   db_match: match.default("").describe("expression that chooses disks for partitions of databases"),
   db_size: size.default("").describe("size of each, 60GiB"),
-  dry_run: z.boolean().default(false).describe("only say what would be made"),
+  dry_run: flag("only say what would be made"),
 });
 const addDisksRequest = diskRequestFields.superRefine((request, context) => {
   try {
@@ -136,33 +136,23 @@ const osdParams = z.strictObject({
 });
 /** MicroCeph's fields. */
 const removeDiskRequest = z.strictObject({
-  bypass_safety_checks: z.boolean().default(false).describe("remove it whatever it holds: data may be lost"),
-  confirm_crush_downgrade: z
-    .boolean()
-    .default(false)
-    .describe("let the failure domain become osd when too few hosts or racks have OSDs without it"),
-  prohibit_crush_scaledown: z
-    .boolean()
-    .default(false)
-    .describe("keep the failure domain then, with fewer copies than configured"),
+  bypass_safety_checks: flag("remove it whatever it holds: data may be lost"),
+  confirm_crush_downgrade: flag(
+    "let the failure domain become osd when too few hosts or racks have OSDs without it",
+  ),
+  prohibit_crush_scaledown: flag("keep the failure domain then, with fewer copies than configured"),
 });
 const replaceDiskRequest = z.strictObject({
   path: z.string().min(1).max(4096).describe("the new disk"),
-  wipe: z.boolean().default(false).describe("erase what is on the new disk"),
+  wipe: flag("erase what is on the new disk"),
   encrypt: z.boolean().default(false),
-  bypass_safety_checks: z
-    .boolean()
-    .default(false)
-    .describe("replace it whatever the old one holds: what only it has is lost"),
+  bypass_safety_checks: flag("replace it whatever the old one holds: what only it has is lost"),
 });
 const adoptDisksRequest = z.strictObject({
-  dry_run: z.boolean().default(false).describe("only say what is found"),
-  without_monitors: z
-    .boolean()
-    .default(false)
-    .describe(
-      "believe what disks say of themselves, because no monitor can be asked; what is encrypted stays closed",
-    ),
+  dry_run: flag("only say what is found"),
+  without_monitors: flag(
+    "believe what disks say of themselves, because no monitor can be asked; what is encrypted stays closed",
+  ),
 });
 /** An OSD of this cluster that was found on a disk. */
 const adoptedDisk = z.object({
@@ -172,7 +162,6 @@ const adoptedDisk = z.object({
   error: text,
 });
 export type AdoptedDisk = Shape<typeof adoptedDisk>;
-const cancelledRemoval = z.object({ osd: z.int() });
 
 const osdActionRequest = z.strictObject({});
 
@@ -221,7 +210,7 @@ export const diskEndpoints = {
     summary: "Call the removal of an OSD off; it gets its data back",
     params: osdParams,
     body: osdActionRequest,
-    reply: cancelledRemoval,
+    reply: z.object({ osd: z.int() }),
   },
   restartOsd: {
     summary: "Restart one OSD of this node",

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
-import { name, nodeReference, type Shape, text } from "../../api/contract/shape.ts";
+import { flag, name, nodeReference, type Shape, text } from "../../api/contract/shape.ts";
 import { label } from "../../ids/label.ts";
 
 const level = z.enum(["osd", "host", "rack"]);
@@ -36,7 +36,7 @@ export const failureDomainPlanRequest = z.strictObject({
 export const failureDomainRequest = z.strictObject({
   level: z.enum(["auto", "osd", "host", "rack"]),
   confirmDowngrade: z.boolean().default(false),
-  consent: z.boolean().default(false).describe("let move what the plan says"),
+  consent: flag("let move what the plan says"),
 });
 
 /** A member's zone, and the CRUSH bucket in which its host lies now. */
@@ -46,7 +46,7 @@ export type Zone = Shape<typeof zone>;
 export const zoneRequest = z.strictObject({
   node: nodeReference,
   zone: label.nullable(),
-  consent: z.boolean().default(false).describe("let move what the plan says"),
+  consent: flag("let move what the plan says"),
 });
 /** Result of the job that sets a zone. */
 const zoneReply = z.object({ name, zone: name.nullable(), moved: movedData });

@@ -12,6 +12,7 @@ import { defineJob, type JobKind } from "../../node/define-job.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
+import { commandsOf } from "../../node/runtime-of.ts";
 import { runProgram } from "../../process/run-program.ts";
 import {
   type FailureDomainReport,
@@ -127,8 +128,7 @@ interface Planned {
 }
 
 async function plan(cluster: MemberContext, spec: DomainSpec, call: CallOptions): Promise<Planned> {
-  const ceph = cluster.deps.cephNode.commands;
-  if (ceph === null) throw new MicrocephError("NOT_INITIALIZED", "Ceph is not bootstrapped yet");
+  const ceph = commandsOf(cluster);
   const state = await readCrush(ceph, call);
   if (typeof state === "string") {
     const reasons = [`${state} up: nothing can be planned yet`];

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
-import { type Shape, text } from "../../api/contract/shape.ts";
+import { flag, type Shape, text } from "../../api/contract/shape.ts";
 import { newPoolName } from "../pools/contract.ts";
 import { folderName } from "./folder-name.ts";
 
@@ -19,13 +19,10 @@ export type FileSystemRow = Shape<typeof fileSystemRow>;
 export const fileSystemRequest = z.strictObject({
   name: newPoolName.max(48),
   size: z.int().min(1).max(10).optional().describe("copies; default: what new pools get"),
-  confirmed: z.boolean().default(false).describe("confirm a single copy"),
+  confirmed: flag("confirm a single copy"),
 });
 
 const fileSystemParams = z.strictObject({ name: fileSystemName });
-const fileSystemRemoval = z.strictObject({
-  confirmed: z.boolean().default(false).describe("confirm that all files are deleted"),
-});
 
 export const fileSystemEndpoints = {
   fileSystems: {
@@ -47,6 +44,8 @@ export const fileSystemEndpoints = {
   removeFileSystem: {
     summary: "Remove a file system, its pools and all files; the job's result: {name}",
     params: fileSystemParams,
-    body: fileSystemRemoval,
+    body: z.strictObject({
+      confirmed: flag("confirm that all files are deleted"),
+    }),
   },
 } as const satisfies Record<string, Endpoint>;

@@ -1,16 +1,16 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
-import { name, nodeReference, type Shape } from "../../api/contract/shape.ts";
+import { flag, name, nodeReference, type Shape } from "../../api/contract/shape.ts";
 
 /** MicroCeph's words and defaults. */
 export const maintenanceRequest = z.strictObject({
   status: z.enum(["maintenance", "non-maintenance"]),
-  force: z.boolean().default(false).describe("go on although the checks fail"),
-  dry_run: z.boolean().default(false).describe("only say what would be done"),
+  force: flag("go on although the checks fail"),
+  dry_run: flag("only say what would be done"),
   set_noout: z.boolean().default(true).describe("Ceph does not move the data of this host's OSDs meanwhile"),
-  stop_osds: z.boolean().default(false).describe("stop the host's OSDs, also over a restart of the host"),
-  check_only: z.boolean().default(false).describe("only check"),
-  ignore_check: z.boolean().default(false).describe("do not check"),
+  stop_osds: flag("stop the host's OSDs, also over a restart of the host"),
+  check_only: flag("only check"),
+  ignore_check: flag("do not check"),
 });
 export const maintenanceParams = z.strictObject({ node: nodeReference });
 

@@ -1,9 +1,9 @@
 import { type CliCommand, command, shortFormat } from "../../cli/command.ts";
 import { nodeHelp } from "../../cli/option-values.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import type { MigrationReply } from "./contract.ts";
 import { initCommand } from "./init-command.ts";
 import { clusterTable } from "./member-table.ts";
-import type { MigrationReply } from "./migration-contract.ts";
 import { removalCommands } from "./removal-commands.ts";
 import { sqlCommand } from "./sql-command.ts";
 import { tokenCommands } from "./token-commands.ts";

@@ -13,17 +13,12 @@ import { memberDecisions } from "./decisions.ts";
 import { issueToken, listTokens, revokeToken } from "./join-tokens.ts";
 import { cancelRemoval, planRemoval, removeMemberJob } from "./member-removal.ts";
 import { checkMigration, migrateJob } from "./migration.ts";
-import { migrationEndpoints } from "./migration-contract.ts";
-import { removalEndpoints } from "./removal-contract.ts";
 import { renameMember } from "./rename-member.ts";
-import { tokenEndpoints } from "./token-contract.ts";
 import { checkTokenJoin, tokenJoinJob } from "./token-join.ts";
 
-const endpoints = { ...clusterEndpoints, ...tokenEndpoints, ...removalEndpoints, ...migrationEndpoints };
-
 /** How a cluster is founded, and how members come, move and go. */
-export const feature: Feature<typeof endpoints> = {
-  endpoints,
+export const feature: Feature<typeof clusterEndpoints> = {
+  endpoints: clusterEndpoints,
   jobs: [bootstrapJob, tokenJoinJob, removeMemberJob, migrateJob],
   conditions: memberConditions,
   decisions: memberDecisions,

@@ -19,7 +19,7 @@ import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
 import { osdUuid } from "../../state/document/entry-schemas.ts";
 import { checkSpare, planSpare, spareConsent } from "../disks/removal-check.ts";
 import { specOf } from "../services/placed-report.ts";
-import type { RemovalPlan, RemovalReply } from "./removal-contract.ts";
+import type { RemovalPlan, RemovalReply } from "./contract.ts";
 import { revoke, revokeSetting } from "./revocation.ts";
 
 const removalRequest = z.object({

@@ -14,7 +14,7 @@ import { daemonLimit } from "../../node/member/voter-control.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import { runtimeOf } from "../../node/runtime-of.ts";
-import { type MigrationReply, migrationRequest } from "./migration-contract.ts";
+import { type MigrationReply, migrationRequest } from "./contract.ts";
 
 /** Milliseconds that a migration has; after them its request is taken back. */
 const migrationMs = 900_000;

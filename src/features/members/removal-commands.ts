@@ -2,7 +2,7 @@ import { command } from "../../cli/command.ts";
 import { nodeHelp } from "../../cli/option-values.ts";
 import type { Session } from "../../cli/session.ts";
 import { MicrocephError, refuse } from "../../errors/microceph-error.ts";
-import type { RemovalPlan, RemovalReply } from "./removal-contract.ts";
+import type { RemovalPlan, RemovalReply } from "./contract.ts";
 
 interface RemoveOptions {
   readonly dead?: true;

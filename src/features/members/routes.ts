@@ -1,12 +1,7 @@
 import type { Routes } from "../../api/route.ts";
 import type { clusterEndpoints } from "./contract.ts";
-import type { migrationEndpoints } from "./migration-contract.ts";
-import type { removalEndpoints } from "./removal-contract.ts";
-import type { tokenEndpoints } from "./token-contract.ts";
 
-export const routes: Routes<
-  typeof clusterEndpoints & typeof tokenEndpoints & typeof removalEndpoints & typeof migrationEndpoints
-> = {
+export const routes: Routes<typeof clusterEndpoints> = {
   bootstrap: { method: "POST", path: "/1.0/cluster" },
   issueToken: { method: "POST", path: "/1.0/tokens" },
   tokens: { method: "GET", path: "/1.0/tokens", aliases: ["/core/control/tokens"] },

@@ -3,7 +3,7 @@ import { parseDuration } from "../../cli/duration.ts";
 import type { Table } from "../../cli/render/table.ts";
 import { isMicrocephError } from "../../errors/microceph-error.ts";
 import { freshSelf } from "../recovery/fresh-self.ts";
-import type { ShownTokenReply } from "./token-contract.ts";
+import type { ShownTokenReply } from "./contract.ts";
 
 export const tokenCommands = [
   command(

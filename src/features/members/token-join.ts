@@ -9,8 +9,8 @@ import type { MemberContext } from "../../node/member/member-context.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import type { StaticPeer } from "../../node/static-peers.ts";
 import { checkFresh } from "./bootstrap.ts";
+import { tokenJoinRequest } from "./contract.ts";
 import { lobbiesIn, readToken, type TokenContent } from "./join-tokens.ts";
-import { tokenJoinRequest } from "./token-contract.ts";
 
 interface TokenJoin {
   readonly token: string;

@@ -104,8 +104,6 @@ const approveRequest = z
 const namedNodes = z.array(z.object({ id: z.string(), name, fingerprint: z.string() }));
 export type NamedNodes = Shape<typeof namedNodes>;
 
-const denyRequest = z.strictObject({ node: nodeReference });
-
 const tenYears = 10 * 366 * 86_400;
 /** `auto` ends after `forSeconds` (default 24 h), or never with `forever`; the other modes have no end. */
 const admissionRequest = z
@@ -138,8 +136,6 @@ const staticPeerRequest = z.strictObject({
   address: z.string().min(2).max(80).describe("ADDRESS, ADDRESS:PORT or [ADDRESS]:PORT"),
 });
 
-const releaseRequest = z.strictObject({});
-
 export const meshEndpoints = {
   mesh: {
     summary: "Cluster, this node, lease, members, pending nodes and conflicts",
@@ -166,7 +162,7 @@ export const meshEndpoints = {
   },
   deny: {
     summary: "Refuse a pending node; of an approval and a denial at the same time the denial holds",
-    body: denyRequest,
+    body: z.strictObject({ node: nodeReference }),
     reply: namedNodes,
   },
   admission: {
@@ -189,7 +185,7 @@ export const meshEndpoints = {
   },
   release: {
     summary: "Release this node from a claim that was not completed",
-    body: releaseRequest,
+    body: z.strictObject({}),
     reply: selfStatus,
   },
 } as const satisfies Record<string, Endpoint>;

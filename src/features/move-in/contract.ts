@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
 import type { Shape } from "../../api/contract/shape.ts";
+import { flag } from "../../api/contract/shape.ts";
 
 const source = z.strictObject({
   from: z
@@ -13,8 +14,8 @@ const source = z.strictObject({
 
 export const moveRequest = source.extend({
   daemon: z.string().max(300).describe("as the plan names it: osd.1, mon.n1"),
-  back: z.boolean().default(false).describe("give it back to MicroCeph"),
-  bypass_safety_checks: z.boolean().default(false).describe("stop it although clients must wait meanwhile"),
+  back: flag("give it back to MicroCeph"),
+  bypass_safety_checks: flag("stop it although clients must wait meanwhile"),
 });
 export type MoveRequest = Shape<typeof moveRequest>;
 

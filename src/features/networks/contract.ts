@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
-import { name, type Shape, text } from "../../api/contract/shape.ts";
+import { flag, name, type Shape, text } from "../../api/contract/shape.ts";
 
 const networks = z.string().min(1).max(1024);
 
@@ -13,10 +13,7 @@ export const networksChange = z.strictObject({
     .nullable()
     .optional()
     .describe("subnets (CIDR, comma list) for the OSDs among themselves; null: the public network"),
-  skip_restart: z
-    .boolean()
-    .default(false)
-    .describe("restart nothing: OSDs use another cluster network after their next start"),
+  skip_restart: flag("restart nothing: OSDs use another cluster network after their next start"),
 });
 
 const networksShown = z.object({

@@ -46,7 +46,6 @@ export const nfsExportRequest = z.strictObject({
     .optional()
     .describe("change who may do what, where the same folder is exported so already"),
 });
-const nfsExportRemoval = z.strictObject({ pseudo_path: pseudo });
 
 export const nfsEndpoints = {
   nfs: {
@@ -72,7 +71,7 @@ export const nfsEndpoints = {
   },
   removeExport: {
     summary: "Remove an NFS export; the files stay",
-    body: nfsExportRemoval,
+    body: z.strictObject({ pseudo_path: pseudo }),
     reply: nfsExportRow,
   },
 } as const satisfies Record<string, Endpoint>;

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
-import { type Shape, text } from "../../api/contract/shape.ts";
+import { flag, type Shape, text } from "../../api/contract/shape.ts";
 
 const port = z.int().min(1024).max(65_534);
 const pem = z.string().min(1).max(131_072);
@@ -11,7 +11,7 @@ export const enableDashboardRequest = z.strictObject({
     .describe("where every manager listens; as before when it is left out, 8443 at first"),
   ssl_certificate: pem.optional().describe("PEM, or base64 of it; without one Ceph makes one of its own"),
   ssl_private_key: pem.optional(),
-  new_password: z.boolean().default(false).describe("give the user admin another password, and tell it"),
+  new_password: flag("give the user admin another password, and tell it"),
 });
 export const enablePrometheusRequest = z.strictObject({
   port: port.optional().describe("where every manager listens; as before when it is left out, 9283 at first"),

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
-import { refusal, type Shape, text } from "../../api/contract/shape.ts";
+import { flag, refusal, type Shape, text } from "../../api/contract/shape.ts";
 
 /** What this product makes; Ceph itself allows more, and such pools are listed all the same. */
 export const newPoolName = z
@@ -35,12 +35,7 @@ export const poolRequest = z.strictObject({
     .regex(/^[a-z][a-z0-9_-]{0,63}$/, "it takes small letters, digits, '_' and '-', a letter first: rbd")
     .default("rbd")
     .describe("what it is for: rbd, cephfs, rgw or another word"),
-  confirmed: z.boolean().default(false).describe("confirm a single copy"),
-});
-
-const poolParams = z.strictObject({ pool: poolName });
-const poolRemoval = z.strictObject({
-  confirmed: z.boolean().default(false).describe("confirm that all its data is deleted"),
+  confirmed: flag("confirm a single copy"),
 });
 
 export const replicasRequest = z.strictObject({
@@ -110,8 +105,10 @@ export const poolEndpoints = {
   },
   removePool: {
     summary: "Remove a pool with all that is in it; the job's result: {pool}",
-    params: poolParams,
-    body: poolRemoval,
+    params: z.strictObject({ pool: poolName }),
+    body: z.strictObject({
+      confirmed: flag("confirm that all its data is deleted"),
+    }),
   },
   planReplicas: {
     summary: "What another number of copies means; changes nothing",

@@ -3,9 +3,8 @@ import { collect } from "../../cli/option-values.ts";
 import { borderedTable } from "../../cli/render/table.ts";
 import type { Session } from "../../cli/session.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { RecoveryPlan, RecoveryReply } from "./contract.ts";
+import type { RebuildPlan, RebuildReply, RecoveryPlan, RecoveryReply } from "./contract.ts";
 import { freshSelf } from "./fresh-self.ts";
-import type { RebuildPlan, RebuildReply } from "./monitor-contract.ts";
 
 interface RecoverOptions {
   readonly lost: readonly string[];

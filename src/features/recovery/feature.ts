@@ -3,18 +3,14 @@ import { unlessGuest } from "../../control/origin.ts";
 import { rebuildExecutor } from "../../control/rebuild.ts";
 import type { Feature } from "../../node/feature.ts";
 import { recoveryEndpoints } from "./contract.ts";
-import { monitorRebuildEndpoints } from "./monitor-contract.ts";
 import { monitorRebuildPlanner } from "./monitor-rebuild.ts";
 import { planMonitorRebuild, rebuildJob, rebuildMonitors } from "./monitor-recovery.ts";
 import { planRecovery, recover, recoverJob } from "./recovery.ts";
-import { resetEndpoints } from "./reset-contract.ts";
 import { tellKeys } from "./tell-keys.ts";
 
-const endpoints = { ...resetEndpoints, ...recoveryEndpoints, ...monitorRebuildEndpoints };
-
 /** When most of what decides is lost, or all monitors; and a node that starts afresh. */
-export const feature: Feature<typeof endpoints> = {
-  endpoints,
+export const feature: Feature<typeof recoveryEndpoints> = {
+  endpoints: recoveryEndpoints,
   jobs: [recoverJob, rebuildJob],
   upkeep: tellKeys,
   decisions: (member) => ({

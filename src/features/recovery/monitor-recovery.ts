@@ -8,7 +8,8 @@ import { fsidOf } from "../../node/member/cluster-facts.ts";
 import { isAlive, namedMembers, presenceOf } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
-import type { RebuildReply } from "./monitor-contract.ts";
+import type { RebuildReply } from "./contract.ts";
+import { rebuildReply } from "./contract.ts";
 import { osdHosts, rebuildFor, rebuildRefusal, rebuildRequestOf, requestRebuild } from "./monitor-rebuild.ts";
 
 /** Milliseconds for which the journal may come here later than the document. */
@@ -17,10 +18,7 @@ const lagMs = 20_000;
 const memorySchema = z.object({ wish: z.string(), wished: z.boolean() });
 
 /** What `ceph.mon-rebuild` leaves in the journal. */
-const resultSchema = z.object({
-  hosts: z.array(z.object({ host: z.string(), osds: z.array(z.int()), left: z.array(z.string()) })),
-  fileSystems: z.array(z.string()),
-});
+const resultSchema = z.object({ hosts: rebuildReply.shape.hosts, fileSystems: z.array(z.string()) });
 
 /** Why it cannot be done, whatever is declared lost; null when it can. Whoever acts on it asks the monitors once more. */
 function refusal(cluster: MemberContext): string | null {

@@ -1,11 +1,7 @@
 import type { Routes } from "../../api/route.ts";
 import type { recoveryEndpoints } from "./contract.ts";
-import type { monitorRebuildEndpoints } from "./monitor-contract.ts";
-import type { resetEndpoints } from "./reset-contract.ts";
 
-export const routes: Routes<
-  typeof resetEndpoints & typeof recoveryEndpoints & typeof monitorRebuildEndpoints
-> = {
+export const routes: Routes<typeof recoveryEndpoints> = {
   reset: { method: "POST", path: "/1.0/cluster/reset", deadline: "minutes" },
   planRecovery: { method: "GET", path: "/1.0/cluster/recovery" },
   recover: { method: "POST", path: "/1.0/cluster/recovery" },

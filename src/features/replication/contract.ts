@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
-import { type Shape, text } from "../../api/contract/shape.ts";
+import { flag, type Shape, text } from "../../api/contract/shape.ts";
 import { plainName } from "../../ids/label.ts";
 
 /** Names of sites, as MicroCeph has them. */
@@ -9,20 +9,12 @@ export const siteName = z
   .regex(/^[a-z0-9]{1,63}$/, "a site's name is 1 to 63 lower-case letters and digits")
   .refine((one) => !["ceph", "ganesha", "radosgw"].includes(one), "that name is reserved");
 
-export const exportRequest = z.strictObject({
-  remote: siteName.describe("what the other site is called here"),
-});
 const exportReply = z.object({
   remote: z.string(),
   token: z.string().describe("for `remote import` at that site; it has a key in it, of its own rights only"),
 });
-export type ExportReply = Shape<typeof exportReply>;
 
 const remoteParams = z.strictObject({ name: siteName });
-export const importRequest = z.strictObject({
-  token: z.string().min(1).max(8192),
-  local_name: siteName.describe("what this site is called there: it must be what the token was made for"),
-});
 const remoteRow = z.object({
   name: z.string(),
   local_name: z.string().nullable().describe("what this site is called there; null while it is not imported"),
@@ -50,22 +42,13 @@ export const enableReplicationRequest = z.strictObject({
   remote: siteName,
   type: z.enum(["journal", "snapshot"]).default("journal"),
   schedule: schedule.optional().describe("how often a snapshot is mirrored"),
-  skip_auto_enable: z.boolean().default(false).describe("images that have no journal are left as they are"),
-});
-export const disableReplicationRequest = z.strictObject({
-  ...resource,
-  confirmed: z.boolean().default(false).describe("confirm that the other site deletes its copies"),
+  skip_auto_enable: flag("images that have no journal are left as they are"),
 });
 export const configureReplicationRequest = z.strictObject({ pool: poolName, image: imageName, schedule });
-export const resyncRequest = z.strictObject({
-  ...resource,
-  confirmed: z.boolean().default(false).describe("what was written here alone is lost"),
-});
 export const siteRequest = z.strictObject({
   remote: siteName,
-  force: z.boolean().default(false).describe("also where the other site has not handed over"),
+  force: flag("also where the other site has not handed over"),
 });
-const replicationQuery = z.strictObject({ pool: poolName.optional() });
 
 const replicatedImage = z.object({
   pool: z.string(),
@@ -96,10 +79,53 @@ export type ReplicatedPool = Shape<typeof replicatedPool>;
 const siteReply = z.object({ remote: z.string(), changed: z.array(z.string()) });
 export type SiteReply = Shape<typeof siteReply>;
 
+const volume = plainName(128);
+/** Of a file system: from its root, no part of it `.` or `..`. */
+const directory = z
+  .string()
+  .max(4096)
+  .regex(/^\/[^\0\n]*$/, "it takes a path from the root, in one line: /home")
+  .refine((path) => !path.split("/").some((part) => part === "." || part === ".."), "a path from the root");
+const part = plainName(128);
+const what = {
+  dir_path: directory.optional().describe("a folder"),
+  subvolume: part.optional().describe("or a subvolume"),
+  subvolume_group: part.optional().describe("of this group"),
+};
+
+export const enableFileReplicationRequest = z.strictObject({ volume, remote: siteName, ...what });
+export const disableFileReplicationRequest = z.strictObject({
+  volume,
+  ...what,
+  force: flag("the whole file system, with folders that are mirrored"),
+});
+
+/** What the daemon that copies a folder says of it. */
+export const folderProgress = z.object({
+  path: z.string(),
+  /** `idle`, `syncing`, `failed`; `unknown` where no daemon says anything. */
+  state: text,
+  /** Name of the last snapshot that is at the other site. */
+  last_snapshot: z.string().nullable(),
+  synced: z.int().describe("snapshots since the daemon started"),
+  deleted: z.int(),
+  renamed: z.int(),
+});
+export type FolderProgress = Shape<typeof folderProgress>;
+const replicatedFileSystem = z.object({
+  volume: z.string(),
+  remotes: z.array(z.string()),
+  peers: z.array(z.object({ name: z.string(), uuid: z.string() })),
+  folders: z.array(folderProgress),
+});
+export type ReplicatedFileSystem = Shape<typeof replicatedFileSystem>;
+
 export const replicationEndpoints = {
   exportCluster: {
     summary: "A token with which another site mirrors images with this one",
-    body: exportRequest,
+    body: z.strictObject({
+      remote: siteName.describe("what the other site is called here"),
+    }),
     reply: exportReply,
   },
   remotes: {
@@ -109,7 +135,10 @@ export const replicationEndpoints = {
   importRemote: {
     summary: "Add another site by its token",
     params: remoteParams,
-    body: importRequest,
+    body: z.strictObject({
+      token: z.string().min(1).max(8192),
+      local_name: siteName.describe("what this site is called there: it must be what the token was made for"),
+    }),
     reply: remoteRow,
   },
   removeRemote: {
@@ -119,7 +148,7 @@ export const replicationEndpoints = {
   },
   replication: {
     summary: "Pools that are mirrored, with their images",
-    query: replicationQuery,
+    query: z.strictObject({ pool: poolName.optional() }),
     reply: z.array(replicatedPool),
   },
   enableReplication: {
@@ -129,7 +158,10 @@ export const replicationEndpoints = {
   },
   disableReplication: {
     summary: "Stop mirroring a pool or one image",
-    body: disableReplicationRequest,
+    body: z.strictObject({
+      ...resource,
+      confirmed: flag("confirm that the other site deletes its copies"),
+    }),
     reply: z.object({ pool: z.string() }),
   },
   configureReplication: {
@@ -139,7 +171,10 @@ export const replicationEndpoints = {
   },
   resyncReplication: {
     summary: "Copy images anew from the other site",
-    body: resyncRequest,
+    body: z.strictObject({
+      ...resource,
+      confirmed: flag("what was written here alone is lost"),
+    }),
     reply: z.object({ images: z.array(z.string()) }),
   },
   promoteSite: {
@@ -149,5 +184,26 @@ export const replicationEndpoints = {
   demoteSite: {
     summary: "Leave it to a site to write whatever is mirrored with it; the job's result: {remote, changed}",
     body: siteRequest,
+  },
+  fileReplication: {
+    summary:
+      "File systems of which folders are mirrored to another site, or one of them, and how far they are",
+    query: z.strictObject({ volume: volume.optional() }),
+    reply: z.array(replicatedFileSystem),
+  },
+  fileProgress: {
+    summary: "What this node's cephfs-mirror says of the folders of a file system",
+    query: z.strictObject({ volume }),
+    reply: z.array(folderProgress),
+  },
+  enableFileReplication: {
+    summary: "Mirror the snapshots of a folder, or of a subvolume, to another site",
+    body: enableFileReplicationRequest,
+    reply: replicatedFileSystem,
+  },
+  disableFileReplication: {
+    summary: "Stop mirroring a folder or a whole file system; the copies stay",
+    body: disableFileReplicationRequest,
+    reply: z.object({ volume: z.string() }),
   },
 } as const satisfies Record<string, Endpoint>;

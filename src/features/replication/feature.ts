@@ -1,6 +1,5 @@
 import type { Feature } from "../../node/feature.ts";
 import { replicationEndpoints } from "./contract.ts";
-import { fileReplicationEndpoints } from "./file-contract.ts";
 import {
   disableFileReplication,
   enableFileReplication,
@@ -20,11 +19,9 @@ import {
 } from "./replication.ts";
 import { followRemotes } from "./upkeep.ts";
 
-const endpoints = { ...replicationEndpoints, ...fileReplicationEndpoints };
-
 /** Images and files that are mirrored with another site. */
-export const feature: Feature<typeof endpoints> = {
-  endpoints,
+export const feature: Feature<typeof replicationEndpoints> = {
+  endpoints: replicationEndpoints,
   jobs: [promoteSiteJob, demoteSiteJob],
   upkeep: followRemotes,
   handlers: {

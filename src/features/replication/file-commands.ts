@@ -1,7 +1,7 @@
 import { command } from "../../cli/command.ts";
 import { jsonOption } from "../../cli/option-values.ts";
 import type { Table } from "../../cli/render/table.ts";
-import type { ReplicatedFileSystem } from "./file-contract.ts";
+import type { ReplicatedFileSystem } from "./contract.ts";
 import { foldersData, volumeData } from "./replication-data.ts";
 
 const ofFolder = (path: string, description: string) =>

@@ -21,7 +21,7 @@ import {
   type FolderProgress,
   folderProgress,
   type ReplicatedFileSystem,
-} from "./file-contract.ts";
+} from "./contract.ts";
 import { remoteOf } from "./remotes.ts";
 
 const callMs = 60_000;

@@ -1,7 +1,6 @@
 // What MicroCeph prints with `--json` of remote sites and of what is mirrored (its api/types).
 
-import type { RemoteRow, ReplicatedImage, ReplicatedPool } from "./contract.ts";
-import type { ReplicatedFileSystem } from "./file-contract.ts";
+import type { RemoteRow, ReplicatedFileSystem, ReplicatedImage, ReplicatedPool } from "./contract.ts";
 
 /** `remote list --json`: there, only what was imported is a remote. */
 export function remoteData(rows: readonly RemoteRow[]): object[] {

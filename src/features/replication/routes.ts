@@ -1,8 +1,7 @@
 import type { Routes } from "../../api/route.ts";
 import type { replicationEndpoints } from "./contract.ts";
-import type { fileReplicationEndpoints } from "./file-contract.ts";
 
-export const routes: Routes<typeof fileReplicationEndpoints & typeof replicationEndpoints> = {
+export const routes: Routes<typeof replicationEndpoints> = {
   fileReplication: { method: "GET", path: "/1.0/replication/cephfs", deadline: "minutes" },
   fileProgress: { method: "GET", path: "/1.0/replication/cephfs/progress", deadline: "ceph" },
   enableFileReplication: { method: "POST", path: "/1.0/replication/cephfs/enable", deadline: "minutes" },

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
-import { type Shape, text } from "../../api/contract/shape.ts";
+import { flag, type Shape, text } from "../../api/contract/shape.ts";
 import { bucketName } from "./bucket-name.ts";
 
 /** Whatever gateways take: `a@b.c`, `TENANT$USER`, with blanks and letters of any script. */
@@ -13,14 +13,6 @@ const s3UserName = z
     "it takes characters that can be seen",
   );
 const s3UserParams = z.strictObject({ user: s3UserName });
-const s3UserRequest = z.strictObject({
-  name: s3UserName,
-  display_name: z.string().min(1).max(128).optional(),
-  swift: z.boolean().default(false).describe("with a key for Swift, too"),
-});
-const s3UserRemoval = z.strictObject({
-  purge_data: z.boolean().default(false).describe("with its buckets and all that is in them"),
-});
 const s3KeyRequest = z.strictObject({
   type: z
     .enum(["s3", "swift"])
@@ -44,11 +36,6 @@ export type S3UserRow = Shape<typeof s3UserRow>;
 const s3Bucket = z.object({ name: text, owner: text, objects: z.int(), bytes: z.int() });
 export type S3Bucket = Shape<typeof s3Bucket>;
 
-const s3BucketRequest = z.strictObject({
-  name: z.string().regex(bucketName.pattern, bucketName.rule),
-  owner: s3UserName,
-});
-
 export const s3Endpoints = {
   s3Users: {
     summary: "S3 users",
@@ -56,7 +43,11 @@ export const s3Endpoints = {
   },
   createS3User: {
     summary: "Make an S3 user with a key",
-    body: s3UserRequest,
+    body: z.strictObject({
+      name: s3UserName,
+      display_name: z.string().min(1).max(128).optional(),
+      swift: flag("with a key for Swift, too"),
+    }),
     reply: s3User,
   },
   s3User: {
@@ -74,7 +65,9 @@ export const s3Endpoints = {
     summary:
       "Remove an S3 user; one that has buckets only with all that is in them; the job's result: {name}",
     params: s3UserParams,
-    body: s3UserRemoval,
+    body: z.strictObject({
+      purge_data: flag("with its buckets and all that is in them"),
+    }),
   },
   s3Buckets: {
     summary: "Buckets with their owners and sizes",
@@ -82,7 +75,10 @@ export const s3Endpoints = {
   },
   createS3Bucket: {
     summary: "Make a bucket for an S3 user; one that the user has already stays as it is",
-    body: s3BucketRequest,
+    body: z.strictObject({
+      name: z.string().regex(bucketName.pattern, bucketName.rule),
+      owner: s3UserName,
+    }),
     reply: s3Bucket,
   },
 } as const satisfies Record<string, Endpoint>;

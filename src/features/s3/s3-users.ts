@@ -185,11 +185,7 @@ export class S3Users {
 
   #user(answer: unknown): S3User {
     const { user_id, display_name, keys, swift_keys } = shownUser.parse(answer);
-    return {
-      ...{ name: user_id, display_name, endpoints: this.#endpoints() },
-      keys: keys.map(({ access_key, secret_key }) => ({ access_key, secret_key })),
-      swift_keys: swift_keys.map(({ user, secret_key }) => ({ user, secret_key })),
-    };
+    return { name: user_id, display_name, endpoints: this.#endpoints(), keys, swift_keys };
   }
 }
 

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
-import { name, nodeReference, type Shape, text } from "../../api/contract/shape.ts";
+import { flag, name, nodeReference, type Shape, text } from "../../api/contract/shape.ts";
 import { labelWords } from "../../ids/label.ts";
 
 const port = z.int().min(1).max(65_535);
@@ -52,7 +52,7 @@ export const countedRequest = z.strictObject({
 });
 export const disableServiceRequest = z.strictObject({
   targets: z.array(nodeReference).max(1000).default([]),
-  all: z.boolean().default(false).describe("on every member"),
+  all: flag("on every member"),
 });
 
 const placedNode = z.object({

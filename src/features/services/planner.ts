@@ -14,6 +14,9 @@ import { nfsParticulars, type Particulars } from "../nfs/planner.ts";
 const callMs = 20_000;
 const lookMs = 5_000;
 
+/** Fields of a spec that say where a service goes or whom it serves, and not how its daemon is set. */
+const placing = ["targets", "count", "zone", "fronts"];
+
 const plain: Particulars = {
   ...{ lost: new Set(), offFirst: false, needsOsd: false, reasons: [] },
   placing: () => ({}),
@@ -75,17 +78,8 @@ export function servicePlanner(service: PlacedService, deps: PlannerDeps): Plann
       ...place.flatMap(({ peer, handle, reason }): Proposal[] => {
         const own = particulars.placing(handle);
         if (spec === null || own === null) return [];
-        const {
-          targets: _,
-          count: __,
-          zone: ___,
-          fronts: ____,
-          ...told
-        } = {
-          fronts: undefined,
-          ...specOn(spec, peer),
-        };
-        const body = { type: service, handle, ...told, ...own } as Json;
+        const told = Object.entries(specOn(spec, peer)).filter(([key]) => !placing.includes(key));
+        const body = { type: service, handle, ...Object.fromEntries(told), ...own } as Json;
         return [{ kind: kinds.daemon, body, agent: peer, reason, lane: lane(handle) }];
       }),
       ...plan.remove.map(({ handle, reason }): Proposal => {

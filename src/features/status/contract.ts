@@ -98,7 +98,22 @@ const settingParams = z.strictObject({
     .string()
     .regex(/^[a-z][a-z0-9_.-]{0,127}$/, "it takes small letters, digits, '.', '_' and '-': grace.service"),
 });
-const settingRequest = z.strictObject({ value: z.string().max(4096) });
+
+/** Total order of decisions: generation first, then revision. */
+const decisionNumber = z.object({ generation: z.int(), revision: z.int() });
+
+/** One decision as people see it; bodies and results stay inside. */
+const journalEntry = z.object({
+  id: z.string(),
+  number: decisionNumber,
+  kind: z.string(),
+  state: z.enum(["open", "done", "abandoned"]),
+  reason: text,
+  agent: z.string().nullable().describe("PeerId of the node that carries it out"),
+  openedAt: time,
+  closedAt: time.nullable(),
+});
+export type JournalEntry = Shape<typeof journalEntry>;
 
 export const statusEndpoints = {
   server: {
@@ -134,12 +149,19 @@ export const statusEndpoints = {
   setSetting: {
     summary: "Change a setting",
     params: settingParams,
-    body: settingRequest,
+    body: z.strictObject({ value: z.string().max(4096) }),
     reply: setting,
   },
   resetSetting: {
     summary: "Unset a setting: its default holds again",
     params: settingParams,
     reply: settings,
+  },
+  journal: {
+    summary: "Decisions known here, newest last",
+    query: z.strictObject({
+      limit: z.coerce.number<number>().int().min(1).max(1000).default(100).describe("newest entries"),
+    }),
+    reply: z.array(journalEntry),
   },
 } as const satisfies Record<string, Endpoint>;

@@ -13,15 +13,13 @@ import { specOf } from "../services/placed-report.ts";
 import { statusConditions } from "./conditions.ts";
 import type { Readiness, Service } from "./contract.ts";
 import { statusEndpoints } from "./contract.ts";
-import { journalEndpoints } from "./journal-contract.ts";
 
 /** Milliseconds between two looks for those who wait until the node is ready; an event wakes them sooner. */
 const readyLookMs = 100;
-const endpoints = { ...statusEndpoints, ...journalEndpoints };
 
 /** How the cluster is, what it was told, and what it has decided. */
-export const feature: Feature<typeof endpoints> = {
-  endpoints,
+export const feature: Feature<typeof statusEndpoints> = {
+  endpoints: statusEndpoints,
   conditions: statusConditions,
   handlers: {
     server: (_, { daemon }) => ({

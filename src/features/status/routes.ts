@@ -1,8 +1,7 @@
 import type { Routes } from "../../api/route.ts";
 import type { statusEndpoints } from "./contract.ts";
-import type { journalEndpoints } from "./journal-contract.ts";
 
-export const routes: Routes<typeof statusEndpoints & typeof journalEndpoints> = {
+export const routes: Routes<typeof statusEndpoints> = {
   server: { method: "GET", path: "/1.0" },
   ready: { method: "GET", path: "/1.0/ready", deadline: "asked" },
   status: { method: "GET", path: "/1.0/status" },

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
-import { name, type Shape, text } from "../../api/contract/shape.ts";
+import { flag, name, type Shape, text } from "../../api/contract/shape.ts";
 
 export const restartParams = z.strictObject({
   service: z.enum(["mon", "mgr", "mds", "rgw", "rbd-mirror", "cephfs-mirror", "nfs"]),
@@ -34,20 +34,11 @@ export const installedPrograms = z.object({
 export type InstalledPrograms = Shape<typeof installedPrograms>;
 
 export const upgradeRequest = z.strictObject({
-  all: z.boolean().default(false).describe("restart every daemon, also those that run what is installed"),
-  force: z
-    .boolean()
-    .default(false)
-    .describe("go on where data is not served meanwhile, or not whole; default: wait, then fail"),
-  shut_out: z
-    .boolean()
-    .default(false)
-    .describe(
-      "give clients outside the cluster that have a key of the older kind another one: the former ones stop working",
-    ),
-});
-const upgradeQuery = z.strictObject({
-  all: z.stringbool().default(false).describe("as if every daemon were to be restarted"),
+  all: flag("restart every daemon, also those that run what is installed"),
+  force: flag("go on where data is not served meanwhile, or not whole; default: wait, then fail"),
+  shut_out: flag(
+    "give clients outside the cluster that have a key of the older kind another one: the former ones stop working",
+  ),
 });
 
 const upgradeStep = z.object({
@@ -107,7 +98,9 @@ export const upgradeEndpoints = {
   planUpgrade: {
     summary:
       "Which of Ceph's daemons do not run what their node has installed, in the order of their restarts",
-    query: upgradeQuery,
+    query: z.strictObject({
+      all: z.stringbool().default(false).describe("as if every daemon were to be restarted"),
+    }),
     reply: upgradePlan,
   },
   upgrade: {

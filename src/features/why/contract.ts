@@ -4,11 +4,6 @@ import { type Shape, text, time } from "../../api/contract/shape.ts";
 
 const subject = z.string().min(1).max(253);
 
-const explanationParams = z.strictObject({
-  subject: subject.describe(
-    "a member, osd.3, mon.n1, a pool or its rule, or what the holder of the lease plans: rgw",
-  ),
-});
 /** Why something is as it is, the latest reason last. */
 export const explanation = z.object({ subject: z.string(), reasons: z.array(text) });
 export type Explanation = Shape<typeof explanation>;
@@ -41,15 +36,14 @@ const decision = z.object({
 });
 export type Decision = Shape<typeof decision>;
 
-const historyQuery = z.strictObject({
-  of: subject.optional().describe("a member, osd.3 or mon.n1; everything when it is left out"),
-  limit: z.coerce.number<number>().int().min(1).max(10_000).default(50).describe("newest decisions"),
-});
-
 export const whyEndpoints = {
   explain: {
     summary: "Why something is where and as it is, or is not there",
-    params: explanationParams,
+    params: z.strictObject({
+      subject: subject.describe(
+        "a member, osd.3, mon.n1, a pool or its rule, or what the holder of the lease plans: rgw",
+      ),
+    }),
     reply: explanation,
   },
   plan: {
@@ -58,7 +52,10 @@ export const whyEndpoints = {
   },
   history: {
     summary: "What was decided, when, why and by whom; newest last",
-    query: historyQuery,
+    query: z.strictObject({
+      of: subject.optional().describe("a member, osd.3 or mon.n1; everything when it is left out"),
+      limit: z.coerce.number<number>().int().min(1).max(10_000).default(50).describe("newest decisions"),
+    }),
     reply: z.array(decision),
   },
 } as const satisfies Record<string, Endpoint>;

@@ -1,3 +1,4 @@
+import type { ForwardReply, ForwardRequest, RequestContext } from "../../api/handlers.ts";
 import { askAdminSocket } from "../../ceph/command/admin-socket.ts";
 import type { Front } from "../../ceph/daemons/ingress-config.ts";
 import type { NfsExport } from "../../ceph/daemons/nfs-config.ts";
@@ -26,7 +27,7 @@ import { nodeSigner, nodeVerifier } from "../node-signature.ts";
 import type { CertificateRenewal } from "./certificate-renewal.ts";
 import { confirmSomewhere, type Question } from "./confirm.ts";
 import { expelledBy } from "./expulsions.ts";
-import { type ForwardedRequest, forwardTo } from "./forward.ts";
+import { forwardTo } from "./forward.ts";
 import { frontOf } from "./front.ts";
 import { MemberLinks } from "./links.ts";
 import { LobbyExchange } from "./lobby-exchange.ts";
@@ -284,11 +285,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
   }
 
   /** Hand a request of the API to another member. */
-  forward(
-    peer: PeerId,
-    request: ForwardedRequest,
-    options: { readonly deadlineMs: number; readonly signal: AbortSignal },
-  ): Promise<{ status: number; body: Json }> {
+  forward(peer: PeerId, request: ForwardRequest, options: RequestContext): Promise<ForwardReply> {
     return forwardTo(forwardDepsOf(this), peer, request, options);
   }
 

@@ -1,3 +1,4 @@
+import type { ForwardReply, ForwardRequest, RequestContext } from "../../api/handlers.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
@@ -15,13 +16,6 @@ export interface ForwardDeps {
   readonly next: (signal: AbortSignal, ms: number) => Promise<unknown>;
 }
 
-/** A request of the API, for another member. */
-export interface ForwardedRequest {
-  readonly method: string;
-  readonly path: string;
-  readonly body: Json;
-}
-
 /** Milliseconds that a member without a link is waited for: its daemon may just have been started anew. */
 const linkMs = 5_000;
 
@@ -32,9 +26,9 @@ const linkMs = 5_000;
 export async function forwardTo(
   deps: ForwardDeps,
   peer: PeerId,
-  request: ForwardedRequest,
-  { deadlineMs, signal }: { readonly deadlineMs: number; readonly signal: AbortSignal },
-): Promise<{ status: number; body: Json }> {
+  request: ForwardRequest,
+  { deadlineMs, signal }: RequestContext,
+): Promise<ForwardReply> {
   const waitedMs = await linked(deps, peer, { deadlineMs, signal });
   // What may take longer, as the wait for a job, has a longer deadline here too.
   const rest = { deadlineMs: deadlineMs - waitedMs, signal };
@@ -49,7 +43,7 @@ export async function forwardTo(
 async function linked(
   { reaches, hasFailed, next }: ForwardDeps,
   peer: PeerId,
-  { deadlineMs, signal }: { readonly deadlineMs: number; readonly signal: AbortSignal },
+  { deadlineMs, signal }: RequestContext,
 ): Promise<number> {
   if (reaches(peer)) return 0;
   const begin = performance.now();

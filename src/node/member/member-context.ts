@@ -1,4 +1,5 @@
 import type { Logger } from "pino";
+import type { ForwardReply, ForwardRequest, RequestContext } from "../../api/handlers.ts";
 import type { Front } from "../../ceph/daemons/ingress-config.ts";
 import type { NfsExport } from "../../ceph/daemons/nfs-config.ts";
 import type { Agent } from "../../control/agent.ts";
@@ -32,7 +33,6 @@ import type { EventRelay } from "../events/event-relay.ts";
 import type { PeersInSight } from "../events/sight-events.ts";
 import type { ProgramVersions } from "../program-versions.ts";
 import type { DaemonSettings } from "../settings.ts";
-import type { ForwardedRequest } from "./forward.ts";
 import type { LobbyExchange } from "./lobby-exchange.ts";
 import type { Losses } from "./losses.ts";
 import type { MonitorWatch } from "./monitor-watch.ts";
@@ -62,11 +62,7 @@ export interface ClusterDeps {
   /** Look at this node's disks again: something of ours is gone from them. */
   readonly onDisks: () => Promise<unknown>;
   /** Hands a request that another member forwarded to the own API. */
-  readonly inject: (request: {
-    method: "GET" | "POST" | "PUT" | "DELETE";
-    path: string;
-    body: Json;
-  }) => Promise<Json>;
+  readonly inject: (request: ForwardRequest) => Promise<Json>;
   /** The time of day: for what people read, and for what they asked for until when. */
   readonly now: () => number;
   /** A clock that nobody sets: for everything that lasts or is waited for. */
@@ -130,11 +126,7 @@ export interface MemberContext {
   /** Resolves with Ceph's UUID once its monitors answer. `onWait` is called before each wait, and may end it by throwing. */
   whenCephAnswers(onWait: () => void, signal: AbortSignal): Promise<Fsid>;
   /** Hand a request of the API to another member. */
-  forward(
-    peer: PeerId,
-    request: ForwardedRequest,
-    options: { readonly deadlineMs: number; readonly signal: AbortSignal },
-  ): Promise<{ status: number; body: Json }>;
+  forward(peer: PeerId, request: ForwardRequest, options: RequestContext): Promise<ForwardReply>;
   /** How to reach Ceph, from the holder of the secrets; asked by members that have none yet. */
   cephAccess(signal: AbortSignal): Promise<CephAccess | null>;
   /** Whether the decision is open under this number. */

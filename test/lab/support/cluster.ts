@@ -2,7 +2,7 @@ import { basename } from "node:path";
 import type { ExecOptions } from "../../../scripts/lab/node-exec.ts";
 import type { RunResult } from "../../../scripts/lab/run.ts";
 import type { MeshStatus } from "../../../src/features/mesh/contract.ts";
-import type { JournalEntry } from "../../../src/features/status/journal-contract.ts";
+import type { JournalEntry } from "../../../src/features/status/contract.ts";
 import type { Lab } from "./lab.ts";
 
 /** Generous: the machine is shared and slow. No test asserts how long anything took. */

@@ -10,9 +10,8 @@ import type { FileSystemRow } from "../../../src/features/file-systems/contract.
 import type { NfsExportRow } from "../../../src/features/nfs/contract.ts";
 import type { PanelReport } from "../../../src/features/panels/contract.ts";
 import type { PoolRow, ReplicasPlan } from "../../../src/features/pools/contract.ts";
-import type { RecoveryPlan } from "../../../src/features/recovery/contract.ts";
-import type { RebuildPlan } from "../../../src/features/recovery/monitor-contract.ts";
-import type { ReplicatedFileSystem } from "../../../src/features/replication/file-contract.ts";
+import type { RebuildPlan, RecoveryPlan } from "../../../src/features/recovery/contract.ts";
+import type { ReplicatedFileSystem } from "../../../src/features/replication/contract.ts";
 import type { S3User } from "../../../src/features/s3/contract.ts";
 import type { PlacedReport } from "../../../src/features/services/contract.ts";
 import type { StatusReport } from "../../../src/features/status/contract.ts";

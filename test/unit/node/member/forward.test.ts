@@ -7,7 +7,7 @@ import { type ForwardDeps, forwardTo } from "../../../../src/node/member/forward
 
 const peer: PeerId = peerId(`12D3KooW${"b".repeat(44)}`);
 const signal = new AbortController().signal;
-const request = { method: "GET", path: "/1.0/jobs/1/wait?timeout=30", body: null };
+const request = { method: "GET", path: "/1.0/jobs/1/wait?timeout=30", body: null } as const;
 
 /** A member that answers with this, and the deadlines that it was given. */
 function member(reply: Json, change: Partial<ForwardDeps> = {}): { deps: ForwardDeps; given: Deadline[] } {
