@@ -85,19 +85,14 @@ export const judgementExecutor: Executor = async ({ reason }) => done(reason);
 
 /** Nobody decides about its own leaving while somebody else can: `resign` gives the lease to others. */
 export function standDownPlanner(
-  {
-    self,
-    journal,
-    presence,
-    voters,
-  }: Pick<MemberContext, "self" | "journal" | "presence"> & {
-    readonly voters: () => readonly PeerId[];
-  },
+  member: Pick<MemberContext, "self" | "journal" | "presence" | "voters">,
   resign: () => void,
 ): Planner {
+  const { self, journal, presence } = member;
   return async () => {
     const isExpelled = expelledBy(journal.entries()).has(self);
-    if (isExpelled && voters().some((peer) => peer !== self && presence.stateOf(peer) === "alive")) resign();
+    if (isExpelled && member.voters().some((peer) => peer !== self && presence.stateOf(peer) === "alive"))
+      resign();
     return [];
   };
 }

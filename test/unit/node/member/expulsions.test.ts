@@ -95,9 +95,16 @@ describe("a member that is shown out for cause", () => {
   });
 
   it("gives the lease to another voter as soon as one is there", async () => {
-    let voters = [n1];
+    // As on a real member, a method that needs its object.
+    const member = {
+      ...runtime,
+      voting: [n1],
+      voters(): PeerId[] {
+        return this.voting;
+      },
+    };
     let resigned = 0;
-    const planner = standDownPlanner({ ...runtime, voters: () => voters }, () => {
+    const planner = standDownPlanner(member, () => {
       resigned += 1;
     });
     const plan = () => planner(signal, 1);
@@ -105,7 +112,7 @@ describe("a member that is shown out for cause", () => {
     decided({ kind: expelKind, body: { peer: n1, leaving: "moving" }, agent: null, reason: "" });
     await plan();
     expect(resigned).toBe(0);
-    voters = [n1, n2];
+    member.voting = [n1, n2];
     await plan();
     expect(resigned).toBe(1);
   });
