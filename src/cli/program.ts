@@ -37,10 +37,11 @@ export async function buildProgram(io: CliIo, args: readonly string[] = []): Pro
       // Usage errors are reported with their code, once, in runCli.
       writeErr: () => undefined,
     });
-  const word = commandWord(program, args);
+  const [word, next] = commandWords(program, args);
   const commands = [...(await loadCommands(word)), completionCommand];
-  const named = commands.filter(({ path }) => path.split(" ", 1)[0] === word);
-  attach(program, named.length > 0 ? named : commands, io);
+  const below = (group = "") => commands.filter(({ path }) => `${path} `.startsWith(`${group} `));
+  const named = [below(`${word} ${next}`), below(word)].find((found) => found.length > 0);
+  attach(program, named ?? commands, io);
   for (const command of [program, ...program.commands]) {
     sortForHelp(command);
     if (command.commands.length > 0) command.usage("[options] COMMAND");
@@ -60,17 +61,17 @@ function attach(program: Command, commands: readonly CliCommand[], io: CliIo): v
   for (const one of commands) one.describe(at(one.path), io);
 }
 
-/** The word at which commander will look for a command: the first that is neither an option nor an option's value. */
-function commandWord(program: Command, args: readonly string[]): string | undefined {
+/** The arguments from the first on that is neither an option nor its value: there commander looks for a command. */
+function commandWords(program: Command, args: readonly string[]): string[] {
   for (let at = 0; at < args.length; at += 1) {
     const arg = args[at] ?? "";
-    if (!arg.startsWith("-")) return arg;
+    if (!arg.startsWith("-")) return args.slice(at);
     const option = program.options.find(({ long, short }) => arg === long || arg === short);
     if (option?.required) at += 1;
     // `--format=json`, or one that only a command has: commander knows.
-    else if (option === undefined) return undefined;
+    else if (option === undefined) return [];
   }
-  return undefined;
+  return [];
 }
 
 /** Run one command line (without program names); the exit code. Everything is printed. */

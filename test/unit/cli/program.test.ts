@@ -33,3 +33,10 @@ describe("of all commands", () => {
     expect(await names(...line.split(" "))).toEqual(all);
   });
 });
+
+test("of a group only the named command is described, and all for a mistyped one", async () => {
+  const below = async (word: string) =>
+    (await buildProgram(new TestIo(), ["cluster", word])).commands[0]?.commands.map((one) => one.name());
+  expect(await below("bootstrap")).toEqual(["bootstrap"]);
+  expect(await below("lsit")).toEqual(expect.arrayContaining(["list", "sql"]));
+});
