@@ -1,4 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
+import { isMicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
 import { parseMonStatus } from "../command/schemas.ts";
 import { answersAt, greets, type Listens } from "./listens.ts";
@@ -38,7 +39,12 @@ export async function electWithout(failed: string, deps: ElectDeps): Promise<boo
       await ask({ prefix: "config set", var: name, val: [value] });
     if (await answersAt(other.addresses[0]?.address ?? "", listens)) return false;
     // Another monitor may have called it meanwhile.
-    if ((await status()).quorum.includes(failed)) await ask({ prefix: "quorum enter" });
+    if ((await status()).quorum.includes(failed)) {
+      await ask({ prefix: "quorum enter" }).catch((error: unknown) => {
+        // It says so in a sentence, not in JSON.
+        if (!isMicrocephError(error, "CEPH_REFUSED")) throw error;
+      });
+    }
     await pause(electionMs, undefined, { signal, ref: false }).catch(() => undefined);
     return true;
   } finally {

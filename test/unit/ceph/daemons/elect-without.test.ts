@@ -1,5 +1,6 @@
 import { beforeEach, expect, it } from "vitest";
 import { electWithout } from "../../../../src/ceph/daemons/elect-without.ts";
+import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 
 const mons = ["n1", "n2", "n3"].map((name, rank) => ({
   ...{ rank, name },
@@ -17,6 +18,7 @@ const elect = () =>
   electWithout("n3", {
     ask: async ({ prefix, var: name = "" }) => {
       if (prefix !== "mon_status") asked.push(`${prefix} ${name}`.trim());
+      if (prefix === "quorum enter") throw new MicrocephError("CEPH_REFUSED", "answered with no JSON");
       const fsid = "00000000-0000-4000-8000-000000000000";
       const monmap = { epoch: 3, fsid, created: "", mons };
       return { name: "n1", rank: 0, state: "leader", election_epoch: 4, quorum, monmap };
