@@ -1,3 +1,4 @@
+import { getSystemErrorMap } from "node:util";
 import { execa } from "execa";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import type { Program } from "./programs.ts";
@@ -29,16 +30,18 @@ const outputLimit = 16 * 1024 * 1024;
  * Throws MISSING_PROGRAM, DEADLINE_EXCEEDED, CANCELLED or PROGRAM_FAILED (data: program, exitCode, stderr).
  */
 export async function runProgram(
-  program: Program,
+  started: Program,
   args: readonly string[],
   options: RunOptions,
 ): Promise<RunResult> {
+  // `setpriv --pdeathsig SIGNAL PROGRAM` becomes that program, so errors name it.
+  const program = (started === "setpriv" && args[0] === "--pdeathsig" ? args[2] : undefined) ?? started;
   const redact = (text: string): string =>
     (options.secrets ?? []).reduce(
       (all, secret) => (secret === "" ? all : all.replaceAll(secret, "***")),
       text,
     );
-  const result = await execa(program, args, {
+  const result = await execa(started, args, {
     reject: false,
     // What is left of a lease is no whole number, and execa takes nothing else.
     timeout: Math.max(1, Math.ceil(options.deadlineMs)),
@@ -50,9 +53,6 @@ export async function runProgram(
     ...(options.env ? { env: options.env } : {}),
     ...(options.input === undefined ? { stdin: "ignore" as const } : { input: options.input }),
   });
-  if ("code" in result && result.code === "ENOENT") {
-    throw new MicrocephError("MISSING_PROGRAM", `${program} is not installed`, { data: { program } });
-  }
   if (result.timedOut) {
     throw new MicrocephError("DEADLINE_EXCEEDED", `${program} did not finish in ${options.deadlineMs} ms`, {
       data: { program, deadlineMs: options.deadlineMs },
@@ -62,13 +62,35 @@ export async function runProgram(
     throw new MicrocephError("CANCELLED", `${program} was cancelled`, { data: { program } });
   const exitCode = result.exitCode;
   const stderr = redact(String(result.stderr ?? ""));
+  if (result.isMaxBuffer) {
+    throw failure(program, `printed more than ${outputLimit} characters`, { exitCode, stderr });
+  }
+  if (exitCode === undefined && result.signal === undefined) {
+    const known = [...getSystemErrorMap().values()].find(([code]) => code === result.code);
+    throw notStarted(started, known?.[1] ?? redact(result.originalMessage ?? "no reason is known"));
+  }
+  const refusal = /^setpriv: failed to execute .*: (.+)$/.exec(stderr)?.[1];
+  if (refusal !== undefined) throw notStarted(program, refusal.toLowerCase());
   if (exitCode === undefined || !(options.okCodes ?? [0]).includes(exitCode)) {
-    const ending =
-      exitCode === undefined ? `was killed by ${result.signal ?? "a signal"}` : `ended with ${exitCode}`;
-    const lastLines = stderr.split("\n").slice(-6).join("\n");
-    throw new MicrocephError("PROGRAM_FAILED", `${program} ${ending}${lastLines ? `: ${lastLines}` : ""}`, {
-      data: { program, exitCode: exitCode ?? null, stderr: stderr.slice(-4000) },
-    });
+    const ending = exitCode === undefined ? `was killed by ${result.signal}` : `ended with ${exitCode}`;
+    throw failure(program, ending, { exitCode, stderr });
   }
   return { exitCode, stdout: String(result.stdout ?? ""), stderr };
+}
+
+function notStarted(program: string, reason: string): MicrocephError {
+  return reason === "no such file or directory"
+    ? new MicrocephError("MISSING_PROGRAM", `${program} is not installed`, { data: { program } })
+    : failure(program, "cannot be executed", { exitCode: undefined, stderr: reason });
+}
+
+function failure(
+  program: string,
+  ending: string,
+  { exitCode, stderr }: { readonly exitCode: number | undefined; readonly stderr: string },
+): MicrocephError {
+  const lastLines = stderr.split("\n").slice(-6).join("\n");
+  return new MicrocephError("PROGRAM_FAILED", `${program} ${ending}${lastLines ? `: ${lastLines}` : ""}`, {
+    data: { program, exitCode: exitCode ?? null, stderr: stderr.slice(-4000) },
+  });
 }

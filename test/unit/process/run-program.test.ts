@@ -1,4 +1,8 @@
-import { describe, expect, it } from "vitest";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { runBound } from "../../../src/ceph/daemons/run-bound.ts";
 import { runProgram } from "../../../src/process/run-program.ts";
 
 describe("a program that is run to its end", () => {
@@ -23,5 +27,26 @@ describe("a program that is run to its end", () => {
       code: "PROGRAM_FAILED",
       message: expect.stringMatching(/ended with 3: the key is \*\*\*/),
     });
+  });
+});
+
+it.for<[string, string, string | null, number]>([
+  ["ended with 1: no space", "PROGRAM_FAILED", "echo no space >&2; exit 1", 0o755],
+  ["was killed by SIGKILL", "PROGRAM_FAILED", "kill -9 $$", 0o755],
+  ["cannot be executed: permission denied", "PROGRAM_FAILED", "", 0o644],
+  ["is not installed", "MISSING_PROGRAM", null, 0],
+])("names the program that %s, also behind setpriv", async ([ending, code, script, mode]) => {
+  const folder = mkdtempSync(join(tmpdir(), "program-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, "ceph-mon");
+  if (script !== null) writeFileSync(file, `#!/bin/sh\n${script}\n`, { mode });
+  const options = { deadlineMs: 20_000 };
+  await expect(runProgram("ceph-mon", [], { ...options, env: { PATH: folder } })).rejects.toMatchObject({
+    code,
+    message: `ceph-mon ${ending}`,
+  });
+  await expect(runBound({ run: runProgram }, file, [], options)).rejects.toMatchObject({
+    code,
+    message: `${file} ${ending}`,
   });
 });
