@@ -1,8 +1,8 @@
 // Build the snap from this checkout, of the newest packages that Debian has, into dist/packages:
 //   package-snap.ts [--lint]
 // What it is of, is cached in dist/snap: the packages' files, the staged tree, the tools.
-import { readFileSync, statSync } from "node:fs";
-import { basename, join } from "node:path";
+import { globSync, readFileSync, rmSync, statSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
 import { run } from "./package/run.ts";
 import { Archive } from "./package/snap/archive.ts";
 import { lintProject, lintTree } from "./package/snap/lint.ts";
@@ -48,5 +48,7 @@ refuse(lintTree(project, snapTree(tree), { architecture, hookFiles: hookFiles(ro
 console.log(`package: staged in ${seconds()} s`);
 const target = join(root, "dist", "packages", `${project.name}_${version}_${architecture}.snap`);
 packSnap(packTools(toolsArchive(work), join(work, "tools")), tree, target, project.compression);
+// The manual names the snap by a pattern, which must match one.
+for (const file of globSync(join(dirname(target), "*.snap"))) if (file !== target) rmSync(file);
 const mib = Math.round(statSync(target).size / 2 ** 20);
 console.log(`package: ${basename(target)}, ${mib} MiB, after ${seconds()} s`);

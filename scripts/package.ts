@@ -1,7 +1,7 @@
 // Build what is given to others, from this checkout, into dist/packages:
 //   package.ts [--all]     --all: Debian packages for every processor, not only for this machine's
 import { createHash } from "node:crypto";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { buildDeb } from "./package/deb.ts";
@@ -37,8 +37,9 @@ if (changed) {
 }
 
 run(process.execPath, [join(root, "scripts", "build.ts"), "--quiet"]);
-rmSync(target, { recursive: true, force: true });
 mkdirSync(target, { recursive: true });
+// The manual names packages by a pattern, which must match one. The snap is built by another command, and stays.
+for (const older of globSync("microceph-mesh*", { cwd: target })) rmSync(join(target, older));
 const at = new Date(epoch * 1000).toISOString();
 const work = mkdtempSync(join(tmpdir(), "microceph-package-"));
 const made: string[] = [];
