@@ -14,11 +14,11 @@ export const cephChecks: Readonly<Record<string, { readonly text: string; readon
   },
   MON_DISK_LOW: {
     text: "a monitor's file system is filling up; a monitor stops when it is full",
-    remedy: "make room on the file system of /var/lib/microceph",
+    remedy: "make room on the file system of the state directory",
   },
   MON_DISK_CRIT: {
     text: "a monitor's file system is nearly full; the monitor stops when it is",
-    remedy: "make room on the file system of /var/lib/microceph at once",
+    remedy: "make room on the file system of the state directory at once",
   },
   OSD_DOWN: {
     text: "an OSD does not answer; its data have fewer copies until it is back",

@@ -1,4 +1,5 @@
 import { type CliCommand, command } from "../../cli/command.ts";
+import type { CliIo } from "../../cli/io.ts";
 import { confirmOption, numberFromOne } from "../../cli/option-values.ts";
 import type { Table } from "../../cli/render/table.ts";
 import { bytes as bytesText } from "../../cli/render/words.ts";
@@ -15,9 +16,9 @@ export const commands: CliCommand[] = [
     .argument("<name>", "letters, digits, '.', '_' and '-'")
     .option("--size <n>", "copies (what new pools get)", numberFromOne)
     .option(confirmOption, "confirm a single copy")
-    .run(async ({ client, print }, name, { size, yesIReallyMeanIt: confirmed }) => {
+    .run(async ({ client, print, io }, name, { size, yesIReallyMeanIt: confirmed }) => {
       const request = { name, confirmed, size };
-      await print(client.createFileSystem(request), madeText);
+      await print(client.createFileSystem(request), (made) => madeText(made, io.env));
     }),
 
   command("fs remove", "Remove a file system, its pools and all files")
@@ -38,10 +39,17 @@ function fileSystemTable(rows: readonly FileSystemRow[]): Table {
   };
 }
 
-function madeText({ name, active, standby }: FileSystemRow): string {
+function madeText({ name, active, standby }: FileSystemRow, env: CliIo["env"]): string {
   const served =
     active.length + standby === 0
       ? "No metadata server is there to serve it yet: see microceph status.\n"
       : "";
+  // A snap cannot mount, and the host's ceph-fuse has neither its ceph.conf nor a key.
+  if (env.SNAP_NAME === "microceph") {
+    return `${name} is made. To mount it, also on this host, a client needs what these print:
+  microceph.ceph config generate-minimal-conf
+  microceph.ceph fs authorize ${name} client.NAME / rw
+${served}`;
+  }
   return `${name} is made. Mount it with:\n  ceph-fuse --client_fs ${name} /mnt    # apt-get install ceph-fuse\n${served}`;
 }

@@ -1104,6 +1104,8 @@ describe("file systems", () => {
       "work is made. Mount it with:\n  ceph-fuse --client_fs work /mnt    # apt-get install ceph-fuse\n",
     );
     expect(api.operations.inputOf("createFileSystem")).toEqual({ name: "work", size: 2, confirmed: false });
+    const inSnap = await run(api, "fs create work", new TestIo({ env: { SNAP_NAME: "microceph" } }));
+    expect(inSnap.stdout).toContain("microceph.ceph fs authorize work client.NAME / rw\n");
     expect((await run(api, "fs create a/b")).code).toBe(2);
     const refused = await run(api, "fs remove home");
     expect([refused.code, refused.stderr]).toEqual([4, expect.stringContaining("[DATA_LOSS_UNCONFIRMED]")]);
