@@ -35,6 +35,11 @@ environment:
 layout:
   /etc/ceph:
     bind: $SNAP_COMMON/state/conf
+  # keepalived does not start without keepalived.config-opts, nor Ganesha without the plug-ins of libnfsidmap.
+  /etc/keepalived:
+    bind: $SNAP/etc/keepalived
+  /usr/lib/$CRAFT_ARCH_TRIPLET_BUILD_FOR/libnfsidmap:
+    bind: $SNAP/usr/lib/$CRAFT_ARCH_TRIPLET_BUILD_FOR/libnfsidmap
   /usr/share/ceph:
     bind: $SNAP/usr/share/ceph
   /usr/lib/$CRAFT_ARCH_TRIPLET_BUILD_FOR/ceph:
@@ -85,12 +90,15 @@ apps:
       - block-devices
       - dm-crypt
       - hardware-observe
+      # This and removable-media: the daemon writes and reads backups.
+      - home
       - microceph-support
       - mount-observe
       - network
       - network-bind
       - network-control
       - process-control
+      - removable-media
       - system-observe
     slots:
       - microceph
@@ -100,7 +108,7 @@ apps:
     install-mode: disable
   microceph:
     command: usr/lib/microceph-mesh/bin/microceph
-    plugs: [block-devices, dm-crypt, home, mount-observe, network]
+    plugs: [block-devices, dm-crypt, home, mount-observe, network, removable-media]
   ceph:
     command: usr/bin/ceph
     plugs: [home, network]
@@ -163,7 +171,6 @@ parts:
       craftctl default
       "$CRAFT_PROJECT_DIR/scripts/package/snap/python.sh" "$CRAFT_PRIME"
     prime:
-      - -etc
       - -usr/bin/cvtsudoers
       - -usr/bin/sudo
       - -usr/bin/sudoedit

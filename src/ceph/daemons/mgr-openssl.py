@@ -127,6 +127,8 @@ class X509:
     def sign(self, key, digest):
         subject = "".join("/%s=%s" % (name, re.sub(r"([\\/+])", r"\\\1", value)) for name, value in vars(self._subject).items())
         words = ["openssl", "req", "-x509", "-newkey", "rsa:%d" % key._bits, "-nodes", "-" + digest, "-subj", subject]
+        # A snap has no openssl.cnf where openssl looks.
+        words += ["-config", "/dev/null"]
         days = ["-days", str(self._seconds // 86400), "-keyout", "/dev/stdout"]
         made = subprocess.run(words + days, check=True, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True).stdout
         blocks = re.findall(r"-----BEGIN .*?-----END [A-Z ]+-----\n", made, re.DOTALL)
