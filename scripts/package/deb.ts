@@ -39,18 +39,15 @@ export interface DebOptions {
 const depends = [
   "ceph-mon, ceph-mgr, ceph-osd, ceph-mds, ceph-common",
   "etcd-server | etcd, etcd-client | etcd",
-  "util-linux, mount, fdisk, iproute2, libatomic1, libc6 (>= 2.28), libstdc++6",
+  "util-linux, mount, fdisk, iproute2, openssl, libatomic1, libc6 (>= 2.28), libstdc++6",
 ].join(", ");
 const recommends =
-  "radosgw, haproxy, keepalived, ceph-fuse, ceph-mgr-dashboard, cryptsetup-bin, openssl, bash-completion";
+  "radosgw, haproxy, keepalived, ceph-fuse, ceph-mgr-dashboard, cryptsetup-bin, bash-completion";
 /** For what few want; the package of nfs-ganesha brings a service of its own. */
 const suggests = "rbd-mirror, cephfs-mirror, nfs-ganesha, nfs-ganesha-ceph, apparmor, smartmontools";
 
 /** Of `packaging/deb`: what an administrator may change, and keeps. */
-const conffiles = [
-  ["microcephd.default", "etc/default/microcephd"],
-  ["microcephd.apparmor", "etc/apparmor.d/microcephd"],
-] as const;
+const conffiles = [["microcephd.apparmor", "etc/apparmor.d/microcephd"]] as const;
 
 /** Build the Debian package. The same sources and epoch give the same bytes. */
 export function buildDeb(options: DebOptions): void {
@@ -78,6 +75,7 @@ export function buildDeb(options: DebOptions): void {
 
   copy("packaging/deb/microcephd.service", "usr/lib/systemd/system/microcephd.service");
   copy("packaging/deb/microceph.sysusers", "usr/lib/sysusers.d/microceph-mesh.conf");
+  copy("packaging/deb/microcephd.default", join(lib, "microcephd.default"));
   for (const [name, path] of conffiles) copy(`packaging/deb/${name}`, path);
   for (const name of ["microceph", "microcephd"]) {
     const page = readFileSync(
