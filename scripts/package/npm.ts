@@ -22,7 +22,8 @@ const own = z.object({
   name: z.string(),
   description: z.string(),
   license: z.string(),
-  engines: z.record(z.string(), z.string()),
+  // Only the build needs a newer npm than Debian's.
+  engines: z.object({ node: z.string() }),
   bin: z.record(z.string(), z.string()),
   optionalDependencies: z.record(z.string(), z.string()),
 });
@@ -49,7 +50,10 @@ export function npmManifest(checkout: string, version: string): string {
 /** Files that are the same in the package as in the checkout. */
 const files = [
   ...programs,
-  ...["LICENSE", "README.md", "CHANGELOG.md"].map((path) => ({ path, mode: 0o644 })),
+  ...["LICENSE", "README.md", "CHANGELOG.md", "packaging/npm/microcephd.service"].map((path) => ({
+    path,
+    mode: 0o644,
+  })),
 ];
 
 /** Build the package for `npm install --global`. The same sources give the same bytes. */

@@ -46,6 +46,7 @@ describe("the package for npm", () => {
     for (const key of ["dependencies", "devDependencies", "scripts", "private"]) {
       expect(manifest).not.toHaveProperty(key);
     }
+    expect(manifest.engines).toEqual({ node: ">=20" });
     expect(npmVersion("1.2.3")).toBe("1.2.3");
   });
 });
@@ -126,4 +127,13 @@ describe("what is bundled", () => {
       expect(() => licenceTexts(folder, [one("c", "")])).toThrow("names no licence");
     });
   });
+});
+
+it("npm's service has the settings of Debian's, but for the program's place, manual pages and AppArmor", async () => {
+  const settings = async (way: string): Promise<string[]> =>
+    (await readFile(join(root, "packaging", way, "microcephd.service"), "utf8"))
+      .replace(/^ExecStart=\S+/m, "")
+      .split("\n")
+      .filter((line) => !/^(?:#|Documentation=|AppArmorProfile=)/.test(line));
+  expect(await settings("npm")).toEqual(await settings("deb"));
 });
