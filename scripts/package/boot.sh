@@ -1,12 +1,16 @@
 #!/bin/sh
 # boot.sh TREE: run systemd in a tree of Debian as in a container: a machine of its own, with one line to nobody.
-# Part of trial.sh, which starts it in new namespaces.
+# Part of machine.sh, which starts it in new namespaces.
 set -eu
 tree=$1
 mount --make-rprivate /
 mount --bind "$tree" "$tree"
 mount -t proc proc "$tree/proc"
-mount -t sysfs sysfs "$tree/sys"
+# The kernel and its devices are the real machine's: packages and udev leave them as they are.
+mount --bind "$tree/proc/sys/net" "$tree/proc/sys/net"
+mount --rbind "$tree/proc/sys" "$tree/proc/sys"
+mount -o remount,bind,ro "$tree/proc/sys"
+mount -t sysfs -o ro sysfs "$tree/sys"
 mount -t tmpfs tmpfs "$tree/sys/fs/cgroup"
 mount -t cgroup2 cgroup2 "$tree/sys/fs/cgroup"
 mount -t tmpfs -o mode=755 tmpfs "$tree/dev"
@@ -30,4 +34,9 @@ ip link add lan0 type veth peer name other0
 ip link set other0 up
 ip addr add 10.97.0.1/24 dev lan0
 ip link set lan0 up
-exec env -i container=trial PATH=/usr/sbin:/usr/bin:/sbin:/bin chroot "$tree" /lib/systemd/systemd --unit=multi-user.target
+# Not chroot: a program that enters a mount namespace, as each of a snap does, would be in the real machine's root.
+cd "$tree"
+pivot_root . mnt
+umount --lazy /mnt
+mount --make-rshared /
+exec env -i container=trial PATH=/usr/sbin:/usr/bin:/sbin:/bin /lib/systemd/systemd --unit=multi-user.target

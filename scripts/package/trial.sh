@@ -1,40 +1,12 @@
 #!/bin/sh
 # npm run test:package [RELEASE…|npm]: the Debian package on clean trees of Debian (bookworm, trixie and forky unless told otherwise):
 # as machines with systemd: installed, with three OSDs to HEALTH_OK, rebooted, removed, purged, and the manual's pages
-# typed (a package that a release does not have today is named). Then in a virtual
+# typed (a package that a release does not have today is named); the pages again after npm's package. Then in a virtual
 # machine, confined by AppArmor, with a power cut and a shutdown, unless releases are named. Last line: N passed, N failed, 0 skipped
 # MICROCEPH_TRIAL_DEB: a package that is there already. Needs root, debootstrap and Debian's archive; the trees are below $MICROCEPH_TRIAL (/var/tmp) and removed at the end.
 set -u
 root=$(cd "$(dirname "$0")/../.." && pwd)
-passed=0
-failed=0
-
-say() { echo "trial: $*"; }
-check() { # WHAT COMMAND…
-  what=$1
-  shift
-  if "$@" >"$work/said" 2>&1; then
-    passed=$((passed + 1))
-    say "ok: $what"
-  else
-    failed=$((failed + 1))
-    say "FAILED: $what"
-    sed 's/^/    /' "$work/said" | tail -60
-  fi
-}
-
-[ "$(id -u)" = 0 ] || {
-  echo "Error: a tree of Debian is made by root [MISSING_ROOT]" >&2
-  exit 3
-}
-command -v debootstrap >/dev/null 2>&1 || {
-  say "installing debootstrap"
-  apt-get install -y --no-install-recommends debootstrap >/dev/null || exit 3
-}
-archive=${MICROCEPH_TRIAL_ARCHIVE:-$(sed -n 's/^URIs: *\(.*\/debian\)\/*$/\1/p; s/^deb \(\[[^]]*\] \)\{0,1\}\([^ ]*\/debian\)\/\{0,1\} .*/\2/p' /etc/apt/sources.list /etc/apt/sources.list.d/* 2>/dev/null | head -1)}
-work=$(mktemp -d "${MICROCEPH_TRIAL:-/var/tmp}/microceph-trial-XXXXXX")
-tree=$work/tree
-trap 'exit 130' INT TERM
+. "$root/scripts/package/machine.sh"
 
 deb=${MICROCEPH_TRIAL_DEB:-}
 if [ -z "$deb" ]; then
@@ -42,41 +14,6 @@ if [ -z "$deb" ]; then
   deb=$(ls "$root"/dist/packages/microceph-mesh_*.deb)
 fi
 
-# Programs in the tree, with the machine's network and no systemd: for the archive alone.
-inside() { chroot "$tree" env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 DEBIAN_FRONTEND=noninteractive "$@"; }
-absent() { ! [ -e "$1" ] && ! [ -h "$1" ]; }
-
-# The tree as a machine that runs systemd, in namespaces and a control group of its own.
-groups=$(awk '$3 == "cgroup2" { print $2; exit }' /proc/mounts)/microceph-trial-$$
-machine=
-boot() {
-  mkdir -p "$groups"
-  sh -c 'echo $$ >"$1/cgroup.procs"; exec unshare --mount --pid --net --uts --ipc --cgroup --fork --kill-child sh "$2" "$3"' \
-    boot "$groups" "$root/scripts/package/boot.sh" "$tree" >>"$work/boot.log" 2>&1 </dev/null &
-  started=$!
-  tries=0
-  while :; do
-    machine=$(pgrep -P "$started" 2>/dev/null | head -1)
-    # Of the distribution's own services some do not like a container: degraded is fine.
-    case "$([ -z "$machine" ] || on systemctl is-system-running 2>/dev/null)" in running | degraded) return 0 ;; esac
-    tries=$((tries + 1))
-    [ $tries -lt 300 ] || { cat "$work/boot.log"; return 1; }
-    sleep 0.2
-  done
-}
-# Run a program there, as an administrator who is logged in.
-on() (
-  cd / && nsenter -t "$machine" -m -p -n -u -i -C -r -w/ env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LANG=C.UTF-8 \
-    DEBIAN_FRONTEND=noninteractive "$@"
-)
-halt() {
-  [ -n "$machine" ] || return 0
-  on systemctl poweroff >/dev/null 2>&1
-  timeout 60 tail --pid="$started" -f /dev/null || kill -9 "$machine"
-  machine=
-  find "$groups" -depth -type d -exec rmdir {} \; 2>/dev/null
-}
-trap 'halt; rm -rf --one-file-system "$work"' EXIT
 eventually() { # SECONDS COMMAND…
   tries=$(($1 * 2))
   shift
@@ -141,16 +78,11 @@ profile_parses() {
   dpkg-deb --fsys-tarfile "$deb" | tar -xO ./etc/apparmor.d/microcephd >"$tree/root/profile" || return 1
   inside apparmor_parser --skip-kernel-load --skip-cache /root/profile
 }
-# What the package recommends and suggests, so that the machine can install it later. The tree's apt recommends nothing.
+# What the package recommends and suggests, so that the machine can install it later.
 fetch_wanted() {
-  echo 'APT::Install-Recommends "false";' >"$tree/etc/apt/apt.conf.d/99trial"
   for name in $(dpkg-deb -f "$deb" Recommends Suggests | sed 's/^[A-Z][a-z]*: //; s/,//g'); do
     inside apt-get install -y --download-only "$name" >/dev/null 2>&1 || say "Debian $release has no $name that can be installed"
   done
-}
-pages_typed() {
-  MICROCEPH_TRIAL_MACHINE=$machine sh "$root/scripts/run.sh" "$root/node_modules/vitest/vitest.mjs" run --root "$root" \
-    --project package test/package/pages.test.ts
 }
 stopped() {
   on apt-get remove -y microceph-mesh || return 1
@@ -159,19 +91,8 @@ stopped() {
 
 for release in ${*:-bookworm trixie forky}; do
   [ "$release" != npm ] || continue
-  say "a clean tree of Debian $release"
-  rm -rf --one-file-system "$tree"
-  # A release that this debootstrap does not know yet is made as the others are.
-  if ! debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,iproute2,procps "$release" "$tree" "$archive" \
-    /usr/share/debootstrap/scripts/sid >"$work/said" 2>&1; then
-    failed=$((failed + 1))
-    tail -5 "$work/said"
-    continue
-  fi
-  cp -a /etc/apt/apt.conf.d/. "$tree/etc/apt/apt.conf.d/"
-  : >"$tree/etc/machine-id"
+  check "$release: has a clean tree" clean_tree "$release" || continue
   cp "$deb" "$tree/root/microceph.deb"
-  inside apt-get update >/dev/null 2>&1
   state=$tree/var/lib/microceph
   # The machine has no way to the archive: what it will install is there before.
   check "$release: finds all it depends on" inside apt-get install -y --no-install-recommends --download-only /root/microceph.deb
@@ -185,6 +106,7 @@ for release in ${*:-bookworm trixie forky}; do
   }
   check "$release: names its versions" sh -c "chroot '$tree' microceph --version | grep -q '^ceph [12][0-9]\.'"
   check "$release: has its manual pages" test -s "$tree/usr/share/man/man8/microcephd.8.gz"
+  check "$release: has a file for its settings" test -s "$tree/etc/default/microcephd"
   check "$release: is enabled for the boot" on systemctl is-enabled microcephd
   check "$release: runs at once, fresh and harmless" fresh
   check "$release: becomes a cluster with three OSDs, HEALTH_OK" cluster
@@ -205,8 +127,7 @@ for release in ${*:-bookworm trixie forky}; do
   check "$release: installs again" on apt-get install -y --no-install-recommends /root/microceph.deb
   check "$release: is purged with its data when asked" on env MICROCEPH_PURGE_DATA=yes apt-get purge -y microceph-mesh
   check "$release: leaves nothing behind then" absent "$state"
-  check "$release: installs once more" on apt-get install -y /root/microceph.deb
-  check "$release: does what the manual's pages say" pages_typed
+  check "$release: does what the manual's pages say" pages_typed deb "$deb"
   halt
   check "$release: has an AppArmor profile that parses" profile_parses
 done
@@ -224,10 +145,22 @@ npm_way() { # NAME FOLDER SOURCE [--global]
   check "npm: $1 is removed" npm uninstall ${4:-} --prefix "$prefix" microceph-mesh
   check "npm: $1 leaves no program behind" absent "$prefix/$2/microceph"
 }
+# The machine has no way to npm's registry either: the pinned Node is in its cache.
+fetch_for_npm() {
+  inside sh -c "$(grep '^apt-get install npm ' "$root/docs/install.md") --yes --download-only" || return 1
+  node=$(sh "$root/scripts/run.sh" -p '`node-linux-${process.arch}@${process.versions.node}`')
+  npm cache add --cache "$tree/root/.npm" "$node" || return 1
+  printf 'registry=%s\noffline=true\n' "$(npm config get registry)" >"$tree/root/.npmrc"
+}
 tgz=$(ls "$(dirname "$deb")"/microceph-mesh-*.tgz 2>/dev/null | head -1)
 if [ -n "$tgz" ]; then
   npm_way "the package" bin "$tgz" --global
   npm_way "the package in a folder" node_modules/.bin "$tgz"
+  # The first Debian with Node 20.
+  release=trixie
+  check "npm: has a clean tree" clean_tree $release && fetch_wanted && check "npm: finds all it needs" fetch_for_npm &&
+    check "npm: boots" boot && check "npm: does what the manual's pages say" pages_typed npm "$tgz"
+  halt
 fi
 npm_way "a git URL" bin "git+file://$root" --global
 npm_way "a git URL in a folder" node_modules/.bin "git+file://$root"

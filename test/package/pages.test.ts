@@ -1,28 +1,17 @@
-// The manual's pages, typed in their order on a machine that has the Debian package alone, without what it recommends.
-// A program that is missing then is named before anything is changed, with the command that installs it, which is typed.
-// Part of scripts/package/trial.sh, which has the machine: MICROCEPH_TRIAL_MACHINE is its process 1.
+// A clean machine is installed as docs/install.md says for one way (MICROCEPH_TRIAL_WAY), without what apt recommends;
+// then the manual's pages are typed in their order. A program that is missing is named before anything is changed, with
+// the command that installs it, which is typed. Part of `npm run test:package` and `npm run test:snap`.
 import { expect, it } from "vitest";
-import { capture, type RunResult } from "../../scripts/lab/run.ts";
+import type { RunResult } from "../../scripts/lab/run.ts";
 import { shownLines, type Typed, typeLines } from "../lab/support/manual.ts";
+import { ok, type } from "./support/machine.ts";
+import { type Sections, ways } from "./support/ways.ts";
 
-const machine = process.env.MICROCEPH_TRIAL_MACHINE;
-const minute = 60_000;
+const way = ways[process.env.MICROCEPH_TRIAL_WAY ?? ""];
+if (way === undefined) throw new Error("no way to install is named: npm run test:package");
+
 /** Commands that install what was missing, in the order in which they were asked for. */
 const named: string[] = [];
-
-async function type(line: string): Promise<RunResult> {
-  if (machine === undefined) throw new Error("there is no machine: npm run test:package");
-  const place = ["--target", machine, "--all", "--root", "--wd"];
-  const env = ["PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "LANG=C.UTF-8"];
-  const command = ["env", "-i", ...env, "DEBIAN_FRONTEND=noninteractive", "sh", "-c", `cd; ${line}`];
-  return capture("nsenter", [...place, "--", ...command], { deadlineMs: 6 * minute });
-}
-
-async function ok(line: string): Promise<string> {
-  const { exitCode, stdout, stderr } = await type(line);
-  expect(exitCode, `${line}: ${stdout}${stderr}`).toBe(0);
-  return stdout;
-}
 
 /** What a refused command must leave as it was. */
 const ofCeph = (): Promise<string> =>
@@ -31,7 +20,7 @@ const ofCeph = (): Promise<string> =>
 /** A reader, who installs what a refusal names and types the line again. */
 const reader = {
   async exec(_node: string, [, , line = ""]: readonly string[]): Promise<RunResult> {
-    const before = line.startsWith("microceph enable") ? await ofCeph() : "";
+    const before = !way?.bringsServices && line.startsWith("microceph enable") ? await ofCeph() : "";
     const result = await type(line);
     const install = /apt-get install [a-z0-9 -]+(?= \[)/.exec(result.stderr)?.[0];
     if (result.exitCode === 0 || install === undefined) return result;
@@ -48,34 +37,27 @@ const typed = (page: string, how: Readonly<Record<string, Typed>>, until = Numbe
 const others: Typed = { left: "needs another host: test/long/manual.test.ts" };
 const disks: Typed = { left: "needs disks: test/long/manual.test.ts, and encrypted ones test/vm" };
 
-it("types what docs/install.md says of the installed package", async () => {
-  const before = { left: "scripts/package/trial.sh has typed it" };
-  const snap = { left: "test/snap/machine.test.ts" };
-  const confined = { left: "needs a kernel with AppArmor: test/package/machine.test.ts" };
-  // With a comment, as the page has it, and with the line ends of Windows.
-  const setting = (line: string): Typed => ({
-    as: `printf '%s # why\\r\\n' '${line}' >>/etc/default/microcephd`,
-  });
-  const faults = await typed("install.md", {
-    ...Object.fromEntries(
-      shownLines("install.md").flatMap(({ text }) => {
-        if (/^(?:snap|mkdir .*snap|echo .*snap|for plug|done|npm run package -- snap)/.test(text))
-          return [[text, snap]];
-        if (/apparmor/.test(text)) return [[text, confined]];
-        return /^(?:npm|apt-get|microcephd$|ln )/.test(text) ? [[text, before]] : [];
-      }),
+const fuse = "ceph-fuse --client_fs home /mnt";
+const makeFolder = `${way.mount(fuse)} && mkdir /mnt/public && umount /mnt`;
+
+/** How the page's lines are typed that match. */
+const each = (page: string, pattern: RegExp, how: (line: string) => Typed): Record<string, Typed> =>
+  Object.fromEntries(shownLines(page).flatMap(({ text }) => (pattern.test(text) ? [[text, how(text)]] : [])));
+
+async function typeSections(sections: Sections): Promise<void> {
+  for (const [heading, how] of Object.entries(sections)) {
+    expect(await typeLines(reader, shownLines("install.md", heading), how), heading).toEqual([]);
+  }
+}
+
+it("installs as docs/install.md says", async () => {
+  await typeSections(way.install);
+  expect(await ok(`systemctl is-enabled ${way.service}`)).toBe("enabled\n");
+  expect(
+    await ok(
+      "timeout 60 sh -c 'until microceph mesh status 2>/dev/null; do sleep 1; done' || microceph mesh status",
     ),
-    "systemctl disable --now etcd haproxy keepalived": {
-      left: "two of them are not here yet: see the last page",
-    },
-    "MICROCEPH_ADMISSION=approve": setting("MICROCEPH_ADMISSION=approve"),
-    "MICROCEPH_EXPECT=5": setting("MICROCEPH_EXPECT=5"),
-    "MICROCEPH_WINDOW=shut": setting("MICROCEPH_WINDOW=shut"),
-    'MICROCEPH_OPTIONS="--interface eth1"': setting('MICROCEPH_OPTIONS="--interface lan0"'),
-    "microceph cluster upgrade run": { left: "there is no cluster yet" },
-  });
-  expect(faults).toEqual([]);
-  expect(await ok("until microceph mesh status; do sleep 1; done")).toMatch(/Window +shut/);
+  ).toMatch(/Window +shut/);
 });
 
 it("types docs/cluster.md", async () => {
@@ -85,14 +67,12 @@ it("types docs/cluster.md", async () => {
     "microceph cluster join TOKEN": others,
   });
   expect(faults).toEqual([]);
+  expect(await ok("microceph ui")).toContain("https://");
 });
 
 it("types docs/disks.md", async () => {
-  const onDisks = shownLines("disks.md").filter(({ text }) =>
-    /\/dev\/|--all-available|encryption/.test(text),
-  );
   const faults = await typed("disks.md", {
-    ...Object.fromEntries(onDisks.map(({ text }) => [text, disks])),
+    ...each("disks.md", /\/dev\/|--all-available|encryption/, () => disks),
     "microceph disk rotate-key osd.3": disks,
     "microceph disk remove osd.3 --cancel": { left: "disk-remove.test.ts" },
     "microceph cluster remove n3 --dead": others,
@@ -107,10 +87,7 @@ it("types docs/storage.md, as far as it is about one site", async () => {
     "storage.md",
     {
       "rbd create images/disk1 --size 10G": { first: () => ok("microceph pool create images") },
-      "ceph-fuse --client_fs home /mnt": {
-        first: () => ok("apt-get install --yes ceph-fuse"),
-        as: "ceph-fuse --client_fs home /mnt && mkdir /mnt/public && umount /mnt",
-      },
+      [fuse]: { first: () => ok("apt-get install --yes ceph-fuse"), as: makeFolder },
       "ceph fs authorize home client.alice / rw": { first: () => ok("microceph fs create home") },
     },
     site,
@@ -137,6 +114,7 @@ it("types docs/gateways.md, and is told each package that is missing", async () 
     "ceph orch host maintenance exit n3": others,
     "microceph enable ingress --vip 192.0.2.10": { as: `microceph enable ingress --vip ${vip}` },
     "systemctl disable --now nfs-ganesha": {
+      ...(way.bringsServices ? { left: "not for the snap, as the page says" } : {}),
       first: async () => {
         const { exitCode, stderr } = await type("microceph enable nfs --cluster-id share");
         expect([exitCode, stderr]).toEqual([
@@ -155,7 +133,7 @@ it("types docs/gateways.md, and is told each package that is missing", async () 
     },
     "mount -t nfs4 n1.example:/home /mnt": client,
     "microceph nfs export create /pub --fs home --path /public --read-only --squash all": {
-      first: () => ok("ceph-fuse --client_fs home /mnt && mkdir /mnt/public && umount /mnt"),
+      first: () => ok(makeFolder),
     },
     "microceph enable ingress --vip 192.0.2.60/24 --service nfs": {
       as: `microceph enable ingress --vip ${vip}/24 --service nfs`,
@@ -163,10 +141,44 @@ it("types docs/gateways.md, and is told each package that is missing", async () 
     "mount -t nfs4 192.0.2.60:/home /mnt": client,
   });
   expect(faults).toEqual([]);
-  await ok("systemctl disable --now etcd haproxy keepalived");
-  expect(named).toEqual([
-    "apt-get install radosgw",
-    "apt-get install haproxy keepalived",
-    "apt-get install ceph-mgr-dashboard",
-  ]);
+  const missing = way.bringsServices ? [] : ["radosgw", "haproxy keepalived", "ceph-mgr-dashboard"];
+  expect(named).toEqual(missing.map((packages) => `apt-get install ${packages}`));
+});
+
+it("types docs/operate.md", async () => {
+  await ok("apt-get install --yes curl");
+  const faults = await typed("operate.md", {
+    ...each("operate.md", /\bn[1-4]\b|network set/, () => others),
+    ...each("operate.md", /^curl/, (line) => ({
+      as: `socket=${way.stateDir}/control.socket; ${line.replace("=n2", "=node1")} --fail --max-time 5`,
+      // Events have no end.
+      code: line.endsWith("/events") ? 28 : 0,
+    })),
+    "microceph explain n2": { as: "microceph explain $(hostname)" },
+    "microceph events --follow --since 1200": {
+      as: "timeout --preserve-status --signal INT 5 microceph events --follow --since 1",
+    },
+  });
+  expect(faults).toEqual([]);
+});
+
+it("types docs/recover.md, as far as nothing is lost", async () => {
+  await ok("mkdir -p /media/usb");
+  expect(await typeLines(reader, shownLines("recover.md", "Back up"), {})).toEqual([]);
+  await ok("test -s /media/usb/cluster.backup");
+});
+
+it("leaves Ceph's monitor and OSDs alone when its service restarts", async () => {
+  const running = (): Promise<string> => ok("pgrep -x 'ceph-(mon|osd)'");
+  const before = await running();
+  await ok(`systemctl restart ${way.service} && microceph waitready --timeout 120`);
+  expect(await running()).toBe(before);
+});
+
+it("leaves nothing running once it is removed", async () => {
+  await (typeof way.uninstall === "string" ? ok(way.uninstall) : typeSections(way.uninstall));
+  expect(
+    (await type("pgrep -a '^(ceph-(mon|mgr|mds|osd)|radosgw|ganesha|keepalived|etcd|node)'")).stdout,
+  ).toBe("");
+  expect((await type("command -v microceph")).stdout).toBe("");
 });

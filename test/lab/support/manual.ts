@@ -26,9 +26,15 @@ interface ShownLine {
 
 const pages = resolve(import.meta.dirname, "../../../docs");
 
-/** The command lines in the page's blocks of shell, without comments; long ones are whole again. */
-export function shownLines(page: string): ShownLine[] {
-  const text = readFileSync(resolve(pages, page), "utf8");
+/**
+ * The command lines in the page's blocks of shell, without comments; long ones are whole again.
+ * @param heading only those between this heading and the next
+ */
+export function shownLines(page: string, heading?: string): ShownLine[] {
+  const whole = readFileSync(resolve(pages, page), "utf8");
+  const text =
+    heading === undefined ? whole : whole.split(/^##+ /m).find((part) => part.startsWith(`${heading}\n`));
+  if (text === undefined) throw new Error(`${page} has no heading "${heading}"`);
   return [...text.matchAll(/^ *```sh\n([\s\S]*?)^ *```$/gm)]
     .flatMap(([, block = ""]) => block.replaceAll(/\\\n\s*/g, "").split("\n"))
     .map((line) => line.replace(/(^|\s)#.*$/, "").trim())

@@ -140,3 +140,6 @@ export function snapView(image: string, cephConfig: string): { readonly folder: 
   writeFileSync(join(folder, "microcephd"), start, { mode: 0o755 });
   return { folder, close: unmount };
 }
+
+// For scripts/package/snap/pages.sh.
+if (import.meta.main) process.stdout.write(madeBaseSnaps().join("\n"));
