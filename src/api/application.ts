@@ -162,9 +162,9 @@ async function waitThere(
   return (reply.body as unknown as { readonly metadata: Job }).metadata;
 }
 
-/** For one look at a job, until the caller leaves. */
+/** For one look at a job, until the caller leaves. A member that is busy with the job answers late. */
 function waiting(answer: FastifyReply): RequestContext {
-  return { signal: callerOf(answer), deadlineMs: lookSeconds * 1000 + defaultDeadlineMs };
+  return { signal: callerOf(answer), deadlineMs: 2 * lookSeconds * 1000 };
 }
 
 function addEventStream(app: FastifyInstance, { events, streams }: RoutesDeps): void {
