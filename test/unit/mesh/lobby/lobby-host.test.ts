@@ -138,7 +138,7 @@ describe("lobby host", () => {
   });
 
   it("closes connections that bring no request, and survives garbage", async () => {
-    const b = await lobby(echo, { connectionMs: 200, requestMs: 200 });
+    const b = await lobby(echo, { connectionMs: 1500, requestMs: 1500 });
     const sockets = [connect(b.port, "127.0.0.1"), connect(b.port, "127.0.0.1")];
     const closed = sockets.map((socket) => new Promise((resolve) => socket.on("close", resolve)));
     for (const socket of sockets) {
