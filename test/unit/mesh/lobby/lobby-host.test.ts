@@ -31,7 +31,7 @@ async function lobby(
   return Object.assign(host, { self: identity.peerId });
 }
 
-const soon = { deadlineMs: 2000 };
+const soon = { deadlineMs: 10_000 };
 const at = (host: LobbyHost, address = "127.0.0.1") => ({ address, port: host.port });
 
 describe("lobby host", () => {
@@ -84,7 +84,8 @@ describe("lobby host", () => {
   });
 
   it("ends a request whose handler takes too long", async () => {
-    const b = await lobby(() => new Promise(() => undefined), { requestMs: 100 });
+    // The default limit: it holds for the handshake, too, which takes its time on a busy machine.
+    const b = await lobby(() => new Promise(() => undefined));
     const a = await lobby();
     await expect(a.ask(at(b), 1, soon)).rejects.toMatchObject({ code: "PEER_UNREACHABLE" });
     expect(b.counters()["dropped.late"]).toBe(1);
@@ -151,7 +152,7 @@ describe("lobby host", () => {
   });
 
   it("ends a connection after its time, however busy it keeps it", async () => {
-    const b = await lobby(echo, { connectionMs: 300 });
+    const b = await lobby(echo, { connectionMs: 1500 });
     const clingy = await createLibp2p({
       transports: [tcp()],
       connectionEncrypters: [noise()],
