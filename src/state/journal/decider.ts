@@ -59,6 +59,8 @@ export class Decider<Key = unknown> {
   readonly #secrets: Secrets;
   /** Epoch under which all open entries have been re-stamped. */
   #readyEpoch: number | null = null;
+  /** The last decision that turned out to have been made after its call had given up. */
+  #openedLate: JournalRecord | null = null;
   #queue: Promise<unknown> = Promise.resolve();
 
   constructor(options: DeciderOptions, deps: DeciderDeps<Key>) {
@@ -77,13 +79,18 @@ export class Decider<Key = unknown> {
    * was made before the lease went to somebody and came back is out of date.
    */
   open(draft: Draft, planned: { readonly epoch?: number } = {}): Promise<Entry> {
+    // Now, not in its turn: a call before it in the queue may find what its planner could not know.
+    const known = this.#openedLate;
     return this.#inTurn(async () => {
       if (planned.epoch !== undefined && planned.epoch !== this.#lease().epoch) {
         throw new MicrocephError("LEASE_LOST", `planned under the lease of epoch ${planned.epoch}`);
       }
       const { kind, body, agent, reason } = draft;
       const record: RecordDraft = { event: "open", entry: null, kind, body, agent, result: null, reason };
-      return this.#write(null, () => record, draft);
+      return this.#write(null, () => {
+        const late = this.#openedLate;
+        return late === null || late === known ? record : this.#openedBefore(late, draft);
+      });
     });
   }
 
@@ -187,18 +194,19 @@ export class Decider<Key = unknown> {
   /** Read, plan, write; again while the head moves. The plan may find that there is nothing to write. */
   async #write(
     id: EntryId | null,
-    plan: (view: View) => RecordDraft | Entry,
-    opening: Draft | null = null,
+    plan: (view: View) => RecordDraft | Entry | Promise<Entry>,
   ): Promise<Entry> {
     const lease = this.#lease();
     if (this.#readyEpoch !== lease.epoch) {
       throw new MicrocephError("NOT_READY", "open decisions have not been re-stamped under this lease yet");
     }
     for (let round = 0; round < rounds; round += 1) {
-      const late = await this.#writer.settle();
-      if (opening && late?.event === "open") return await this.#openedBefore(late, opening);
       const view = await this.#writer.read(lease, id);
-      const planned = plan(view);
+      // After the read: a record that was given up is then either found here, or moves the head under the write.
+      const late = await this.#writer.settle();
+      if (late?.event === "open") this.#openedLate = late;
+      if (late) continue;
+      const planned = await plan(view);
       if (!("event" in planned)) return planned;
       const written = await this.#writer.write(lease, view, planned);
       if (written !== "overtaken") return written;

@@ -3,6 +3,7 @@ import type { ErrorCode } from "../../../../src/errors/codes.ts";
 import { isMicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { clusterId } from "../../../../src/ids/ids.ts";
 import { signWithClusterKey, verifyWithClusterKey } from "../../../../src/mesh/identity/cluster-key.ts";
+import type { Transaction } from "../../../../src/state/etcd/etcd-api.ts";
 import { Decider } from "../../../../src/state/journal/decider.ts";
 import { headKey, recordPrefix } from "../../../../src/state/journal/keys.ts";
 import { hashOf, recordDomain, signedText, withoutSeal } from "../../../../src/state/journal/record.ts";
@@ -234,6 +235,39 @@ describe("Decider", () => {
       // From then on everything is known again.
       expect(await world.codeOf(decider.open(other))).toBe("done");
       expect(copy.records.length).toBe(2);
+    });
+
+    test("applied just before the head is read for another draft: that draft is refused", async () => {
+      const world = new Deciding();
+      const { decider, copy, voter } = await world.ready("n1");
+      const delayed: Transaction[] = [];
+      voter.txnFaults = (transaction) => {
+        if (!writes(transaction)) return undefined;
+        delayed.push(transaction);
+        return { ...noFaults, requestLost: 1 };
+      };
+      expect(await world.codeOf(decider.open(draft))).toMatch(/DEADLINE_EXCEEDED|NO_QUORUM/);
+      voter.txnFaults = () => undefined;
+      voter.beforeTxn = async () => {
+        for (const transaction of delayed.splice(0)) await voter.etcd.txn(transaction);
+      };
+      expect(await world.codeOf(decider.open(other))).toBe("STALE_DECISION");
+      expect(copy.openEntries().map(({ body }) => body)).toEqual([draft.body]);
+    });
+
+    test("applied late, and found by another call: a draft that waited behind that call is refused", async () => {
+      const world = new Deciding();
+      const { decider, copy, voter } = await world.ready("n1");
+      const earlier = await world.settle(decider.open({ ...draft, kind: "ceph.mgr" }));
+      voter.txnFaults = (transaction) => (writes(transaction) ? { ...noFaults, appliedLate: 1 } : undefined);
+      const givenUp = decider.open(draft).catch(() => "unknown");
+      expect(await world.settle(givenUp)).toBe("unknown");
+      voter.txnFaults = () => undefined;
+      await world.voters.pass(20_000);
+      const closing = decider.close(earlier.id, "done", { reason: "carried out" });
+      expect(await world.codeOf(decider.open(other))).toBe("STALE_DECISION");
+      expect((await closing).state).toBe("done");
+      expect(copy.openEntries().map(({ body }) => body)).toEqual([draft.body]);
     });
 
     test("given up, and never applied: the next decision takes its number", async () => {
