@@ -258,6 +258,10 @@ print(len(ask("quorum_status")["quorum_names"]), user[0]["entity"])`;
     expect(await shown()).toBe("n1\nn2");
     await type("n2", "microceph disable rgw; microceph enable rgw");
     expect(await shown()).toBe("n1\nn1");
+    // With the other's name, too, it is a renewal.
+    const renew = enable.replace("-keyout", "-addext subjectAltName=DNS:n1,DNS:n2 -keyout");
+    await type("n2", `microceph disable rgw; ${renew}`);
+    expect(await shown()).toBe("n2\nn2");
     await type("n2", "microceph disable rgw --all");
   });
 

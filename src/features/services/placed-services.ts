@@ -1,6 +1,6 @@
 import type { Shape } from "../../api/contract/shape.ts";
 import { isUnanswered } from "../../ceph/command/words.ts";
-import { keepCertificate } from "../../control/certificates.ts";
+import { keepCertificate, readCertificate } from "../../control/certificates.ts";
 import type { CertificatePair } from "../../control/decisions.ts";
 import { parseCertificate } from "../../control/given-certificate.ts";
 import { exportsOf, refuseHiddenClients } from "../../control/nfs-exports.ts";
@@ -26,6 +26,7 @@ import type {
   enableIngressRequest,
   enableMirrorRequest,
 } from "./contract.ts";
+import { renews, withCertificate } from "./gateway-certificates.ts";
 import {
   defaultNfsPort,
   defaultPort,
@@ -81,31 +82,37 @@ async function gatewaysOn(
     throw new MicrocephError("USAGE", `port ${port} cannot be with and without TLS`);
   }
   const given = pair === null ? undefined : await keep(daemon, pair, signal);
-  const hosts = hostsOf(cluster, "rgw");
-  const added = targets.filter((peer) => !hosts.includes(peer));
-  // A gateway that is added brings its own certificate; given to those that are there, it is everyone's.
-  const isOwn =
-    before.tls !== undefined && hosts.length > 0 && added.length >= Math.max(1, asked.targets.length);
-  const digest = given === undefined || isOwn ? before.tls?.certificate : given;
-  const own = [...hosts, ...added].flatMap((peer) => {
-    const shown =
-      added.includes(peer) || (given !== undefined && !isOwn) ? given : before.certificates?.[peer];
-    return shown === undefined || shown === digest ? [] : [[peer, shown] as const];
-  });
+  const running = hostsOf(cluster, "rgw");
+  const added = targets.filter((peer) => !running.includes(peer));
+  const hosts = [...running, ...added];
+  const digest = given?.digest ?? before.tls?.certificate;
+  // As in MicroCeph, a new gateway may bring a certificate for names of its own. Any other is everyone's.
+  const isOwn = !given || (added.length >= Math.max(1, asked.targets.length) && !given.isRenewal);
+  const to = isOwn ? added : hosts;
   return putSpec(cluster, "rgw", {
     port,
     targets: [...targets],
     count: asked.count ?? before.count,
     ...zoneOf(asked.zone, before.zone),
-    ...(digest === undefined ? {} : { tls: { port: tlsPort, certificate: digest } }),
-    ...(own.length === 0 ? {} : { certificates: Object.fromEntries(own) }),
+    ...(digest === undefined ? {} : withCertificate(before, hosts, { digest, to, port: tlsPort })),
   });
 }
 
-/** Before a spec names it: whoever places a gateway reads it. @returns its digest */
-function keep(daemon: NodeContext, pair: CertificatePair, signal: AbortSignal): Promise<string> {
-  const call = { deadlineMs: secretMs, signal };
-  return keepCertificate(commandsOf(runtimeOf(daemon)), parseCertificate(pair, daemon.now()), call);
+/** Before a spec names it: whoever places a gateway reads it. */
+async function keep(
+  daemon: NodeContext,
+  given: CertificatePair,
+  signal: AbortSignal,
+): Promise<{ readonly digest: string; readonly isRenewal: boolean }> {
+  const cluster = runtimeOf(daemon);
+  const [ceph, call] = [commandsOf(cluster), { deadlineMs: secretMs, signal }];
+  const pair = parseCertificate(given, daemon.now());
+  const tls = specOf(cluster, "rgw")?.tls;
+  const common = tls && (await readCertificate(ceph, tls.certificate, call));
+  return {
+    digest: await keepCertificate(ceph, pair, call),
+    isRenewal: !common || renews(pair.certificate, common.certificate),
+  };
 }
 
 /** A certificate and its key as they were given, unread; null where none was. Throws USAGE for one alone. */
@@ -141,18 +148,12 @@ export async function setCertificate(
   if (host === undefined || tls === undefined) {
     return gatewaysOn(daemon, targets, { targets: [], ...(port === null ? {} : { port }), ...pair }, signal);
   }
-  const certificate = await keep(
-    daemon,
-    { certificate: pair.ssl_certificate, key: pair.ssl_private_key },
-    signal,
-  );
-  const { certificates: others, ...spec } = current();
-  const certificates = { ...others, [host.id]: certificate };
-  // Renewed host by host, it becomes the common one, which the ingress and new gateways show.
-  const isCommon = hosts.every((peer) => certificates[peer] === certificate);
+  const given = { certificate: pair.ssl_certificate, key: pair.ssl_private_key };
+  const { digest } = await keep(daemon, given, signal);
+  const { certificates, ...spec } = current();
   return putSpec(cluster, "rgw", {
     ...spec,
-    ...(isCommon ? { tls: { ...tls, certificate } } : { certificates }),
+    ...withCertificate({ ...spec, certificates }, hosts, { digest, to: [host.id], port: tls.port }),
   });
 }
 

@@ -1,0 +1,35 @@
+import { execFileSync } from "node:child_process";
+import { expect, it } from "vitest";
+import { renews, withCertificate } from "../../../../src/features/services/gateway-certificates.ts";
+import { peerId } from "../../../../src/ids/ids.ts";
+
+const [a, b] = [peerId(`12D3KooW${"a".repeat(44)}`), peerId(`12D3KooW${"b".repeat(44)}`)];
+
+const port = 443;
+const common = (certificate: string) => ({ tls: { port, certificate } });
+
+it("a certificate that reaches the gateways one by one becomes the common one with the last", () => {
+  const half = withCertificate(common("old"), [a, b], { digest: "new", to: [a], port });
+  expect(half).toEqual({ ...common("old"), certificates: { [a]: "new" } });
+  expect(withCertificate(half, [a, b], { digest: "new", to: [b], port })).toEqual(common("new"));
+});
+
+it("a host without a gateway keeps no certificate", () => {
+  const before = { ...common("old"), certificates: { [b]: "left" } };
+  expect(withCertificate(before, [a], { digest: "old", to: [], port })).toEqual(common("old"));
+});
+
+function certificate(names: string): string {
+  const request = "req -x509 -newkey ed25519 -nodes -keyout - -subj /CN=s3".split(" ");
+  const extension = names === "" ? [] : ["-addext", `subjectAltName=${names}`];
+  return execFileSync("openssl", [...request, ...extension], { encoding: "utf8", stdio: "pipe" });
+}
+
+it.each([
+  ["", "", true],
+  ["DNS:s3", "", true],
+  ["DNS:n2,DNS:N1,IP:192.0.2.9", "IP:192.0.2.9,DNS:n1", true],
+  ["DNS:n2,IP:192.0.2.9", "DNS:n1,IP:192.0.2.9", false],
+])("a certificate for '%s' renews one for '%s': %s", (next, earlier, result) => {
+  expect(renews(certificate(next), certificate(earlier))).toBe(result);
+});
