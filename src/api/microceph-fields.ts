@@ -16,22 +16,44 @@ const gatewayFields: Readonly<Record<string, string>> = {
   SSLPrivateKey: "ssl_private_key",
 };
 
-/** Our name for a field of MicroCeph's; null for one that says nothing here, or what the path says already. */
-type FieldNames = Readonly<Record<string, string | null>>;
-const fieldsByCall = new Map<string, FieldNames>([
-  [
-    "DELETE /1.0/disks/:osdid",
-    {
-      osdid: null,
-      timeout: null,
-      bypass_safety: "bypass_safety_checks",
-      confirm_downgrade: "confirm_crush_downgrade",
-    },
-  ],
-  ["DELETE /1.0/configs", { value: null }],
-  ["PUT /1.0/client/configs/:key", { key: null }],
-  ["DELETE /1.0/client/configs/:key", { key: null, value: null, wait: null }],
-]);
+type Fields = z.output<typeof settings>;
+type Translation = (fields: Fields, request: FastifyRequest) => Fields;
+
+/** By our name for each field of MicroCeph's; null for one that says nothing here, or what the path says already. */
+const renaming =
+  (names: Readonly<Record<string, string | null>>): Translation =>
+  (fields) =>
+    Object.fromEntries(
+      Object.entries(fields).flatMap(([key, value]) => {
+        const own = Object.hasOwn(names, key) ? names[key] : key;
+        return own === null ? [] : [[own, value]];
+      }),
+    );
+
+const translations: Readonly<Record<string, Translation>> = {
+  "POST /1.0/disks": ({ path = null, ...rest }) => (path === null ? rest : { path, ...rest }),
+  "DELETE /1.0/disks/:osdid": renaming({
+    osdid: null,
+    timeout: null,
+    bypass_safety: "bypass_safety_checks",
+    confirm_downgrade: "confirm_crush_downgrade",
+  }),
+  "DELETE /1.0/configs": renaming({ value: null }),
+  "PUT /1.0/client/configs/:key": renaming({ key: null }),
+  "DELETE /1.0/client/configs/:key": renaming({ key: null, value: null, wait: null }),
+  "PUT /1.0/pools-op": (fields, request) => {
+    const sizing = poolSizing.safeParse(fields).data;
+    if (sizing === undefined || !isMicrocephClient(request)) return fields;
+    // Before it removes a member MicroCloud sends how many disks stay: where no pool can have that size, nothing changes.
+    const isCount = sizing.pools.join() === "" && (sizing.size === 0 || sizing.size > 10);
+    return { ...sizing, size: isCount ? 3 : sizing.size, follow_default: !isCount };
+  },
+  // `?target=` names the gateway, which takes another certificate over at once.
+  "PUT /1.0/certificates/rgw": ({ restart: _, ...rest }, { query }) => {
+    const { target } = query as Fields;
+    return target === undefined ? rest : { node: target, ...rest };
+  },
+};
 
 /**
  * A request's body with our fields where MicroCeph's client library sent its own; any other stays as it is. Go sends
@@ -40,26 +62,14 @@ const fieldsByCall = new Map<string, FieldNames>([
 export function ownFields(request: FastifyRequest): unknown {
   const { method, body } = request;
   const path = request.routeOptions.url ?? "";
-  const { target } = request.query as Record<string, unknown>;
-  const sizing =
-    path === "/1.0/pools-op" && isMicrocephClient(request) ? poolSizing.safeParse(body).data : undefined;
-  if (sizing !== undefined) {
-    // Before it removes a member MicroCloud sends how many disks stay.
-    const isCount = sizing.pools.join() === "" && (sizing.size === 0 || sizing.size > 10);
-    return { ...sizing, size: isCount ? 3 : sizing.size, follow_default: true };
-  }
-  if (path === "/1.0/certificates/rgw") {
-    // `?target=` names the gateway, which takes another certificate over at once.
-    const gateway = target === undefined ? {} : { node: target };
-    return renamed({ ...gateway, ...settings.safeParse(body).data }, { restart: null });
-  }
-  const names = fieldsByCall.get(`${method} ${path}`);
-  if (names !== undefined) return renamed(body, names);
-  if (path === "/1.0/disks" && settings.safeParse(body).data?.path === null)
-    return renamed(body, { path: null });
-  if (!path.startsWith("/1.0/services/")) return body;
-  const asked = enabling.safeParse(body).data;
-  if (asked === undefined) return body;
+  const translate = path.startsWith("/1.0/services/") ? fromPayload : translations[`${method} ${path}`];
+  const fields = translate && settings.safeParse(body).data;
+  return translate && fields ? translate(fields, request) : body;
+}
+
+function fromPayload(fields: Fields): Fields {
+  const asked = enabling.safeParse(fields).data;
+  if (asked === undefined) return fields;
   return Object.fromEntries(
     Object.entries(read(asked.payload))
       .filter(([key, value]) => value !== "" && (value !== 0 || key === "v4_min_version"))
@@ -67,18 +77,7 @@ export function ownFields(request: FastifyRequest): unknown {
   );
 }
 
-function renamed(body: unknown, names: FieldNames): unknown {
-  const fields = settings.safeParse(body).data;
-  if (fields === undefined) return body;
-  return Object.fromEntries(
-    Object.entries(fields).flatMap(([key, value]) => {
-      const own = Object.hasOwn(names, key) ? names[key] : key;
-      return own === null ? [] : [[own, value]];
-    }),
-  );
-}
-
-function read(payload: string): z.output<typeof settings> {
+function read(payload: string): Fields {
   if (payload === "") return {};
   try {
     return settings.parse(JSON.parse(payload));

@@ -110,8 +110,9 @@ labSuite("programs that were written for MicroCeph", () => {
     // As it removes members: disks that stay, and the default afterwards.
     for (const [size, after] of [
       [6, 2],
-      [12, 3],
-      [0, 3],
+      [12, 2],
+      [0, 2],
+      [3, 3],
       [2, 2],
     ]) {
       await cloud("n1", "PUT /1.0/pools-op?target=n2", { pools: [""], size });

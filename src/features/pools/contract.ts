@@ -48,7 +48,7 @@ export const replicasRequest = z.strictObject({
   follow_default: z
     .boolean()
     .optional()
-    .describe("named pools raise what new ones get, too; that never exceeds three copies and the hosts"),
+    .describe("true: named pools raise the default size, too, up to three; false: the default stays"),
 });
 
 export const replicasPlan = z.object({

@@ -253,7 +253,8 @@ export async function planReplicas(
   const isTooWide = follows && !everything && size > Math.max(fullSize, placesOf(liveOsds(tree), "host"));
   const isRaised =
     follows && size <= fullSize && size > (await poolDefault(ceph, "osd_pool_default_size", call));
-  const isDefault = !isTooWide && (everything || named.length === 0 || isRaised);
+  const isDefault =
+    asked.follow_default !== false && !isTooWide && (everything || named.length === 0 || isRaised);
   const warnings = [
     ...(isTooWide ? [`there are fewer than ${size} hosts: new pools keep their default`] : []),
     ...rows.filter(({ to }) => to === 1).map(({ pool }) => `${pool} would have a single copy`),
