@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { checkout } from "../../scripts/lab/layout.ts";
-import { grafanaQueries } from "../../src/features/monitoring/grafana-dashboard.ts";
+import { grafanaDashboard } from "../../src/features/monitoring/grafana-dashboard.ts";
 import type { PanelReport } from "../../src/features/panels/contract.ts";
 import type { UpgradePlan, UpgradeReply } from "../../src/features/upgrade/contract.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
@@ -544,7 +544,7 @@ scrape_configs:
       "Prometheus to answer every panel",
       async (note) => {
         const empty: string[] = [];
-        for (const query of grafanaQueries) {
+        for (const { expr: query } of grafanaDashboard.panels.flatMap(({ targets }) => targets)) {
           const answer = JSON.parse(await asked(`query?query=${encodeURIComponent(query)}`)) as {
             data: { result: unknown[] };
           };
