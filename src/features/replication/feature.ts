@@ -29,8 +29,8 @@ export const feature: Feature<typeof replicationEndpoints> = {
     remotes: (_, { cluster, signal }) => listRemotes(cluster, signal),
     importRemote,
     removeRemote,
-    replication: async ({ pool }, { cluster, signal }) =>
-      pool === undefined ? listReplication(cluster, signal) : [await replicationOf(cluster, pool, signal)],
+    replication: async ({ pool }, call) =>
+      pool === undefined ? listReplication(call) : [await replicationOf(call, pool)],
     enableReplication,
     disableReplication,
     configureReplication,

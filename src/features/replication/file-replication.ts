@@ -86,11 +86,10 @@ async function foldersOf(cluster: MemberContext, volume: FileSystem, call: CallO
   const pools = await commandsOf(cluster).pools(call);
   const pool = pools.find(({ id }) => id === volume.metadata)?.name ?? "";
   const { run, paths } = cluster.deps.cephNode.deps;
-  const { deadlineMs = callMs, signal } = call;
   const { stdout, exitCode } = await run(
     "rados",
     [...adminConnection(paths), "-p", pool, "listomapkeys", stateObject],
-    { deadlineMs, okCodes: [0, 1, 2], ...(signal === undefined ? {} : { signal }) },
+    { deadlineMs: callMs, ...call, okCodes: [0, 1, 2] },
   );
   // It is not there before anything was mirrored.
   if (exitCode !== 0) return [];
@@ -103,10 +102,7 @@ async function foldersOf(cluster: MemberContext, volume: FileSystem, call: CallO
 /** What is mirrored of a file system, as a path. Throws USAGE, what Ceph refuses. */
 async function pathOf(
   ceph: CephCommands,
-  asked: Pick<
-    Shape<typeof enableFileReplicationRequest>,
-    "volume" | "dir_path" | "subvolume" | "subvolume_group"
-  >,
+  asked: Omit<Shape<typeof enableFileReplicationRequest>, "remote">,
   call: CallOptions,
 ): Promise<string | null> {
   const { volume, dir_path: path, subvolume, subvolume_group: group } = asked;
@@ -211,10 +207,9 @@ async function release(cluster: MemberContext, name: string, path: string, call:
   await ceph.run(words("remove", name, path), call).catch((error: unknown) => {
     if (!isRefusal(error, "EINVAL") || !error.message.includes("under removal")) throw error;
   });
-  const { signal } = call;
   const look = async (): Promise<true | undefined> =>
     (await foldersOf(cluster, volume, call)).includes(path) ? undefined : true;
-  const wait = { deadlineMs: releaseMs, intervalMs: lookMs, ...(signal === undefined ? {} : { signal }) };
+  const wait = { ...call, deadlineMs: releaseMs, intervalMs: lookMs };
   await waitUntil(`${path} to be let go`, look, wait).catch((error: unknown) => {
     if (!isMicrocephError(error, "DEADLINE_EXCEEDED")) throw error;
   });

@@ -4,25 +4,20 @@ import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { Call } from "../../node/call.ts";
 import { type CephWork, defineJob, type JobKind } from "../../node/define-job.ts";
 import type { Handler } from "../../node/feature.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
 import { type ReplicatedPool, type SiteReply, siteRequest } from "./contract.ts";
 import { listFileReplication } from "./file-replication.ts";
 import { forgetRemote, listRemotes } from "./remotes.ts";
-import { callMs, handOverMs, here, listReplication, lookMs, specOf } from "./replication.ts";
+import { type Asker, callMs, handOverMs, here, listReplication, lookMs, specOf } from "./replication.ts";
 
 /** Throws NOT_FOUND where nothing is mirrored with that site. */
 export async function startTurn(job: typeof promoteSiteJob, asked: Shape<typeof siteRequest>, call: Call) {
   const { remote } = asked;
-  if ((await mirroredWith(call.cluster, remote, call.signal)).length > 0) return call.start(job, asked);
+  if ((await mirroredWith(call, remote)).length > 0) return call.start(job, asked);
   throw new MicrocephError("NOT_FOUND", `nothing is mirrored with a site ${remote}`, { data: { remote } });
 }
 
-async function mirroredWith(
-  cluster: MemberContext,
-  remote: string,
-  signal: AbortSignal,
-): Promise<ReplicatedPool[]> {
-  return (await listReplication(cluster, signal)).filter(({ remotes }) => remotes.includes(remote));
+async function mirroredWith(asker: Asker, remote: string): Promise<ReplicatedPool[]> {
+  return (await listReplication(asker)).filter(({ remotes }) => remotes.includes(remote));
 }
 
 /**
@@ -44,15 +39,13 @@ async function turnSite(
   { remote, force }: Shape<typeof siteRequest>,
   tools: CephWork,
 ): Promise<SiteReply> {
-  const { cluster } = tools;
-  const call = { deadlineMs: callMs, signal: tools.signal };
-  const rbd = here(cluster);
+  const rbd = here(tools);
   const flags = force && to === "promote" ? ["--force"] : [];
   const end = performance.now() + handOverMs;
   const changed = new Set<string>();
   let refused: string[] = [];
   for (;;) {
-    const images = (await mirroredWith(cluster, remote, tools.signal)).flatMap((pool) => pool.images);
+    const images = (await mirroredWith(tools, remote)).flatMap((pool) => pool.images);
     const left = images.filter(({ is_primary }) => is_primary !== (to === "promote")).map(specOf);
     if (left.length === 0) {
       return { remote, changed: [...changed].sort() };
@@ -66,7 +59,7 @@ async function turnSite(
     refused = [];
     for (const spec of left) {
       tools.report(Math.round((100 * (images.length - left.length)) / images.length), `${to} ${spec}`);
-      await rbd.text("rbd", ["mirror", "image", to, spec, ...flags], call).then(
+      await rbd.run("mirror", "image", to, spec, ...flags).then(
         () => changed.add(spec),
         (error: unknown) => refused.push(`${spec}: ${messageOf(error)}`),
       );
@@ -80,7 +73,7 @@ async function turnSite(
 export const removeRemote: Handler<"removeRemote"> = async ({ name }, { cluster, signal }) => {
   const row = (await listRemotes(cluster, signal)).find((one) => one.name === name);
   if (row === undefined) throw new MicrocephError("NOT_FOUND", `there is no site ${name}`);
-  const pools = (await mirroredWith(cluster, name, signal)).map(({ pool }) => pool);
+  const pools = (await mirroredWith({ cluster, signal }, name)).map(({ pool }) => pool);
   const files = await listFileReplication(cluster, signal);
   const volumes = files.filter(({ remotes }) => remotes.includes(name)).map(({ volume }) => volume);
   if (pools.length + volumes.length > 0) {

@@ -1,12 +1,11 @@
 import { z } from "zod";
 import type { Shape } from "../../api/contract/shape.ts";
-import type { CallOptions } from "../../ceph/command/commands.ts";
-import { CephProgram, type ForeignAccess, withKeyFile } from "../../ceph/command/rbd.ts";
+import { CephProgram, withKeyFile } from "../../ceph/command/rbd.ts";
 import { whileRefused } from "../../ceph/command/while-refused.ts";
 import { isRefusal, tolerate } from "../../ceph/command/words.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import type { MemberWork } from "../../node/define-job.ts";
 import type { Handler } from "../../node/feature.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import type { configureReplicationRequest, ReplicatedImage, ReplicatedPool } from "./contract.ts";
 import { accessFor, remoteOf } from "./remotes.ts";
@@ -25,21 +24,16 @@ const poolInfo = z.object({
 });
 const lastSaid = { state: z.string().default("unknown"), last_update: z.string().default("") };
 const health = z.string().default("UNKNOWN");
+const imageStatus = z.object({
+  ...lastSaid,
+  name: z.string(),
+  global_id: z.string().default(""),
+  description: z.string().default(""),
+  peer_sites: z.array(z.object({ ...lastSaid, site_name: z.string() })).default([]),
+});
 const poolStatus = z.object({
-  summary: z
-    .object({ health, daemon_health: health, image_health: health })
-    .default({ health: "UNKNOWN", daemon_health: "UNKNOWN", image_health: "UNKNOWN" }),
-  images: z
-    .array(
-      z.object({
-        ...lastSaid,
-        name: z.string(),
-        global_id: z.string().default(""),
-        description: z.string().default(""),
-        peer_sites: z.array(z.object({ ...lastSaid, site_name: z.string() })).default([]),
-      }),
-    )
-    .default([]),
+  summary: z.object({ health, daemon_health: health, image_health: health }).prefault({}),
+  images: z.array(imageStatus).default([]),
 });
 const imageInfo = z.object({
   features: z.array(z.string()).default([]),
@@ -49,72 +43,64 @@ const imageInfo = z.object({
 });
 type PoolInfo = z.infer<typeof poolInfo>;
 
-const infoOf = async (rbd: CephProgram, pool: string, call: CallOptions): Promise<PoolInfo> =>
-  poolInfo.parse(await rbd.json("rbd", ["mirror", "pool", "info", pool], call));
-const imageOf = async (
-  rbd: CephProgram,
-  spec: string,
-  call: CallOptions,
-): Promise<z.infer<typeof imageInfo>> => imageInfo.parse(await rbd.json("rbd", ["info", spec], call));
-const imagesOf = async (rbd: CephProgram, pool: string, call: CallOptions): Promise<string[]> =>
-  z.array(z.string()).parse(await rbd.json("rbd", ["ls", pool], call));
+/** `rbd` at one site, each command with the same deadline. */
+function rbdAt(site: CephProgram, signal: AbortSignal) {
+  const call = { deadlineMs: callMs, signal };
+  const json = (...words: string[]) => site.json("rbd", words, call);
+  return {
+    json,
+    run: (...words: string[]) => site.text("rbd", words, call),
+    pool: async (pool: string) => poolInfo.parse(await json("mirror", "pool", "info", pool)),
+    image: async (spec: string) => imageInfo.parse(await json("info", spec)),
+    images: async (pool: string) => z.array(z.string()).parse(await json("ls", pool)),
+  };
+}
+type Rbd = ReturnType<typeof rbdAt>;
+/** A request, or a job. */
+export type Asker = Pick<MemberWork, "cluster" | "signal">;
+
+export function here({ cluster, signal }: Asker): Rbd {
+  return rbdAt(CephProgram.own(cluster.deps.cephNode.deps.paths), signal);
+}
+
 const isOn = (info: PoolInfo): boolean => info.mode === "pool" || info.mode === "image";
 export const specOf = ({ pool, image }: { readonly pool: string; readonly image: string }): string =>
   `${pool}/${image}`;
 
-export function here(cluster: MemberContext): CephProgram {
-  return CephProgram.own(cluster.deps.cephNode.deps.paths);
-}
-
 /** Pools that are mirrored, with their images, as this site sees them. */
-export async function listReplication(
-  cluster: MemberContext,
-  signal: AbortSignal,
-): Promise<ReplicatedPool[]> {
-  const call = { deadlineMs: callMs, signal };
+export async function listReplication(asker: Asker): Promise<ReplicatedPool[]> {
   const found: ReplicatedPool[] = [];
-  for (const pool of await imagePools(cluster, call)) {
-    const report = await reportOn(here(cluster), pool, call);
+  for (const pool of await imagePools(asker)) {
+    const report = await reportOn(here(asker), pool);
     if (report !== null) found.push(report);
   }
   return found;
 }
 
 /** One of them. Throws NOT_FOUND. */
-export async function replicationOf(
-  cluster: MemberContext,
-  pool: string,
-  signal: AbortSignal,
-): Promise<ReplicatedPool> {
-  const call = { deadlineMs: callMs, signal };
-  const isThere = (await imagePools(cluster, call)).includes(pool);
-  const report = isThere ? await reportOn(here(cluster), pool, call) : null;
+export async function replicationOf(asker: Asker, pool: string): Promise<ReplicatedPool> {
+  const isThere = (await imagePools(asker)).includes(pool);
+  const report = isThere ? await reportOn(here(asker), pool) : null;
   if (report === null)
     throw new MicrocephError("NOT_FOUND", `the pool ${pool} is not mirrored`, { data: { pool } });
   return report;
 }
 
 /** Null for a pool that is not mirrored. */
-async function reportOn(rbd: CephProgram, pool: string, call: CallOptions): Promise<ReplicatedPool | null> {
-  const { mode, peers } = await infoOf(rbd, pool, call);
+async function reportOn(rbd: Rbd, pool: string): Promise<ReplicatedPool | null> {
+  const { mode, peers } = await rbd.pool(pool);
   if (mode !== "pool" && mode !== "image") return null;
-  const status = poolStatus.parse(
-    await rbd.json("rbd", ["mirror", "pool", "status", pool, "--verbose"], call),
-  );
+  const status = poolStatus.parse(await rbd.json("mirror", "pool", "status", pool, "--verbose"));
   const images: ReplicatedImage[] = [];
-  for (const image of await imagesOf(rbd, pool, call)) {
-    const { mirroring } = await imageOf(rbd, specOf({ pool, image }), call);
+  for (const image of await rbd.images(pool)) {
+    const { mirroring } = await rbd.image(specOf({ pool, image }));
     if (mirroring?.state !== "enabled") continue;
-    const said = status.images.find(({ name }) => name === image);
+    const said = status.images.find(({ name }) => name === image) ?? imageStatus.parse({ name: image });
+    const { state, description, last_update, global_id } = said;
     images.push({
       ...{ pool, image, type: mirroring.mode, is_primary: mirroring.primary },
-      ...{ state: said?.state ?? "unknown", description: said?.description ?? "" },
-      ...{ last_update: said?.last_update ?? "", global_id: said?.global_id ?? "" },
-      peers: (said?.peer_sites ?? []).map(({ site_name: name, state, last_update }) => ({
-        name,
-        state,
-        last_update,
-      })),
+      ...{ state, description, last_update, global_id },
+      peers: said.peer_sites.map(({ site_name: name, ...last }) => ({ name, ...last })),
     });
   }
   const { health, daemon_health, image_health } = status.summary;
@@ -126,8 +112,8 @@ async function reportOn(rbd: CephProgram, pool: string, call: CallOptions): Prom
   };
 }
 
-async function imagePools(cluster: MemberContext, call: CallOptions): Promise<string[]> {
-  const pools = await commandsOf(cluster).pools(call);
+async function imagePools({ cluster, signal }: Asker): Promise<string[]> {
+  const pools = await commandsOf(cluster).pools({ deadlineMs: callMs, signal });
   return pools.flatMap(({ name, applications }) => (applications.includes("rbd") ? [name] : [])).sort();
 }
 
@@ -135,7 +121,8 @@ async function imagePools(cluster: MemberContext, call: CallOptions): Promise<st
  * Mirror a pool, or one image of it, with another site, in both directions. Cut off at any point, it completes when it is
  * asked for again. Throws NOT_FOUND, USAGE, REPLICATION_CONFLICT, what Ceph refuses.
  */
-export const enableReplication: Handler<"enableReplication"> = async (asked, { cluster, signal }) => {
+export const enableReplication: Handler<"enableReplication"> = async (asked, asker) => {
+  const { cluster, signal } = asker;
   const { pool, image, type, schedule } = asked;
   if (type === "snapshot" && image === undefined) {
     throw new MicrocephError("USAGE", "snapshots are mirrored of single images: POOL/IMAGE");
@@ -144,24 +131,30 @@ export const enableReplication: Handler<"enableReplication"> = async (asked, { c
     throw new MicrocephError("USAGE", "a schedule is for --type snapshot");
   }
   const call = { deadlineMs: callMs, signal };
-  const ceph = commandsOf(cluster);
-  const remote = await remoteOf(ceph, asked.remote, call);
-  if (!(await imagePools(cluster, call)).includes(pool)) {
+  const remote = await remoteOf(asker.ceph, asked.remote, call);
+  if (!(await imagePools(asker)).includes(pool)) {
     throw new MicrocephError(
       "NOT_FOUND",
       `there is no pool ${pool} for images: microceph pool create ${pool}`,
     );
   }
   const { paths } = cluster.deps.cephNode.deps;
-  const rbd = here(cluster);
+  const rbd = here(asker);
   const mode = image === undefined ? "pool" : "image";
   const back = await accessFor(cluster, asked.remote, call);
-  await CephProgram.foreign(paths, remote, async (site) => {
-    const [own, other] = [await infoOf(rbd, pool, call), await foreignInfo(site, asked, call)];
-    for (const [where, info] of [
-      ["here", own],
-      [`at ${asked.remote}`, other],
-    ] as const) {
+  await CephProgram.foreign(paths, remote, async (program) => {
+    const site = rbdAt(program, signal);
+    const own = await rbd.pool(pool);
+    const other = await site.pool(pool).catch((cause: unknown) => {
+      if (!isRefusal(cause, "ENOENT")) throw cause;
+      const text = `the site ${asked.remote} has no pool ${pool}; there: microceph pool create ${pool}`;
+      throw new MicrocephError("NOT_FOUND", text, { cause, data: { pool, remote: asked.remote } });
+    });
+    const sides = [
+      { where: "here", at: rbd, info: own, peer: { ...remote, name: asked.remote } },
+      { where: `at ${asked.remote}`, at: site, info: other, peer: { ...back, name: remote.importer } },
+    ];
+    for (const { where, info } of sides) {
       if (isOn(info) && info.mode !== mode) {
         throw new MicrocephError(
           "REPLICATION_CONFLICT",
@@ -170,124 +163,73 @@ export const enableReplication: Handler<"enableReplication"> = async (asked, { c
         );
       }
     }
-    if (!isOn(own)) await rbd.text("rbd", ["mirror", "pool", "enable", pool, mode], call);
-    if (!isOn(other)) await site.text("rbd", ["mirror", "pool", "enable", pool, mode], call);
-    await addPeer(paths, rbd, { pool, known: own, name: asked.remote, ...remote }, call);
-    await addPeer(paths, site, { pool, known: other, name: remote.importer, ...back }, call);
+    for (const { at, info } of sides) if (!isOn(info)) await at.run("mirror", "pool", "enable", pool, mode);
+    for (const { at, info, peer } of sides) {
+      if (info.peers.some(({ site_name }) => site_name === peer.name)) continue;
+      const add = ["mirror", "pool", "peer", "add", pool, `client.${peer.client}@${peer.name}`];
+      await withKeyFile(paths, peer.key, (file) =>
+        at.run(...add, "--remote-mon-host", peer.monHost, "--remote-key-file", file),
+      );
+    }
   });
   if (image === undefined) {
-    const images = asked.skip_auto_enable ? [] : await imagesOf(rbd, pool, call);
-    for (const one of images) await keepJournal(rbd, specOf({ pool, image: one }), call);
+    const images = asked.skip_auto_enable ? [] : await rbd.images(pool);
+    for (const one of images) await keepJournal(rbd, specOf({ pool, image: one }));
   } else {
-    if (type === "journal") await keepJournal(rbd, specOf({ pool, image }), call);
-    await enableImage(rbd, { pool, image, type, schedule }, call);
+    await enableImage(rbd, specOf({ pool, image }), type);
+    if (schedule !== undefined) await setSchedule(rbd, { pool, image, schedule });
   }
-  return replicationOf(cluster, pool, signal);
+  return replicationOf(asker, pool);
 };
 
-async function foreignInfo(
-  site: CephProgram,
-  { pool, remote }: { readonly pool: string; readonly remote: string },
-  call: CallOptions,
-): Promise<PoolInfo> {
-  try {
-    return await infoOf(site, pool, call);
-  } catch (error) {
-    if (!isRefusal(error, "ENOENT")) throw error;
-    throw new MicrocephError(
-      "NOT_FOUND",
-      `the site ${remote} has no pool ${pool}; there: microceph pool create ${pool}`,
-      { cause: error, data: { pool, remote } },
-    );
-  }
-}
-
-async function addPeer(
-  paths: Parameters<typeof withKeyFile>[0],
-  rbd: CephProgram,
-  peer: ForeignAccess & {
-    readonly pool: string;
-    readonly known: PoolInfo;
-    readonly name: string;
-  },
-  call: CallOptions,
-): Promise<void> {
-  const { pool, known, name, monHost, client, key } = peer;
-  if (known.peers.some(({ site_name }) => site_name === name)) return;
-  await withKeyFile(paths, key, (file) =>
-    rbd.text(
-      "rbd",
-      [
-        ...["mirror", "pool", "peer", "add", pool, `client.${client}@${name}`],
-        ...["--remote-mon-host", monHost, "--remote-key-file", file],
-      ],
-      call,
-    ),
-  );
-}
-
 /** Only what has a journal can be mirrored by it. */
-async function keepJournal(rbd: CephProgram, spec: string, call: CallOptions): Promise<void> {
-  const { features, mirroring } = await imageOf(rbd, spec, call);
+async function keepJournal(rbd: Rbd, spec: string): Promise<void> {
+  const { features, mirroring } = await rbd.image(spec);
   if (features.includes("journaling") || mirroring?.state === "enabled") return;
-  if (!features.includes("exclusive-lock"))
-    await rbd.text("rbd", ["feature", "enable", spec, "exclusive-lock"], call);
-  await rbd.text("rbd", ["feature", "enable", spec, "journaling"], call);
+  if (!features.includes("exclusive-lock")) await rbd.run("feature", "enable", spec, "exclusive-lock");
+  await rbd.run("feature", "enable", spec, "journaling");
 }
 
-async function enableImage(
-  rbd: CephProgram,
-  asked: {
-    readonly pool: string;
-    readonly image: string;
-    readonly type: "journal" | "snapshot";
-    readonly schedule: string | undefined;
-  },
-  call: CallOptions,
-): Promise<void> {
-  const { type, schedule } = asked;
-  const spec = specOf(asked);
-  const { mirroring } = await imageOf(rbd, spec, call);
+async function enableImage(rbd: Rbd, spec: string, type: "journal" | "snapshot"): Promise<void> {
+  if (type === "journal") await keepJournal(rbd, spec);
+  const { mirroring } = await rbd.image(spec);
   if (mirroring?.state === "enabled" && mirroring.mode !== type) {
     throw new MicrocephError("REPLICATION_CONFLICT", `${spec} is mirrored by ${mirroring.mode} already`);
   }
-  if (mirroring?.state !== "enabled") await rbd.text("rbd", ["mirror", "image", "enable", spec, type], call);
-  if (schedule !== undefined) await setSchedule(rbd, { ...asked, schedule }, call);
+  if (mirroring?.state !== "enabled") await rbd.run("mirror", "image", "enable", spec, type);
 }
 
 /** The one schedule of an image. */
 async function setSchedule(
-  rbd: CephProgram,
+  rbd: Rbd,
   { pool, image, schedule }: Shape<typeof configureReplicationRequest>,
-  call: CallOptions,
 ): Promise<void> {
   const where = ["--pool", pool, "--image", image];
   const words = ["mirror", "snapshot", "schedule"];
   // `rbd` ends with ENOENT where there is none.
-  const said = await rbd.json("rbd", [...words, "ls", ...where], call).catch(tolerate("ENOENT"));
+  const said = await rbd.json(...words, "ls", ...where).catch(tolerate("ENOENT"));
   const kept = z
     .array(z.object({ interval: z.string() }))
     .default([])
     .parse(said);
   // The new one first: there is always one.
   if (kept.every(({ interval }) => interval !== schedule)) {
-    await rbd.text("rbd", [...words, "add", ...where, schedule], call);
+    await rbd.run(...words, "add", ...where, schedule);
   }
   for (const { interval } of kept.filter((one) => one.interval !== schedule)) {
-    await rbd.text("rbd", [...words, "rm", ...where, interval], call);
+    await rbd.run(...words, "rm", ...where, interval);
   }
 }
 
 /** Throws USAGE for an image that is not mirrored by snapshots, NOT_FOUND. */
-export const configureReplication: Handler<"configureReplication"> = async (asked, { cluster, signal }) => {
-  const call = { deadlineMs: callMs, signal };
-  const rbd = here(cluster);
-  const { mirroring } = await imageOf(rbd, specOf(asked), call);
+export const configureReplication: Handler<"configureReplication"> = async (asked, asker) => {
+  const rbd = here(asker);
+  const { mirroring } = await rbd.image(specOf(asked));
   if (mirroring?.state !== "enabled" || mirroring.mode !== "snapshot") {
     throw new MicrocephError("USAGE", `${specOf(asked)} is not mirrored by snapshots`);
   }
-  await setSchedule(rbd, asked, call);
-  return replicationOf(cluster, asked.pool, signal);
+  await setSchedule(rbd, asked);
+  return replicationOf(asker, asked.pool);
 };
 
 /**
@@ -296,19 +238,16 @@ export const configureReplication: Handler<"configureReplication"> = async (aske
  */
 export const disableReplication: Handler<"disableReplication"> = async (
   { pool, image, confirmed },
-  { cluster, signal },
+  asker,
 ) => {
-  const call = { deadlineMs: callMs, signal };
-  const rbd = here(cluster);
-  const report = await replicationOf(cluster, pool, signal);
+  const rbd = here(asker);
+  const report = await replicationOf(asker, pool);
   if (image !== undefined) {
-    const one = report.images.find((each) => each.image === image);
-    if (one === undefined)
-      throw new MicrocephError("NOT_FOUND", `${specOf({ pool, image })} is not mirrored`);
-    if (!confirmed) {
-      throw new MicrocephError("DATA_LOSS_UNCONFIRMED", `the copy of ${specOf({ pool, image })} goes`);
-    }
-    await rbd.text("rbd", ["mirror", "image", "disable", specOf({ pool, image }), "--force"], call);
+    const spec = specOf({ pool, image });
+    if (!report.images.some((one) => one.image === image))
+      throw new MicrocephError("NOT_FOUND", `${spec} is not mirrored`);
+    if (!confirmed) throw new MicrocephError("DATA_LOSS_UNCONFIRMED", `the copy of ${spec} goes`);
+    await rbd.run("mirror", "image", "disable", spec, "--force");
     return { pool };
   }
   const secondary = report.images.filter((one) => !one.is_primary);
@@ -327,25 +266,22 @@ export const disableReplication: Handler<"disableReplication"> = async (
     );
   }
   for (const one of report.mode === "image" ? report.images : []) {
-    await rbd.text("rbd", ["mirror", "image", "disable", specOf(one)], call);
+    await rbd.run("mirror", "image", "disable", specOf(one));
   }
   const part = async (): Promise<void> => {
-    for (const { uuid } of (await infoOf(rbd, pool, call)).peers) {
-      await rbd.text("rbd", ["mirror", "pool", "peer", "remove", pool, uuid], call);
+    for (const { uuid } of (await rbd.pool(pool)).peers) {
+      await rbd.run("mirror", "pool", "peer", "remove", pool, uuid);
     }
-    await rbd.text("rbd", ["mirror", "pool", "disable", pool], call);
+    await rbd.run("mirror", "pool", "disable", pool);
   };
   // The other site's daemon enters itself as a peer until it sees, within half a minute, that it is to copy no more.
-  await whileRefused(["EBUSY"], part, { deadlineMs: handOverMs, intervalMs: lookMs, signal });
+  await whileRefused(["EBUSY"], part, { deadlineMs: handOverMs, intervalMs: lookMs, signal: asker.signal });
   return { pool };
 };
 
 /** Copy images anew from the other site; what was written here alone is lost. Throws NOT_FOUND, DATA_LOSS_UNCONFIRMED. */
-export const resyncReplication: Handler<"resyncReplication"> = async (
-  { pool, image, confirmed },
-  { cluster, signal },
-) => {
-  const report = await replicationOf(cluster, pool, signal);
+export const resyncReplication: Handler<"resyncReplication"> = async ({ pool, image, confirmed }, asker) => {
+  const report = await replicationOf(asker, pool);
   const images = report.images.filter(
     (one) => !one.is_primary && (image === undefined || one.image === image),
   );
@@ -360,7 +296,7 @@ export const resyncReplication: Handler<"resyncReplication"> = async (
     );
   }
   for (const spec of specs) {
-    await here(cluster).text("rbd", ["mirror", "image", "resync", spec], { deadlineMs: callMs, signal });
+    await here(asker).run("mirror", "image", "resync", spec);
   }
   return { images: specs };
 };
