@@ -8,19 +8,19 @@ export const feature: Feature<typeof s3Endpoints> = {
   endpoints: s3Endpoints,
   jobs: [removeS3UserJob],
   handlers: {
-    s3Users: (_, { cluster, signal }) => s3UsersOf(cluster, signal).list(),
-    createS3User: ({ name, display_name, swift }, { cluster, signal }) =>
-      s3UsersOf(cluster, signal).create(name, display_name ?? name, swift),
-    s3User: ({ user }, { cluster, signal }) => s3UsersOf(cluster, signal).get(user),
-    createS3Key: ({ user, type }, { cluster, signal }) => {
-      const users = s3UsersOf(cluster, signal);
+    s3Users: (_, call) => s3UsersOf(call).list(),
+    createS3User: ({ name, display_name, swift }, call) =>
+      s3UsersOf(call).create(name, display_name ?? name, swift),
+    s3User: ({ user }, call) => s3UsersOf(call).get(user),
+    createS3Key: ({ user, type }, call) => {
+      const users = s3UsersOf(call);
       return type === "swift" ? users.newSwiftKey(user) : users.addKey(user);
     },
-    removeS3User: async ({ user, purge_data }, { cluster, signal, start }) => {
-      await s3UsersOf(cluster, signal).checkRemoval(user, purge_data);
-      return start(removeS3UserJob, { user, purgeData: purge_data });
+    removeS3User: async ({ user, purge_data }, call) => {
+      await s3UsersOf(call).checkRemoval(user, purge_data);
+      return call.start(removeS3UserJob, { user, purgeData: purge_data });
     },
-    s3Buckets: (_, { cluster, signal }) => s3UsersOf(cluster, signal).buckets(),
-    createS3Bucket: (asked, { cluster, signal }) => createBucket(s3UsersOf(cluster, signal), asked, signal),
+    s3Buckets: (_, call) => s3UsersOf(call).buckets(),
+    createS3Bucket: (asked, call) => createBucket(s3UsersOf(call), asked, call.signal),
   },
 };

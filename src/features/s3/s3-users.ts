@@ -1,9 +1,9 @@
 import { z } from "zod";
 import { adminConnection } from "../../ceph/command/rbd.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
+import type { Call } from "../../node/call.ts";
 import { defineJob } from "../../node/define-job.ts";
 import type { JobTools } from "../../node/jobs.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
 import { runProgram } from "../../process/run-program.ts";
 import { endpoints, placedReport } from "../services/placed-report.ts";
 import type { S3Bucket, S3User, S3UserRow } from "./contract.ts";
@@ -35,20 +35,18 @@ export type AskGateways = (words: readonly string[], deadlineMs: number) => Prom
 
 /** Users and buckets of the S3 gateways, by `radosgw-admin` (radosgw-admin(8)). Throws GATEWAY_NEEDED. */
 export class S3Users {
-  readonly #ask: (words: readonly string[], user?: string) => Promise<unknown>;
   readonly #run: AskGateways;
   readonly #endpoints: () => string[];
 
   constructor(run: AskGateways, endpoints: () => string[]) {
     this.#run = run;
     this.#endpoints = endpoints;
-    this.#ask = async (words, user = "") => {
-      try {
-        return await run(words, callMs);
-      } catch (error) {
-        throw refusal(error, user) ?? error;
-      }
-    };
+  }
+
+  #ask(words: readonly string[], user = ""): Promise<unknown> {
+    return this.#run(words, callMs).catch((error: unknown) => {
+      throw refusal(error, user) ?? error;
+    });
   }
 
   async list(): Promise<S3UserRow[]> {
@@ -58,14 +56,12 @@ export class S3Users {
 
   /** Throws NOT_FOUND. */
   async get(name: string): Promise<S3User> {
-    return this.#user(await this.#ask(["user", "info", `--uid=${name}`], name));
+    return this.#user(["user", "info"], name);
   }
 
   /** With `swift` also a key for Swift: cut off before it, `newSwiftKey` makes that. Throws NAME_TAKEN. */
   async create(name: string, displayName: string, swift: boolean): Promise<S3User> {
-    const made = this.#user(
-      await this.#ask(["user", "create", `--uid=${name}`, `--display-name=${displayName}`], name),
-    );
+    const made = await this.#user(["user", "create"], name, `--display-name=${displayName}`);
     return swift ? this.newSwiftKey(name) : made;
   }
 
@@ -73,12 +69,7 @@ export class S3Users {
   async addKey(name: string): Promise<S3User> {
     // `key create` makes a user that is not there no key, but says so in words of its own.
     await this.get(name);
-    return this.#user(
-      await this.#ask(
-        ["key", "create", `--uid=${name}`, "--key-type=s3", "--gen-access-key", "--gen-secret"],
-        name,
-      ),
-    );
+    return this.#user(["key", "create"], name, "--key-type=s3", "--gen-access-key", "--gen-secret");
   }
 
   /** Swift knows a user by a subuser of his, which has one key: the one that was there opens nothing any more. Throws NOT_FOUND. */
@@ -88,12 +79,7 @@ export class S3Users {
     const words = subusers.some(({ id }) => id === swift)
       ? ["key", "create"]
       : ["subuser", "create", "--access=full"];
-    return this.#user(
-      await this.#ask(
-        [...words, `--uid=${name}`, `--subuser=${swift}`, "--key-type=swift", "--gen-secret"],
-        name,
-      ),
-    );
+    return this.#user(words, name, `--subuser=${swift}`, "--key-type=swift", "--gen-secret");
   }
 
   /** Refuse at once what a removal could not do. Throws NOT_FOUND, USER_HAS_BUCKETS. */
@@ -183,14 +169,16 @@ export class S3Users {
       .sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  #user(answer: unknown): S3User {
+  /** A command that answers with the user. */
+  async #user(command: readonly string[], name: string, ...flags: string[]): Promise<S3User> {
+    const answer = await this.#ask([...command, `--uid=${name}`, ...flags], name);
     const { user_id, display_name, keys, swift_keys } = shownUser.parse(answer);
     return { name: user_id, display_name, endpoints: this.#endpoints(), keys, swift_keys };
   }
 }
 
 /** Throws GATEWAY_NEEDED at each use where no gateway is placed. */
-export function s3UsersOf(cluster: MemberContext, signal: AbortSignal): S3Users {
+export function s3UsersOf({ cluster, signal }: Pick<Call, "cluster" | "signal">): S3Users {
   const run: AskGateways = async (words, deadlineMs) => {
     const { nodes } = placedReport(cluster, "rgw");
     // Without one the program would make the pools itself, and wait for OSDs that are not there.
@@ -213,8 +201,7 @@ export const removeS3UserJob = defineJob({
   kind: "s3.user.remove",
   request: z.object({ user: z.string(), purgeData: z.boolean() }),
   needs: "ceph",
-  run: ({ user, purgeData }, { cluster, signal, report }) =>
-    s3UsersOf(cluster, signal).remove(user, purgeData, report),
+  run: ({ user, purgeData }, work) => s3UsersOf(work).remove(user, purgeData, work.report),
 });
 
 const hasBuckets = (user: string): MicrocephError =>

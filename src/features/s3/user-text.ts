@@ -1,6 +1,9 @@
 import { shellWord } from "../../ids/shell-word.ts";
 import type { S3User } from "./contract.ts";
 
+const snippet = (title: string, lines: readonly string[]) => ({ title, text: `${lines.join("\n")}\n` });
+type Snippet = ReturnType<typeof snippet>;
+
 /** The newest key, and the same ready to be pasted for the clients that people use. */
 export function s3UserText({ name, keys, swift_keys, endpoints }: S3User): string {
   const key = keys.at(-1);
@@ -26,66 +29,43 @@ export function s3UserText({ name, keys, swift_keys, endpoints }: S3User): strin
 }
 
 /** What the client `swift` needs (swift(1)). */
-export function swiftSettings(
-  { user, secret_key }: { readonly user: string; readonly secret_key: string },
-  endpoint: string,
-): { readonly title: string; readonly text: string } {
-  return {
-    title: "swift: for the shell",
-    text: [
-      `export ST_AUTH=${endpoint}/auth/v1.0`,
-      `export ST_USER=${shellWord(user)}`,
-      `export ST_KEY=${secret_key}`,
-      // A gateway answers with its own port, which is not that of the common address.
-      `export OS_STORAGE_URL=${endpoint}/swift/v1`,
-      "swift list",
-      "",
-    ].join("\n"),
-  };
+function swiftSettings({ user, secret_key }: S3User["swift_keys"][number], endpoint: string): Snippet {
+  return snippet("swift: for the shell", [
+    `export ST_AUTH=${endpoint}/auth/v1.0`,
+    `export ST_USER=${shellWord(user)}`,
+    `export ST_KEY=${secret_key}`,
+    // A gateway answers with its own port, which is not that of the common address.
+    `export OS_STORAGE_URL=${endpoint}/swift/v1`,
+    "swift list",
+  ]);
 }
 
 /** What each client needs, for its shell or its configuration file. */
-export function clientSettings(
-  user: string,
-  key: { readonly access_key: string; readonly secret_key: string },
-  endpoint: string,
-): { readonly title: string; readonly text: string }[] {
+export function clientSettings(user: string, key: S3User["keys"][number], endpoint: string): Snippet[] {
   const { host, protocol } = new URL(endpoint);
   return [
-    {
-      title: "awscli: for the shell",
-      text: [
-        `export AWS_ACCESS_KEY_ID=${key.access_key}`,
-        `export AWS_SECRET_ACCESS_KEY=${key.secret_key}`,
-        "export AWS_DEFAULT_REGION=default",
-        `aws --endpoint-url ${endpoint} s3 ls`,
-        "",
-      ].join("\n"),
-    },
-    {
-      title: "s3cmd: ~/.s3cfg",
-      text: [
-        "[default]",
-        `access_key = ${key.access_key}`,
-        `secret_key = ${key.secret_key}`,
-        `host_base = ${host}`,
-        `host_bucket = ${host}`,
-        `use_https = ${protocol === "https:" ? "True" : "False"}`,
-        "",
-      ].join("\n"),
-    },
-    {
-      title: "rclone: ~/.config/rclone/rclone.conf",
-      text: [
-        // Letters and digits of any script, and a few signs more (rclone's names of remotes).
-        `[${user.replace(/[^\p{L}\p{N}_.+@ -]/gu, "_")}]`,
-        "type = s3",
-        "provider = Ceph",
-        `access_key_id = ${key.access_key}`,
-        `secret_access_key = ${key.secret_key}`,
-        `endpoint = ${endpoint}`,
-        "",
-      ].join("\n"),
-    },
+    snippet("awscli: for the shell", [
+      `export AWS_ACCESS_KEY_ID=${key.access_key}`,
+      `export AWS_SECRET_ACCESS_KEY=${key.secret_key}`,
+      "export AWS_DEFAULT_REGION=default",
+      `aws --endpoint-url ${endpoint} s3 ls`,
+    ]),
+    snippet("s3cmd: ~/.s3cfg", [
+      "[default]",
+      `access_key = ${key.access_key}`,
+      `secret_key = ${key.secret_key}`,
+      `host_base = ${host}`,
+      `host_bucket = ${host}`,
+      `use_https = ${protocol === "https:" ? "True" : "False"}`,
+    ]),
+    snippet("rclone: ~/.config/rclone/rclone.conf", [
+      // Letters and digits of any script, and a few signs more (rclone's names of remotes).
+      `[${user.replace(/[^\p{L}\p{N}_.+@ -]/gu, "_")}]`,
+      "type = s3",
+      "provider = Ceph",
+      `access_key_id = ${key.access_key}`,
+      `secret_access_key = ${key.secret_key}`,
+      `endpoint = ${endpoint}`,
+    ]),
   ];
 }
