@@ -3,13 +3,7 @@ import { type CliCommand, command } from "../../cli/command.ts";
 import { nodeHelp } from "../../cli/option-values.ts";
 import type { Table } from "../../cli/render/table.ts";
 import { bytes as bytesText, counted } from "../../cli/render/words.ts";
-import type {
-  FailureDomainReport,
-  failureDomainRequest,
-  MovedDataReport,
-  Zone,
-  ZoneReply,
-} from "./contract.ts";
+import type { FailureDomainReport, failureDomainRequest, Zone, ZoneReply } from "./contract.ts";
 
 type Level = Draft<typeof failureDomainRequest>["level"];
 const levels: readonly Level[] = ["auto", "osd", "host", "rack"];
@@ -93,7 +87,7 @@ function confirmationText({ next }: FailureDomainReport): string {
   return "Needed          --confirm-failure-domain-downgrade: copies would share what they do not share now\n";
 }
 
-function movedText({ bytes, copies }: MovedDataReport): string {
+function movedText({ bytes, copies }: ZoneReply["moved"]): string {
   if (copies === 0) return "No data moves.";
   return `About ${bytesText(bytes, " ")} in ${counted(copies, "copy", "copies")} of placement groups move.`;
 }

@@ -1,43 +1,28 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
-import { flag, name, nodeReference, type Shape, text } from "../../api/contract/shape.ts";
+import { flag, name, nodeReference, type Shape } from "../../api/contract/shape.ts";
+import type { DomainSpec } from "../../ceph/plan/crush-spec.ts";
+import type { CrushPlan, CrushStep } from "../../ceph/plan/failure-domain.ts";
+import type { MovedData } from "../../control/crush-estimate.ts";
 import { label } from "../../ids/label.ts";
 
-const level = z.enum(["osd", "host", "rack"]);
-const bytes = z.int().nonnegative();
-
-/** Copies and bytes that a change would write anew, by Ceph's own placement on a copy of its map. */
-const movedData = z.object({
-  copies: z.int().nonnegative(),
-  bytes,
-  pools: z.array(z.object({ name, copies: z.int().nonnegative(), bytes })),
-});
-export type MovedDataReport = Shape<typeof movedData>;
-
 /** Result of the jobs that plan and set the failure domain. */
-const failureDomainReport = z.object({
-  current: level.nullable().describe("null: the default rule is not ours"),
-  defaultRule: name.nullable(),
-  wish: z.enum(["auto", "osd", "host", "rack"]),
-  next: z
-    .object({ from: level, to: level, pools: z.array(name), reason: text, moved: movedData })
-    .nullable()
-    .describe("what the plan is, or would be with the level that was asked for"),
+export interface FailureDomainReport extends Omit<CrushPlan, "next"> {
+  readonly defaultRule: string | null;
+  readonly wish: DomainSpec["level"];
+  /** What the plan is, or would be with the level that was asked for. */
+  readonly next: (CrushStep & { readonly moved: MovedData }) | null;
   /** Bytes that may move without, or by, consent. */
-  allowedBytes: bytes,
-  reasons: z.array(text),
-});
-export type FailureDomainReport = Shape<typeof failureDomainReport>;
-
-export const failureDomainPlanRequest = z.strictObject({
-  level: z.enum(["auto", "osd", "host", "rack"]).optional(),
-});
+  readonly allowedBytes: number;
+}
 
 export const failureDomainRequest = z.strictObject({
   level: z.enum(["auto", "osd", "host", "rack"]),
   confirmDowngrade: z.boolean().default(false),
   consent: flag("let move what the plan says"),
 });
+
+export const failureDomainPlanRequest = failureDomainRequest.pick({ level: true }).partial();
 
 /** A member's zone, and the CRUSH bucket in which its host lies now. */
 export const zone = z.object({ name, handle: name, zone: name.nullable(), bucket: name.nullable() });
@@ -49,8 +34,7 @@ export const zoneRequest = z.strictObject({
   consent: flag("let move what the plan says"),
 });
 /** Result of the job that sets a zone. */
-const zoneReply = z.object({ name, zone: name.nullable(), moved: movedData });
-export type ZoneReply = Shape<typeof zoneReply>;
+export type ZoneReply = Pick<Zone, "name" | "zone"> & { readonly moved: MovedData };
 
 export const failureDomainEndpoints = {
   planFailureDomain: {

@@ -1,11 +1,11 @@
 import type { z } from "zod";
 import type { Draft, Shape } from "../../api/contract/shape.ts";
-import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
+import type { CallOptions } from "../../ceph/command/commands.ts";
 import { allowedBytes, crushSettings, type DomainSpec, parseDomainSpec } from "../../ceph/plan/crush-spec.ts";
 import { isNarrower, planFailureDomain } from "../../ceph/plan/failure-domain.ts";
 import { planTopology } from "../../ceph/plan/topology.ts";
 import { type CrushChange, estimateMoves, type MovedData } from "../../control/crush-estimate.ts";
-import { type CrushState, readCrush, stayingOsds } from "../../control/crush-facts.ts";
+import { readCrush, stayingOsds } from "../../control/crush-facts.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import { defineJob, type JobKind } from "../../node/define-job.ts";
@@ -60,9 +60,9 @@ async function planDomain(
   { level }: Shape<typeof failureDomainPlanRequest>,
   call: CallOptions,
 ): Promise<FailureDomainReport> {
-  const kept = specOf(cluster);
+  const kept = parseDomainSpec(cluster.document.view().settings[crushSettings.spec]);
   const spec = level === undefined ? kept : { level, downgrade: true };
-  return report(cluster, kept, await plan(cluster, spec, call));
+  return { ...(await plan(cluster, spec, call)), wish: kept.level };
 }
 
 /** The job of `cluster failure-domain set`: the request goes into the document, the holder of the lease acts on it. */
@@ -76,7 +76,7 @@ async function setDomain(
   if (planned.current === null) {
     throw new MicrocephError(
       "RULE_NOT_OURS",
-      `The default CRUSH rule ${planned.state?.defaultRule ?? "(Ceph's own)"} is not ours to change`,
+      `The default CRUSH rule ${planned.defaultRule ?? "(Ceph's own)"} is not ours to change`,
     );
   }
   if (level !== "auto" && !confirmDowngrade && isNarrower(level, planned.current)) {
@@ -85,10 +85,10 @@ async function setDomain(
       `${level} is a narrower failure domain than ${planned.current}: copies would no longer be on different ${planned.current}s`,
     );
   }
-  if (planned.moved !== null) agree(cluster, planned.moved, consent);
+  if (planned.next !== null) agree(cluster, planned.next.moved, consent);
   cluster.document.setSetting(crushSettings.spec, JSON.stringify(spec));
   cluster.wake("failure domain");
-  return report(cluster, spec, planned);
+  return { ...planned, allowedBytes: allowed(cluster) };
 }
 
 /** The job of `cluster zone set` and `unset`. */
@@ -98,8 +98,7 @@ async function setZone(
   call: CallOptions,
 ): Promise<ZoneReply> {
   const { id, name, handle } = resolveNode(node, namedMembers(cluster));
-  const ceph = cluster.deps.cephNode.commands;
-  const moved = ceph === null ? nothing : await zoneMoves(cluster, ceph, { handle, zone }, call);
+  const moved = await zoneMoves(cluster, { handle, zone }, call);
   agree(cluster, moved, consent);
   cluster.document.setLabels(id, { zone });
   cluster.wake("zone");
@@ -118,76 +117,46 @@ export async function listZones(cluster: MemberContext, signal: AbortSignal): Pr
 
 const nothing: MovedData = { copies: 0, bytes: 0, pools: [] };
 
-interface Planned {
-  readonly state: CrushState | null;
-  readonly current: FailureDomainReport["current"];
-  readonly next: { readonly from: string; readonly to: string; readonly reason: string } | null;
-  readonly pools: readonly string[];
-  readonly moved: MovedData | null;
-  readonly reasons: readonly string[];
-}
-
-async function plan(cluster: MemberContext, spec: DomainSpec, call: CallOptions): Promise<Planned> {
-  const ceph = commandsOf(cluster);
-  const state = await readCrush(ceph, call);
+async function plan(
+  cluster: MemberContext,
+  spec: DomainSpec,
+  call: CallOptions,
+): Promise<FailureDomainReport> {
+  const state = await readCrush(commandsOf(cluster), call);
+  const asked = { wish: spec.level, next: null, allowedBytes: allowed(cluster) };
   if (typeof state === "string") {
     const reasons = [`${state} up: nothing can be planned yet`];
-    return { state: null, current: null, next: null, pools: [], moved: null, reasons };
+    return { current: null, defaultRule: null, ...asked, reasons };
   }
   const { defaultRule, pools, nearfullRatio } = state;
   const osds = stayingOsds(state.osds, cluster.document.view().removals);
-  const planned = planFailureDomain(
+  const { current, next, reasons } = planFailureDomain(
     { defaultRule, pools, osds, spec, stableMs: Number.POSITIVE_INFINITY },
     { settleMs: 0, nearfullRatio },
   );
-  const moved =
-    planned.next === null
-      ? null
-      : await estimate(cluster, ceph, { moves: [], domain: planned.next.to }, call);
-  return {
-    ...{ state, current: planned.current, next: planned.next, reasons: planned.reasons, moved },
-    pools: planned.next?.pools ?? [],
-  };
-}
-
-function report(cluster: MemberContext, spec: DomainSpec, planned: Planned): FailureDomainReport {
-  const { current, state, next, moved, pools, reasons } = planned;
-  return {
-    current,
-    defaultRule: state?.defaultRule ?? null,
-    wish: spec.level,
-    next:
-      next === null || moved === null
-        ? null
-        : ({ ...next, pools, moved } as NonNullable<FailureDomainReport["next"]>),
-    allowedBytes: allowed(cluster),
-    reasons: [...reasons],
-  };
+  const step = next && { ...next, moved: await estimate(cluster, { moves: [], domain: next.to }, call) };
+  return { current, defaultRule, ...asked, next: step, reasons };
 }
 
 /** What is to move when a host goes to a zone, with whatever else is due. */
 async function zoneMoves(
   cluster: MemberContext,
-  ceph: CephCommands,
   { handle, zone }: { readonly handle: string; readonly zone: string | null },
   call: CallOptions,
 ): Promise<MovedData> {
-  const tree = await ceph.osdTree(call);
+  const tree = await cluster.deps.cephNode.commands?.osdTree(call);
+  if (tree === undefined) return nothing;
   const zones = new Map(namedMembers(cluster).map((member) => [member.handle, zoneOf(cluster, member.id)]));
   zones.set(handle, zone);
   const { moves } = planTopology(
     { buckets: tree.buckets, zones, formerHosts: new Set(), stableMs: Number.POSITIVE_INFINITY },
     0,
   );
-  return moves.length === 0 ? nothing : estimate(cluster, ceph, { moves, domain: null }, call);
+  return moves.length === 0 ? nothing : estimate(cluster, { moves, domain: null }, call);
 }
 
-function estimate(
-  cluster: MemberContext,
-  ceph: CephCommands,
-  change: CrushChange,
-  call: CallOptions,
-): Promise<MovedData> {
+function estimate(cluster: MemberContext, change: CrushChange, call: CallOptions): Promise<MovedData> {
+  const ceph = commandsOf(cluster);
   return estimateMoves({ ceph, run: runProgram, folder: cluster.deps.cephNode.deps.paths.run }, change, call);
 }
 
@@ -209,10 +178,6 @@ function agree(cluster: MemberContext, moved: MovedData, consent: boolean): void
 function allowed(cluster: MemberContext): number {
   const consent = cluster.document.view().settings[crushSettings.consent];
   return allowedBytes(crushOptions.freeMoveBytes, consent, cluster.deps.now());
-}
-
-function specOf(cluster: MemberContext): DomainSpec {
-  return parseDomainSpec(cluster.document.view().settings[crushSettings.spec]);
 }
 
 function zoneOf(cluster: MemberContext, peer: PeerId): string | null {
