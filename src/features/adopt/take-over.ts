@@ -89,7 +89,7 @@ export const takeOverJob = defineJob({
     const { journal } = cluster;
     if (!journal.entries().some(({ kind }) => kind === kinds.takeOver) && isGuest(journal.entries())) {
       // A daemon may be on its way back.
-      await untilTurn(daemon, tools);
+      await untilTurn(tools);
       const seen = await inspect(cluster, signal);
       if (seen.obstacles.length > 0) throw new MicrocephError("CEPH_NOT_OURS", seen.obstacles.join("; "));
       const { holder } = cluster.quorum.report();

@@ -3,12 +3,12 @@ import { unlessGuest } from "../../control/origin.ts";
 import { rekeyExecutor } from "../../control/rekey.ts";
 import type { Decisions } from "../../node/member/member-context.ts";
 import { removeKind } from "../../state/journal/members.ts";
-import { Departures } from "./departures.ts";
+import { departuresOf } from "./departures.ts";
 import { revocationPlanner } from "./revocation-planner.ts";
 
 /** Members that leave are removed, and the keys that they knew replaced. */
 export const memberDecisions: Decisions = (member, holder) => {
-  const { planner, executor } = new Departures(member, holder);
+  const { planner, executor } = departuresOf(member, holder);
   return {
     planners: { departures: planner, revocations: unlessGuest(member.journal, revocationPlanner(member)) },
     executors: (deps, { ceph }) => ({

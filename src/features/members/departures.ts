@@ -18,7 +18,7 @@ import { osdHosts } from "../../node/member/cluster-report.ts";
 import { withdrawInvitations } from "../../node/member/invitations.ts";
 import type { HolderContext, MemberContext } from "../../node/member/member-context.ts";
 import { callOffRemoval, returnedMembers } from "../../node/member/returned-members.ts";
-import type { ClusterDocument } from "../../state/document/cluster-document.ts";
+import type { ClusterDocument, OsdRemoval } from "../../state/document/cluster-document.ts";
 import { removeKind } from "../../state/journal/members.ts";
 
 const removeBody = z.object({
@@ -32,34 +32,26 @@ export interface DepartureDeps extends Pick<HolderContext, "etcd" | "key" | "exp
 }
 
 /** An OSD of a member that leaves, and how it is to go. */
-interface GoingOsd {
-  readonly osd: number;
-  readonly uuid: string;
-  readonly mode: "drain" | "fewer-copies";
-}
+type GoingOsd = Pick<OsdRemoval, "osd" | "mode"> & { readonly uuid: string };
 
 /** Members that leave are forgotten once they carry nothing more; of those who are gone nothing is kept. */
-export class Departures {
-  readonly #runtime: MemberContext;
-  readonly #deps: DepartureDeps;
+export function departuresOf(
+  member: MemberContext,
+  deps: DepartureDeps,
+): { planner: Planner; executor: Executor } {
+  const { document, journal, self } = member;
 
-  constructor(runtime: MemberContext, deps: DepartureDeps) {
-    this.#runtime = runtime;
-    this.#deps = deps;
-  }
-
-  readonly planner: Planner = async (signal) => {
-    const { document, journal } = this.#runtime;
+  const planner: Planner = async (signal) => {
     const view = document.view();
     for (const peer of journal.tombstones().keys()) {
       if (isSpokenOf(view, peer) && !journal.members().has(peer)) document.forget(peer);
     }
-    withdrawInvitations(this.#runtime, (author) => journal.tombstones().has(author));
-    if (!this.#deps.members().some(({ leaving }) => leaving !== null)) return [];
+    withdrawInvitations(member, (author) => journal.tombstones().has(author));
+    if (!deps.members().some(({ leaving }) => leaving !== null)) return [];
     // Seen from here only while decisions are made: whoever declared it dead may not look any more.
-    for (const peer of returnedMembers(this.#runtime)) callOffRemoval(this.#runtime, peer);
-    const { ready, reasons, osds } = await this.#plan({ deadlineMs: this.#deps.callMs(), signal });
-    this.#deps.explain("departures", reasons);
+    for (const peer of returnedMembers(member)) callOffRemoval(member, peer);
+    const { ready, reasons, osds } = await plan(signal);
+    deps.explain("departures", reasons);
     // In an adopted Ceph, OSDs below a member's name need not be the member's.
     for (const { uuid, osd, mode } of isGuest(journal.entries()) ? [] : osds) {
       if (view.removals[uuid] === undefined) document.setRemoval(uuid, { osd, mode });
@@ -73,29 +65,29 @@ export class Departures {
     }));
   };
 
-  readonly executor: Executor = async (entry, signal) => {
+  const executor: Executor = async (entry, signal) => {
     const { peer, handle, reason } = removeBody.parse(entry.body);
     // Between the plan and now it may have been called back, or have got a vote or a disk.
-    const { ready, reasons } = await this.#plan({ deadlineMs: this.#deps.callMs(), signal });
+    const { ready, reasons } = await plan(signal);
     if (!ready.some((one) => one.peer === peer)) {
       const why = reasons.find((text) => text.startsWith(`${handle} `)) ?? `${handle} stays`;
       return { state: "abandoned", reason: why, cancelAcknowledged: false };
     }
-    await this.#forgetDaemons(handle, signal);
+    await forgetDaemons(handle, signal);
     const { generation, revision } = entry.openedNumber;
-    const tombstone = signTombstone({ peer, handle, generation, decision: revision }, this.#deps.key());
+    const tombstone = signTombstone({ peer, handle, generation, decision: revision }, deps.key());
     const result = { tombstone: { ...tombstone } } as unknown as Json;
     return { state: "done", result, reason: `removed ${handle} from the cluster: ${reason ?? "it leaves"}` };
   };
 
-  async #plan(call: CallOptions): Promise<DeparturePlan & { osds: GoingOsd[] }> {
-    const { journal, deps, self } = this.#runtime;
-    const etcd = await this.#deps.etcd();
+  async function plan(signal: AbortSignal): Promise<DeparturePlan & { osds: GoingOsd[] }> {
+    const call = { deadlineMs: deps.callMs(), signal };
+    const etcd = await deps.etcd();
     const osds = new Map<string, number[]>();
     let monitors: readonly string[] | null = [];
     let uuids = new Map<number, string>();
     if (fsidOf(journal.entries()) !== null) {
-      const ceph = deps.cephNode.commands;
+      const ceph = member.deps.cephNode.commands;
       if (ceph === null) throw new MicrocephError("NOT_READY", "this node does not know Ceph yet");
       const [map, tree, dump] = await Promise.all([
         ceph.monMap(call),
@@ -107,32 +99,31 @@ export class Departures {
       for (const { id, host } of tree.osds)
         if (host !== null) osds.set(host, [...(osds.get(host) ?? []), id]);
     }
-    const members = this.#deps.members();
+    const members = deps.members();
     const leaving = members.filter(
       (one) => one.leaving === "moving" || (one.leaving === "dead" && !one.alive),
     );
-    const hosts = osdHosts(this.#runtime);
+    const hosts = osdHosts(member);
     // One that was adopted is below its former host until it has started where it is now.
     const isElsewhere = (uuid: string): boolean =>
       members.some((one) => one.leaving === null && one.peer === hosts.get(uuid));
     const going = leaving.flatMap(({ handle, leaving }) =>
       (osds.get(handle) ?? []).flatMap((osd): GoingOsd[] => {
         const uuid = uuids.get(osd);
-        if (uuid !== undefined && isElsewhere(uuid)) return [];
+        if (uuid === undefined || isElsewhere(uuid)) return [];
         // The copies of one that is dead are lost already: the others need only serve all.
-        const mode = leaving === "dead" ? "fewer-copies" : "drain";
-        return uuid === undefined ? [] : [{ osd, uuid, mode }];
+        return [{ osd, uuid, mode: leaving === "dead" ? "fewer-copies" : "drain" }];
       }),
     );
     return { ...planDepartures({ self, members, etcd, monitors, osds }), osds: going };
   }
 
   /** Keys of the daemons that it had; who comes back with one of them is a stranger to Ceph. */
-  async #forgetDaemons(handle: Handle, signal: AbortSignal): Promise<void> {
-    const ceph = this.#runtime.deps.cephNode.commands;
+  async function forgetDaemons(handle: Handle, signal: AbortSignal): Promise<void> {
+    const ceph = member.deps.cephNode.commands;
     if (ceph === null) return;
-    const call = (): CallOptions => ({ deadlineMs: this.#deps.callMs(), signal });
-    const entries = this.#runtime.journal.entries();
+    const call = (): CallOptions => ({ deadlineMs: deps.callMs(), signal });
+    const entries = journal.entries();
     const placed = placedDaemons(entries).filter((one) => one.handle === handle);
     const isOurs = (type: string): boolean => !isGuest(entries) || placed.some((one) => one.type === type);
     // A manager or metadata server that stops to answer is replaced at once, not after its grace time.
@@ -144,6 +135,8 @@ export class Departures {
       if (nfs !== null) await ceph.authRemove(`client.${nfsUser(nfs)}`, call());
     }
   }
+
+  return { planner, executor };
 }
 
 function isSpokenOf(view: ClusterDocument, peer: PeerId): boolean {

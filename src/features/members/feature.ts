@@ -45,16 +45,9 @@ export const feature: Feature<typeof clusterEndpoints> = {
         }),
       );
     },
-    issueToken: ({ name, expire_after }, { cluster, daemon }) => {
-      const issued = issueToken(cluster, { name, seconds: expire_after, now: daemon.now() });
-      return { name: issued.name, token: issued.token, expires_at: issued.expiresAt };
-    },
-    tokens: (_, { cluster }) =>
-      listTokens(cluster.document).map(({ name, expiresAt, usedBy }) => ({
-        name,
-        expires_at: expiresAt,
-        used_by: usedBy,
-      })),
+    issueToken: ({ name, expire_after }, { cluster, daemon }) =>
+      issueToken(cluster, { name, seconds: expire_after, now: daemon.now() }),
+    tokens: (_, { cluster }) => listTokens(cluster.document),
     revokeToken: ({ name }, { cluster, daemon }) => {
       revokeToken(cluster, name, daemon.now());
       return { name };
@@ -71,10 +64,10 @@ export const feature: Feature<typeof clusterEndpoints> = {
       refuse((await planRemoval(daemon, asked, signal)).refused);
       return start(removeMemberJob, asked);
     },
-    cancelRemoval: ({ node }, { daemon, signal }) => cancelRemoval(daemon, node, signal),
+    cancelRemoval: ({ node }, { cluster, signal }) => cancelRemoval(cluster, node, signal),
     renameMember,
-    migrate: (request, { daemon, start }) => {
-      checkMigration(daemon, request);
+    migrate: (request, { cluster, start }) => {
+      checkMigration(cluster, request);
       return start(migrateJob, request);
     },
   },

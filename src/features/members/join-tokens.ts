@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { z } from "zod";
+import type { ReplyOf } from "../../api/contract/endpoint.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { hostPort } from "../../ids/host-port.ts";
 import { type ClusterId, isClusterId, type PeerId } from "../../ids/ids.ts";
@@ -12,6 +13,7 @@ import { openTokens } from "../../node/member/token-use.ts";
 import { nodeSigner } from "../../node/node-signature.ts";
 import { parsePeer } from "../../node/static-peers.ts";
 import type { DocumentStore } from "../../state/document/document-store.ts";
+import type { clusterEndpoints, ShownTokenReply } from "./contract.ts";
 
 /** Most bytes of a token as text. */
 export const maxTokenLength = 2048;
@@ -29,20 +31,6 @@ const contentSchema = z.object({
   proved: z.literal(true).optional(),
 });
 export type TokenContent = z.infer<typeof contentSchema>;
-
-export interface IssuedToken {
-  readonly name: string;
-  readonly token: string;
-  /** RFC 3339. */
-  readonly expiresAt: string;
-}
-
-/** A token as its operator sees it: its secret is only with whom it was given to. */
-export interface ShownToken {
-  readonly name: string;
-  readonly expiresAt: string;
-  readonly usedBy: PeerId | null;
-}
 
 /** Throws USAGE: not a token of ours, or damaged. */
 export function readToken(text: string): TokenContent {
@@ -69,7 +57,12 @@ export function writeToken(content: TokenContent): string {
 export function issueToken(
   cluster: MemberContext,
   { name, seconds, now }: { readonly name: string; readonly seconds: number; readonly now: number },
-): IssuedToken {
+): ReplyOf<typeof clusterEndpoints.issueToken> {
+  const issued = (secret: string, expires_at: string) => {
+    const { id } = cluster.options.cluster;
+    const at = lobbiesOf(cluster);
+    return { name, token: writeToken({ v: 1, cluster: id, name, secret, proved: true, at }), expires_at };
+  };
   const member = namedMembers(cluster).find((one) => one.name === name || one.handle === name);
   if (member?.alive === false) {
     const text = `a member that is away is called ${name}: microceph cluster remove ${shellWord(name)} --dead makes room for another`;
@@ -78,7 +71,7 @@ export function issueToken(
   for (const [id, { expiresAt }] of openTokens(cluster.document, name, now)) {
     const secret = secretOf(cluster, name, expiresAt);
     if (tokenIdOf(secret) !== id) continue;
-    if (Date.parse(expiresAt) - now >= (seconds * 1000) / 2) return issued(cluster, name, secret, expiresAt);
+    if (Date.parse(expiresAt) - now >= (seconds * 1000) / 2) return issued(secret, expiresAt);
     cluster.document.setToken(id, null);
   }
   forgetOld(cluster.document, now);
@@ -88,7 +81,7 @@ export function issueToken(
     const remembered = { hash: hashOfToken(secret), key: tokenPublicKey(secret) };
     cluster.document.setToken(tokenIdOf(secret), { name, ...remembered, expiresAt, used: null });
   }
-  return issued(cluster, name, secret, expiresAt);
+  return issued(secret, expiresAt);
 }
 
 /** Only the member that makes a token can make it again: its secret is a signature with the node's own key. */
@@ -96,12 +89,6 @@ function secretOf({ options }: MemberContext, name: string, expiresAt: string): 
   const text = `microceph\0join-token\0${options.cluster.id}\0${name}\0${expiresAt}`;
   const signature = nodeSigner(options.identity)(Buffer.from(text));
   return createHash("sha256").update(signature).digest().subarray(0, 24).toString("base64url");
-}
-
-function issued(cluster: MemberContext, name: string, secret: string, expiresAt: string): IssuedToken {
-  const { id } = cluster.options.cluster;
-  const at = lobbiesOf(cluster);
-  return { name, token: writeToken({ v: 1, cluster: id, name, secret, proved: true, at }), expiresAt };
 }
 
 /** Milliseconds for which a token is listed after its end. */
@@ -131,10 +118,10 @@ function lobbiesOf(cluster: MemberContext): string[] {
 }
 
 /** Those that may still be used, and those that were. */
-export function listTokens(document: Pick<DocumentStore, "view">): ShownToken[] {
+export function listTokens(document: Pick<DocumentStore, "view">): ShownTokenReply[] {
   return Object.values(document.view().tokens)
     .flatMap(([token]) => (token === undefined ? [] : [token]))
-    .map(({ name, expiresAt, used }) => ({ name, expiresAt, usedBy: used?.peer ?? null }))
+    .map(({ name, expiresAt, used }) => ({ name, expires_at: expiresAt, used_by: used?.peer ?? null }))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 

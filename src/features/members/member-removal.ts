@@ -49,11 +49,6 @@ const callMs = 60_000;
 const planMs = 1_500;
 const lowerHint = "lower the pools' size first, or add disks elsewhere";
 
-/** Of a node that was installed anew its former self is meant by `--dead` and `--force`. */
-function spokenOf({ dead, force }: Pick<RemovalRequest, "dead" | "force">): "alive" | "dead" {
-  return dead || force ? "dead" : "alive";
-}
-
 /**
  * What the removal of a member would do, and what the others' disks say against it; changes nothing. Throws what refuses
  * it by what is known here.
@@ -63,10 +58,10 @@ export async function planRemoval(
   request: RemovalRequest,
   signal: AbortSignal,
 ): Promise<RemovalPlan> {
-  const plan = outline(daemon, request);
+  const cluster = runtimeOf(daemon);
+  const plan = outline(cluster, request);
   const { osds, name, dead, steps } = plan;
   if (dead || osds.length === 0) return plan;
-  const cluster = runtimeOf(daemon);
   const call = { deadlineMs: planMs, signal };
   const leavers = { osds, name, how: lowerHint };
   try {
@@ -80,12 +75,8 @@ export async function planRemoval(
 }
 
 /** From what is known here. Throws what refuses it. */
-function outline(
-  daemon: NodeContext,
-  request: Pick<RemovalRequest, "node" | "dead" | "force" | "revoke">,
-): RemovalPlan {
-  const cluster = runtimeOf(daemon);
-  const { id, handle, name } = memberNamed(cluster, request.node, spokenOf(request));
+function outline(cluster: MemberContext, request: RemovalRequest): RemovalPlan {
+  const { id, handle, name } = memberNamed(cluster, request.node, request.dead || request.force);
   const { journal, document } = cluster;
   const leaving = leavingNow(cluster);
   const staying = [...journal.members().keys()].filter((peer) => peer !== id && leaving(peer) === null);
@@ -110,22 +101,13 @@ function outline(
   const services = document.view().nodes[id]?.services ?? [];
   const osds = osdsOf(cluster, id).map(({ osd }) => osd);
   const steps = [
-    ...(cluster.quorum.report().ok
-      ? []
-      : [
-          "nothing of this is done before most voters are there again: `microceph cluster recover` goes on without those that are lost",
-        ]),
-    ...(services.includes("mon")
-      ? ["its monitor leaves the monitor map, another host's takes its place if one is needed"]
-      : []),
-    ...(cluster.voters().includes(id)
-      ? ["its vote is taken away, another member gets one if one is needed"]
-      : []),
-    ...(osds.length > 0
-      ? [
-          `the data of ${osds.map((osd) => `osd.${osd}`).join(", ")} moves to other disks, then the disks are emptied`,
-        ]
-      : []),
+    !cluster.quorum.report().ok &&
+      "nothing of this is done before most voters are there again: `microceph cluster recover` goes on without those that are lost",
+    services.includes("mon") &&
+      "its monitor leaves the monitor map, another host's takes its place if one is needed",
+    cluster.voters().includes(id) && "its vote is taken away, another member gets one if one is needed",
+    osds.length > 0 &&
+      `the data of ${osds.map((osd) => `osd.${osd}`).join(", ")} moves to other disks, then the disks are emptied`,
     ...["mgr", "mds"]
       .filter((type) => services.includes(type))
       .map((type) => `its ${type} is replaced by another host's`),
@@ -138,7 +120,7 @@ function outline(
           "open join tokens and approvals are withdrawn",
         ]
       : []),
-  ];
+  ].filter((step) => step !== false);
   const away = namedMembers(cluster).filter((one) => staying.includes(one.id) && !one.alive);
   const left = tolerance(staying.length, seats, away.map((one) => one.name).sort());
   return { name, handle, dead, osds, steps, left };
@@ -167,9 +149,9 @@ export const removeMemberJob = defineJob({
     const { daemon } = tools;
     let target = memorySchema.safeParse(tools.memory).data;
     if (target === undefined) {
-      const { dead, osds } = outline(daemon, asked);
       const cluster = runtimeOf(daemon);
-      const { id, name } = memberNamed(cluster, asked.node, spokenOf(asked));
+      const { dead, osds } = outline(cluster, asked);
+      const { id, name, handle } = memberNamed(cluster, asked.node, asked.dead || asked.force);
       // Of one that is dead the copies are lost already: what is asked of the others is only that they serve all.
       let mode: "drain" | "fewer-copies" = dead ? "fewer-copies" : "drain";
       if (!dead && osds.length > 0) {
@@ -177,7 +159,6 @@ export const removeMemberJob = defineJob({
         const call = { deadlineMs: callMs, signal: tools.signal };
         mode = await checkSpare(cluster, commandsOf(cluster), { osds, name, how: lowerHint }, asked, call);
       }
-      const { handle } = namedMembers(cluster).find((one) => one.id === id) ?? { handle: "" };
       target = {
         ...{ peer: id, name, leaving: dead ? "dead" : "moving", osds: mode, wished: false },
         ...{ revoke: asked.revoke, handle },
@@ -209,11 +190,11 @@ export const removeMemberJob = defineJob({
       if (cluster !== null) {
         if (cluster.journal.tombstones().has(peer) && !cluster.journal.members().has(peer)) break;
         if (returnedMembers(cluster).includes(peer)) {
-          await cancelRemoval(daemon, peer, tools.signal);
+          await cancelRemoval(cluster, peer, tools.signal);
           throw new MicrocephError("MEMBER_ALIVE", `${name} is back: nothing more of it is removed`);
         }
         const isCancelled = tools.isCancelled?.();
-        if (isCancelled) await cancelRemoval(daemon, peer, tools.signal);
+        if (isCancelled) await cancelRemoval(cluster, peer, tools.signal);
         if (isCancelled || leavingNow(cluster)(peer) === null) {
           throw new MicrocephError("CANCELLED", `the removal of ${name} was called off`);
         }
@@ -224,7 +205,7 @@ export const removeMemberJob = defineJob({
     }
     const left =
       target.revoke && daemon.membership.lifecycle.state !== "removed"
-        ? await revoke(daemon, { peer, handle: target.handle }, tools)
+        ? await revoke(peer, target.handle, tools)
         : [];
     return { name, id: peer, ...(target.revoke ? { left } : {}) };
   },
@@ -243,11 +224,10 @@ async function bind(cluster: MemberContext, asked: Judgement, signal: AbortSigna
 
 /** Take the request back that a member leaves; what has moved stays where it is. */
 export async function cancelRemoval(
-  daemon: NodeContext,
+  cluster: MemberContext,
   node: string,
   signal: AbortSignal,
 ): Promise<RemovalReply> {
-  const cluster = runtimeOf(daemon);
   const { id, name, handle } = memberNamed(cluster, node);
   if (expelledBy(cluster.journal.entries()).has(id))
     await judge(cluster, { peer: id, leaving: null }, signal);
@@ -256,13 +236,10 @@ export async function cancelRemoval(
   return { name, id };
 }
 
-function memberNamed(
-  cluster: MemberContext,
-  text: string,
-  spokenOf: "alive" | "dead" = "alive",
-): NamedMember {
+/** Of a node that was installed anew its former self is meant by `--dead` and `--force`. */
+function memberNamed(cluster: MemberContext, text: string, isFormer = false): NamedMember {
   try {
-    return resolveNode(text, namedMembers(cluster), spokenOf);
+    return resolveNode(text, namedMembers(cluster), isFormer ? "dead" : "alive");
   } catch (error) {
     if (!isMicrocephError(error, "NOT_FOUND")) throw error;
     // By these words the charm knows that a unit is gone already.

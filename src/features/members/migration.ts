@@ -11,9 +11,7 @@ import { requireElectable } from "../../node/member/electorate.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { leavingNow } from "../../node/member/member-labels.ts";
 import { daemonLimit } from "../../node/member/voter-control.ts";
-import type { NodeContext } from "../../node/node-context.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
-import { runtimeOf } from "../../node/runtime-of.ts";
 import { type MigrationReply, migrationRequest } from "./contract.ts";
 
 /** Milliseconds that a migration has; after them its request is taken back. */
@@ -34,13 +32,11 @@ const memorySchema = z.object({
 type Part = (typeof parts)[number];
 
 /** Throws NOT_FOUND, AMBIGUOUS_NODE, USAGE, MEMBER_DEAD, NOTHING_TO_MOVE, WISH_CONFLICT. */
-export function checkMigration(daemon: NodeContext, asked: Shape<typeof migrationRequest>): void {
-  const cluster = runtimeOf(daemon);
+export function checkMigration(cluster: MemberContext, asked: Shape<typeof migrationRequest>): void {
   const [from, to] = both(cluster, asked);
   if (from.id === to.id) throw new MicrocephError("USAGE", "source and destination are the same member");
   const leaving = leavingNow(cluster);
-  for (const member of [from, to]) {
-    const { id, name } = member;
+  for (const { id, name } of [from, to]) {
     if (leaving(id) !== null) {
       throw new MicrocephError(
         "USAGE",
@@ -68,13 +64,9 @@ export function checkMigration(daemon: NodeContext, asked: Shape<typeof migratio
 function refuseAgainstRequest(cluster: MemberContext, part: Part, from: NamedMember, to: NamedMember): void {
   const daemon = part === "voter" ? "mon" : part;
   const { targets, off } = countedSpec(daemon, cluster.document.view().services);
-  const told = off.includes(to.id)
-    ? { node: to.name, verb: "disable", contrary: "enable" }
-    : targets.includes(from.id)
-      ? { node: from.name, verb: "enable", contrary: "disable" }
-      : null;
-  if (told === null) return;
-  const { node, verb, contrary } = told;
+  const isOff = off.includes(to.id);
+  if (!isOff && !targets.includes(from.id)) return;
+  const [node, verb, contrary] = isOff ? [to.name, "disable", "enable"] : [from.name, "enable", "disable"];
   throw new MicrocephError(
     "WISH_CONFLICT",
     `\`${verb} ${daemon}\` was said of ${node}: take that back first, by microceph ${contrary} ${daemon} --target ${node}`,

@@ -2,11 +2,9 @@ import { placedDaemons } from "../../control/placed-daemons.ts";
 import { rekeyedFor, revokePrefix } from "../../control/rekey.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
-import type { JobTools } from "../../node/jobs.ts";
+import type { NodeWork } from "../../node/define-job.ts";
 import { namedMembers, osdsOf } from "../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
 import { finishOn } from "../../node/member-job.ts";
-import type { NodeContext } from "../../node/node-context.ts";
 import { runtimeOf } from "../../node/runtime-of.ts";
 
 const rekeyMs = 900_000;
@@ -20,46 +18,9 @@ export const revokeSetting = (handle: string): string => `${revokePrefix}${handl
  * and of encrypted OSDs, each by its own node: as Ceph's administrator any member could read them. @returns what could
  * not be replaced; all others are for `cluster rotate-keys`
  */
-export async function revoke(
-  daemon: NodeContext,
-  gone: { readonly peer: PeerId; readonly handle: string },
-  tools: JobTools,
-): Promise<string[]> {
-  const { peer, handle } = gone;
-  const cluster = runtimeOf(daemon);
-  await replaceOwnKeys(daemon, { setting: revokeSetting(handle), peer }, 95, tools);
-  return ownKeys(cluster, tools);
-}
-
-/**
- * `client.admin` and `mon.` get other keys, once for this peer. Throws DEADLINE_EXCEEDED; then it goes on by itself.
- */
-export async function replaceOwnKeys(
-  daemon: NodeContext,
-  spec: { readonly setting: string; readonly peer: PeerId },
-  percent: number,
-  tools: JobTools,
-): Promise<void> {
-  const cluster = runtimeOf(daemon);
-  const end = performance.now() + rekeyMs;
-  const isDone = (): boolean => rekeyedFor(cluster.journal.entries(), "done").has(spec.peer);
-  if (!isDone()) {
-    cluster.document.setSetting(spec.setting, spec.peer);
-    cluster.wake("revocation");
-  }
-  while (!isDone()) {
-    if (performance.now() > end) {
-      throw new MicrocephError(
-        "DEADLINE_EXCEEDED",
-        "client.admin and mon. have not got other keys yet; it goes on",
-      );
-    }
-    tools.report(percent, "client.admin and mon. get other keys");
-    await daemon.events.next(tools.signal, 1_000);
-  }
-}
-
-async function ownKeys(cluster: MemberContext, tools: JobTools): Promise<string[]> {
+export async function revoke(peer: PeerId, formerHandle: string, tools: NodeWork): Promise<string[]> {
+  const cluster = runtimeOf(tools.daemon);
+  await replaceOwnKeys({ setting: revokeSetting(formerHandle), peer }, 95, tools);
   const left: string[] = [];
   const gateways = placedDaemons(cluster.journal.entries()).filter(({ type }) => type === "rgw");
   for (const { id, name, handle } of namedMembers(cluster)) {
@@ -81,4 +42,31 @@ async function ownKeys(cluster: MemberContext, tools: JobTools): Promise<string[
     }
   }
   return left;
+}
+
+/**
+ * `client.admin` and `mon.` get other keys, once for this peer. Throws DEADLINE_EXCEEDED; then it goes on by itself.
+ */
+export async function replaceOwnKeys(
+  spec: { readonly setting: string; readonly peer: PeerId },
+  percent: number,
+  tools: NodeWork,
+): Promise<void> {
+  const cluster = runtimeOf(tools.daemon);
+  const end = performance.now() + rekeyMs;
+  const isDone = (): boolean => rekeyedFor(cluster.journal.entries(), "done").has(spec.peer);
+  if (!isDone()) {
+    cluster.document.setSetting(spec.setting, spec.peer);
+    cluster.wake("revocation");
+  }
+  while (!isDone()) {
+    if (performance.now() > end) {
+      throw new MicrocephError(
+        "DEADLINE_EXCEEDED",
+        "client.admin and mon. have not got other keys yet; it goes on",
+      );
+    }
+    tools.report(percent, "client.admin and mon. get other keys");
+    await tools.daemon.events.next(tools.signal, 1_000);
+  }
 }

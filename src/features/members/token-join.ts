@@ -1,9 +1,9 @@
 import { z } from "zod";
+import type { Shape } from "../../api/contract/shape.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { chooseAddress } from "../../node/chosen-address.ts";
 import { defineJob, type NodeWork } from "../../node/define-job.ts";
 import { assertOwnAddress, interfaceFacts } from "../../node/interface-facts.ts";
-import type { JobTools } from "../../node/jobs.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { NodeContext } from "../../node/node-context.ts";
@@ -12,11 +12,7 @@ import { checkFresh } from "./bootstrap.ts";
 import { tokenJoinRequest } from "./contract.ts";
 import { lobbiesIn, readToken, type TokenContent } from "./join-tokens.ts";
 
-interface TokenJoin {
-  readonly token: string;
-  readonly microcephIp?: string | undefined;
-  readonly availabilityZone?: string | undefined;
-}
+type TokenJoin = Shape<typeof tokenJoinRequest>;
 
 /** Addresses that this job has added: of those that an operator added it takes none away. */
 const memorySchema = z.object({ added: z.array(z.object({ address: z.string(), port: z.int() })) });
@@ -77,7 +73,7 @@ async function joinByToken(
     membership.refreshStaticPeers();
     membership.join(content.cluster);
     try {
-      await shown(daemon, content, lobbies, tools);
+      await shown(content, lobbies, tools);
     } catch (error) {
       // It is as if nobody had asked: neither bound to that cluster nor looking for it.
       if (isMicrocephError(error, "TOKEN_REFUSED")) {
@@ -88,15 +84,12 @@ async function joinByToken(
       throw error;
     }
   }
-  for (;;) {
-    const { lifecycle } = membership;
-    if (lifecycle.state === "member" && daemon.cluster !== null) break;
+  while (membership.lifecycle.state !== "member" || daemon.cluster === null) {
     tools.report(60, "a member takes this node in");
     await daemon.events.next(tools.signal, 1_000);
   }
   forget();
   const { cluster } = daemon;
-  if (cluster === null) throw new MicrocephError("INTERNAL", "the member did not start");
   if (cluster.options.cluster.id !== content.cluster) {
     throw new MicrocephError("ALREADY_INITIALIZED", "this node has joined another cluster meanwhile");
   }
@@ -110,22 +103,12 @@ async function joinByToken(
 }
 
 /** Until a member honours it. Throws TOKEN_REFUSED. */
-async function shown(
-  daemon: NodeContext,
-  { cluster, secret, proved }: ReturnType<typeof readToken>,
-  lobbies: readonly { readonly address: string; readonly port: number }[],
-  tools: JobTools,
-): Promise<void> {
+async function shown(token: TokenContent, lobbies: readonly StaticPeer[], tools: NodeWork): Promise<void> {
+  const { cluster, secret, proved = false } = token;
+  const { daemon, signal } = tools;
   let refusedSince: number | null = null;
   for (;;) {
-    const showing = {
-      lobbies,
-      cluster,
-      secret,
-      proved: proved === true,
-      at: daemon.now(),
-      signal: tools.signal,
-    };
+    const showing = { lobbies, cluster, secret, proved, at: daemon.now(), signal };
     const outcome = await daemon.membership.showToken(showing);
     if (outcome === "honoured") return;
     if (outcome === "closed") {
@@ -148,6 +131,6 @@ async function shown(
         `no member that can honour it answers at ${lobbies.map(({ address }) => address).join(", ")}`,
       );
     }
-    await daemon.events.next(tools.signal, 1_000);
+    await daemon.events.next(signal, 1_000);
   }
 }

@@ -3,7 +3,7 @@ import { isMicrocephError, type MicrocephError } from "../../errors/microceph-er
 import type { MemberWork } from "../../node/define-job.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { untilTurn } from "../upgrade/restart-turn.ts";
-import { Rolling } from "../upgrade/rolling-restart.ts";
+import { rollingOf } from "../upgrade/rolling-restart.ts";
 import { refusal } from "./folders.ts";
 import { type Mover, requireGuest } from "./plan.ts";
 
@@ -15,7 +15,7 @@ const needed = (why: string): MicrocephError => refusal(`${why}; --bypass-safety
  */
 export async function untilSpare(mover: Mover, tools: MemberWork): Promise<void> {
   if (mover.type !== "mon" && mover.type !== "osd") return;
-  await untilTurn(tools.daemon, tools);
+  await untilTurn(tools);
   await (mover.type === "mon" ? requireQuorumWithout(mover, tools) : untilServedWithout(mover, tools));
   requireGuest(tools.cluster);
 }
@@ -36,7 +36,9 @@ async function untilServedWithout({ id, name }: Mover, tools: MemberWork): Promi
   const { cluster, signal } = tools;
   const { osds } = await commandsOf(cluster).osdDump({ signal });
   if (!osds.some((osd) => osd.up && String(osd.id) === id)) return;
-  await new Rolling(tools, false, []).calm(10, `${name} stops`, Number(id)).catch((error: unknown) => {
-    throw isMicrocephError(error, "UPGRADE_BLOCKED") ? needed(error.message) : error;
-  });
+  await rollingOf(tools, false, [])
+    .calm(10, `${name} stops`, Number(id))
+    .catch((error: unknown) => {
+      throw isMicrocephError(error, "UPGRADE_BLOCKED") ? needed(error.message) : error;
+    });
 }

@@ -25,14 +25,14 @@ export const feature: Feature<typeof upgradeEndpoints> = {
       return { ceph, etcd, product: productVersion, nfs, missing_packages: missingPackages() };
     },
     planUpgrade,
-    upgrade: async (request, { daemon, signal, start }) => {
-      await checkUpgrade(daemon, signal);
-      return start(upgradeJob, request);
+    upgrade: async (request, call) => {
+      await checkUpgrade(call);
+      return call.start(upgradeJob, request);
     },
     restartInTurn: (request, { start }) => start(restartInTurnJob, request),
-    rotateKeys: async (request, { daemon, signal, start }) => {
-      await checkUpgrade(daemon, signal);
-      return start(rotationJob, request);
+    rotateKeys: async (request, call) => {
+      await checkUpgrade(call);
+      return call.start(rotationJob, request);
     },
     rekeyService: ({ service }, call) => startRestart(service, true, call),
     restartService: ({ service }, call) => startRestart(service, false, call),

@@ -1,48 +1,42 @@
 import { randomBytes } from "node:crypto";
-import { type Ciphers, ciphersOf, keyHolders } from "../../ceph/command/ciphers.ts";
-import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
-import { type KeyFacts, nextKeyStep, olderClients, olderKind } from "../../ceph/plan/key-renewal.ts";
+import type { Shape } from "../../api/contract/shape.ts";
+import { ciphersOf, keyHolders } from "../../ceph/command/ciphers.ts";
+import type { CallOptions } from "../../ceph/command/commands.ts";
+import { nextKeyStep, olderClients, olderKind } from "../../ceph/plan/key-renewal.ts";
 import { nobody, renewSetting } from "../../control/rekey.ts";
 import { renewEntity } from "../../control/renew-key.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { isPeerId } from "../../ids/ids.ts";
 import type { CephWork } from "../../node/define-job.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
-import type { NodeContext } from "../../node/node-context.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { replaceOwnKeys } from "../members/revocation.ts";
-import { type PlacedKey, placedKeys } from "../services/placed-keys.ts";
-import type { Rolling } from "./rolling-restart.ts";
+import { placedKeys } from "../services/placed-keys.ts";
+import type { UpgradeReply, upgradeRequest } from "./contract.ts";
+import { rollingOf } from "./rolling-restart.ts";
 
 const callMs = 30_000;
 const ticketsMs = 60_000;
 /** Ceph's check that tickets are sealed with a key of the older kind. */
 const olderTickets = "AUTH_INSECURE_ROTATING_SERVICE_KEY_TYPE";
 
-interface Renewal {
-  /** Who got another key. */
-  readonly renewed: readonly string[];
-  /** Clients outside the cluster that have an older one still. */
-  readonly clients: readonly string[];
-}
-
 /**
  * Give everybody a key of the newer kind, one after the other, and in the end let the monitors take no others. Each step
  * follows from what Ceph says then: interrupted anywhere, the next run goes on.
  */
 export async function renewKeys(
+  { force, shut_out: shutOut }: Shape<typeof upgradeRequest>,
   tools: CephWork,
-  rolling: Rolling,
-  shutOut: boolean,
   warnings: string[],
-): Promise<Renewal> {
-  const { ceph, cluster, daemon } = tools;
+): Promise<Pick<UpgradeReply, "renewed" | "older_clients">> {
+  const { ceph, cluster } = tools;
+  const rolling = rollingOf(tools, force, warnings);
   const call: CallOptions = { deadlineMs: callMs, signal: tools.signal };
   const renewed: string[] = [];
   const percent = 99;
   for (;;) {
-    const { facts, holders } = await look(cluster, ceph, shutOut, call);
-    const step = nextKeyStep(facts);
+    const facts = await look(cluster, call);
+    const step = nextKeyStep({ ...facts, shutOut });
     if (step.act !== "stop" && step.act !== "set" && step.act !== "tickets") {
       const entity = step.act === "own" ? "client.admin" : step.entity;
       if (renewed.includes(entity)) {
@@ -59,10 +53,9 @@ export async function renewKeys(
         await ceph.run(["mon", "set", step.name, step.value], call);
         break;
       case "daemon": {
-        const holder = holders.find(({ entity }) => entity === step.entity);
+        const holder = facts.daemons.find(({ entity }) => entity === step.entity);
         if (holder === undefined) throw new MicrocephError("INTERNAL", `nobody has ${step.entity}`);
-        await rolling.calm(percent, step.entity, holder.type === "osd" ? Number(holder.id) : null);
-        await rolling.restart(percent, holder, { rekey: true }).catch((error: unknown) => {
+        await rolling.restart(percent, holder, holder.entity).catch((error: unknown) => {
           if (!isMicrocephError(error, "NOT_FOUND")) throw error;
           throw new MicrocephError(
             "UPGRADE_BLOCKED",
@@ -77,15 +70,15 @@ export async function renewKeys(
         await renewEntity(ceph, step.entity, call);
         break;
       case "tickets":
-        await rolling.calm(percent, "tickets are sealed anew", null);
+        await rolling.calm(percent, "tickets are sealed anew");
         await ceph.run(["auth", "wipe-rotating-service-keys"], call);
-        await ticketsRenewed(daemon, ceph, tools.signal);
+        await ticketsRenewed(tools);
         break;
       case "own": {
-        await rolling.calm(percent, "client.admin and mon. get other keys", null);
+        await rolling.calm(percent, "client.admin and mon. get other keys");
         const desired = cluster.document.view().settings[renewSetting];
         const peer = isPeerId(desired) ? desired : nobody(randomBytes);
-        await replaceOwnKeys(daemon, { setting: renewSetting, peer }, percent, tools);
+        await replaceOwnKeys({ setting: renewSetting, peer }, percent, tools);
         break;
       }
       case "stop":
@@ -94,14 +87,14 @@ export async function renewKeys(
             `${step.away.join(", ")}: no host with it answers, so it keeps its key of the older kind, and Ceph accepts such keys until this is run again`,
           );
         }
-        if (renewed.length > 0) await rolling.calm(percent, "the end", null);
-        return { renewed, clients: step.clients };
+        if (renewed.length > 0) await rolling.calm(percent, "the end");
+        return { renewed, older_clients: step.clients };
     }
   }
 }
 
 /** Ceph's monitors look at their own health every few seconds only. */
-async function ticketsRenewed(daemon: NodeContext, ceph: CephCommands, signal: AbortSignal): Promise<void> {
+async function ticketsRenewed({ daemon, ceph, signal }: CephWork): Promise<void> {
   const end = performance.now() + ticketsMs;
   while (
     (await ceph.health({ deadlineMs: callMs, signal })).checks.some(({ code }) => code === olderTickets)
@@ -121,22 +114,16 @@ export async function olderKeys(
   cluster: MemberContext,
   signal: AbortSignal,
 ): Promise<{ readonly ours: number; readonly clients: string[] }> {
-  const call = { deadlineMs: callMs, signal };
-  const { facts } = await look(cluster, commandsOf(cluster), false, call);
+  const facts = await look(cluster, { deadlineMs: callMs, signal });
   const clients = olderClients(facts);
   return { ours: facts.older.length - clients.length, clients };
 }
 
-async function look(
-  cluster: MemberContext,
-  ceph: CephCommands,
-  shutOut: boolean,
-  call: CallOptions,
-): Promise<{ readonly facts: KeyFacts; readonly holders: readonly PlacedKey[] }> {
-  const ciphers: Ciphers | null = await ciphersOf(ceph, call);
+async function look(cluster: MemberContext, call: CallOptions) {
+  const ceph = commandsOf(cluster);
+  const ciphers = await ciphersOf(ceph, call);
   const [all, health] = await Promise.all([keyHolders(ceph, call), ceph.health(call)]);
-  const holders = placedKeys(cluster);
   const older = all.flatMap(({ entity, kind }) => (kind === olderKind ? [entity] : []));
   const tickets = health.checks.some(({ code }) => code === olderTickets);
-  return { facts: { ciphers, older, daemons: holders, olderTickets: tickets, shutOut }, holders };
+  return { ciphers, older, daemons: placedKeys(cluster), olderTickets: tickets };
 }

@@ -11,7 +11,7 @@ import { replaceOwnKeys } from "../members/revocation.ts";
 import { placedKeys } from "../services/placed-keys.ts";
 import { type RotationReply, rotationRequest } from "./contract.ts";
 import { rollingKinds, untilTurn } from "./restart-turn.ts";
-import { Rolling } from "./rolling-restart.ts";
+import { rollingOf } from "./rolling-restart.ts";
 
 const callMs = 30_000;
 
@@ -24,7 +24,7 @@ export const rotationJob = defineJob({
   request: rotationRequest,
   needs: "ceph",
   run: async ({ force }, tools): Promise<RotationReply> => {
-    const { ceph, cluster, daemon, signal } = tools;
+    const { ceph, cluster, signal } = tools;
     const memory: z.infer<typeof memorySchema> = memorySchema.safeParse(tools.memory).data ?? {
       peer: nobody(randomBytes),
       done: [],
@@ -32,8 +32,8 @@ export const rotationJob = defineJob({
     };
     const { done, warnings } = memory;
     tools.remember(memory);
-    await untilTurn(daemon, tools);
-    const rolling = new Rolling(tools, force, warnings);
+    await untilTurn(tools);
+    const rolling = rollingOf(tools, force, warnings);
     const call = { deadlineMs: callMs, signal };
     const entities = (await keyHolders(ceph, call)).map(({ entity }) => entity);
     // The journal still names the daemons of removed members, whose keys are gone.
@@ -50,15 +50,14 @@ export const rotationJob = defineJob({
     for (const [index, holder] of holders.entries()) {
       if (!holder.reachable) continue;
       const percent = Math.floor((90 * index) / holders.length);
-      await rolling.calm(percent, holder.entity, holder.type === "osd" ? Number(holder.id) : null);
-      await rolling.restart(percent, holder, { rekey: true });
+      await rolling.restart(percent, holder, holder.entity);
       done.push(holder.entity);
       tools.remember(memory);
     }
-    await rolling.calm(90, "client.admin and mon. get other keys", null);
+    await rolling.calm(90, "client.admin and mon. get other keys");
     await renewBootstrapKeys(ceph, call);
     // Last: a manager's former key could have read them.
-    await replaceOwnKeys(daemon, { setting: renewSetting, peer: peerId(memory.peer) }, 95, tools);
+    await replaceOwnKeys({ setting: renewSetting, peer: peerId(memory.peer) }, 95, tools);
     const renewed = [...done, ...entities.filter(isBootstrapKey), ...sharedKeys];
     return { renewed, left: entities.filter((entity) => !renewed.includes(entity)), warnings };
   },

@@ -1,11 +1,11 @@
 import { z } from "zod";
 import { job } from "../../api/contract/jobs.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { JobTools } from "../../node/jobs.ts";
+import type { Call } from "../../node/call.ts";
+import type { NodeWork } from "../../node/define-job.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { readFrom } from "../../node/member-job.ts";
-import type { NodeContext } from "../../node/node-context.ts";
 import { runtimeOf } from "../../node/runtime-of.ts";
 
 /** Kinds of jobs that restart daemons in turn: one job at a time. */
@@ -43,21 +43,21 @@ async function runningOnes(cluster: MemberContext, signal: AbortSignal): Promise
 }
 
 /** Throws UPGRADE_BLOCKED when another member is upgrading already. */
-export async function checkUpgrade(daemon: NodeContext, signal: AbortSignal): Promise<void> {
-  const [running] = await runningOnes(runtimeOf(daemon), signal);
+export async function checkUpgrade({ cluster, signal }: Call): Promise<void> {
+  const [running] = await runningOnes(cluster, signal);
   if (running === undefined) return;
   throw new MicrocephError("UPGRADE_BLOCKED", `restarts in turn run already, on ${running.on}`);
 }
 
 /** Wait until no other job restarts daemons. Of several that wait, the one that was asked for first goes on. */
-export async function untilTurn(daemon: NodeContext, tools: JobTools): Promise<void> {
+export async function untilTurn(tools: NodeWork): Promise<void> {
   for (;;) {
     if (tools.isCancelled?.()) throw new MicrocephError("CANCELLED", "the restarts were cancelled");
-    const jobs = await runningOnes(runtimeOf(daemon), tools.signal);
+    const jobs = await runningOnes(runtimeOf(tools.daemon), tools.signal);
     const own = jobs.find(({ id }) => id === tools.id);
     if (jobs.every((other) => other === own || (own !== undefined && givesWay(other, own)))) break;
     tools.report(0, waits);
-    await daemon.events.next(tools.signal, lookMs);
+    await tools.daemon.events.next(tools.signal, lookMs);
   }
   // Told at once: who waits goes by it.
   tools.report(0, "looking at what runs and what is installed");

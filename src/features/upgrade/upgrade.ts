@@ -33,7 +33,7 @@ import {
 import { olderKeys, renewKeys } from "./key-renewal.ts";
 import { severalRanks } from "./metadata-ranks.ts";
 import { rollingKinds, untilTurn } from "./restart-turn.ts";
-import { Rolling } from "./rolling-restart.ts";
+import { rollingOf } from "./rolling-restart.ts";
 
 const callMs = 30_000;
 const askMs = 10_000;
@@ -125,10 +125,9 @@ export async function restartInTurn(
   { types, all, force }: InTurn,
   tools: MemberWork,
 ): Promise<{ restarted: string[]; warnings: string[] }> {
-  const { daemon } = tools;
-  const cluster = runtimeOf(daemon);
+  const cluster = runtimeOf(tools.daemon);
   let memory = memorySchema.safeParse(tools.memory).data;
-  await untilTurn(daemon, tools);
+  await untilTurn(tools);
   if (memory === undefined) {
     const facts = await gather(cluster, tools.signal);
     const wanted = planRolling(facts, all).filter(({ type }) => types === null || types.includes(type));
@@ -139,17 +138,16 @@ export async function restartInTurn(
     tools.remember(memory as unknown as Json);
   }
   const { steps, done, warnings } = memory;
-  const work = new Rolling(tools, force, warnings);
+  const work = rollingOf(tools, force, warnings);
   for (const [index, step] of steps.entries()) {
     const name = `${step.type}.${step.id}`;
     if (done.includes(name)) continue;
     const percent = Math.floor((100 * index) / (steps.length + 1));
-    await work.calm(percent, name, step.type === "osd" ? Number(step.id) : null);
     await work.restart(percent, step);
     done.push(name);
     tools.remember({ steps, done, warnings } as unknown as Json);
   }
-  if (steps.length > 0) await work.calm(99, "the end", null);
+  if (steps.length > 0) await work.calm(99, "the end");
   return { restarted: done, warnings };
 }
 
@@ -159,17 +157,12 @@ export const upgradeJob = defineJob({
   request: upgradeRequest,
   needs: "ceph",
   cancellable: true,
-  run: async ({ all, force, shut_out: shutOut }, tools): Promise<UpgradeReply> => {
-    const { cluster } = tools;
-    const turns = { types: null, all, force };
-    const { restarted, warnings } = await restartInTurn(turns, tools);
-    const facts = await gather(cluster, tools.signal);
-    const release = await requireRelease(cluster, facts, tools.signal);
-    const rolling = new Rolling(tools, force, warnings);
-    const late = withoutNewerKeys(facts);
-    const { renewed, clients } =
-      late.length === 0 ? await renewKeys(tools, rolling, shutOut, warnings) : { renewed: [], clients: [] };
-    return { restarted, release, renewed: [...renewed], older_clients: [...clients], warnings };
+  run: async (asked, tools): Promise<UpgradeReply> => {
+    const { restarted, warnings } = await restartInTurn({ ...asked, types: null }, tools);
+    const facts = await gather(tools.cluster, tools.signal);
+    const release = await requireRelease(facts, tools);
+    const keys = withoutNewerKeys(facts).length === 0 ? await renewKeys(asked, tools, warnings) : {};
+    return { restarted, release, renewed: [], older_clients: [], ...keys, warnings };
   },
 });
 
@@ -199,11 +192,7 @@ async function obstacle(
 }
 
 /** Once every OSD runs a newer release, older ones can no longer join: Ceph then uses what is new in it. */
-async function requireRelease(
-  cluster: MemberContext,
-  facts: RollingFacts,
-  signal: AbortSignal,
-): Promise<string | null> {
+async function requireRelease(facts: RollingFacts, { cluster, signal }: MemberWork): Promise<string | null> {
   const release = nextRelease(facts);
   const isDone = planRolling(facts, false).every(({ type }) => type !== "osd");
   if (release === null || !isDone) return null;
@@ -235,42 +224,36 @@ async function gather(cluster: MemberContext, signal: AbortSignal): Promise<Gath
     ),
   );
   // The service map keeps a daemon for a minute after it was taken off (mgr_service_beacon_grace).
-  const isOff = ({ type, host }: RunningDaemon): boolean =>
-    (type === "rgw" || type === "rbd-mirror" || type === "cephfs-mirror") &&
-    members.some(
-      ({ handle }) =>
-        handle === host && daemonOffBy(cluster.journal.entries(), type, handle as Handle) !== null,
-    );
-  const mapped = (service: keyof typeof services.services) =>
-    Object.values(services.services[service].daemons).flatMap((one) =>
-      typeof one === "string"
-        ? []
-        : [{ name: one.metadata.id.replace(/^rgw\./, ""), ceph_version: one.metadata.ceph_version }],
-    );
+  const isOff = (type: keyof typeof services.services, host: string): boolean =>
+    members.some(({ handle }) => handle === host) &&
+    daemonOffBy(cluster.journal.entries(), type, host as Handle) !== null;
+  const mapped = (type: keyof typeof services.services) =>
+    Object.values(services.services[type].daemons)
+      .filter((one) => typeof one !== "string")
+      .map(({ metadata: { id, ceph_version } }) => ({ name: id.replace(/^rgw\./, ""), ceph_version }))
+      .filter(({ name }) => !isOff(type, name));
   const named = (
     type: RunningDaemon["type"],
     daemons: readonly { readonly name: string; readonly ceph_version: string }[],
-    isActive: (name: string) => boolean,
+    actives: readonly (string | null)[] = [],
   ): RunningDaemon[] =>
     daemons.map(({ name, ceph_version }) => ({
       ...{ type, id: name, host: name, running: ceph_version },
-      ...{ active: isActive(name), down: false },
+      ...{ active: actives.includes(name), down: false },
     }));
   const daemons = [
-    ...named("mon", mons, () => false),
-    ...named("mgr", mgrs, (name) => name === active.active),
+    ...named("mon", mons),
+    ...named("mgr", mgrs, [active.active]),
     ...osds.map(
       ({ id, ceph_version }): RunningDaemon => ({
         ...{ type: "osd", id: String(id), host: hostOf.get(id) ?? "", running: ceph_version, active: false },
         down: dump.osds.find(({ osd }) => osd === id)?.up !== 1,
       }),
     ),
-    ...named("mds", mdss, (name) => mds.active.includes(name)),
-    ...named("rgw", mapped("rgw"), () => false),
-    ...named("rbd-mirror", mapped("rbd-mirror"), () => false),
-    ...named("cephfs-mirror", mapped("cephfs-mirror"), () => false),
+    ...named("mds", mdss, mds.active),
+    ...(["rgw", "rbd-mirror", "cephfs-mirror"] as const).flatMap((type) => named(type, mapped(type))),
     ...nodes.flatMap(({ handle, programs }) => gatewayOf(handle, programs)),
-  ].filter((one) => one.running !== "" && !isOff(one));
+  ].filter((one) => one.running !== "");
   const installed = new Map(
     nodes.flatMap(({ handle, programs }): [string, string][] =>
       programs === null || programs.ceph === "" ? [] : [[handle, programs.ceph]],
@@ -283,12 +266,10 @@ async function gather(cluster: MemberContext, signal: AbortSignal): Promise<Gath
     names: new Map(members.map((member) => [member.handle, member])),
     nodes: nodes
       .map(({ name, programs, problem }) => ({
-        ...{
-          node: name,
-          ceph: shortVersion(programs?.ceph ?? ""),
-          product: programs?.product ?? "",
-          problem,
-        },
+        node: name,
+        ceph: shortVersion(programs?.ceph ?? ""),
+        product: programs?.product ?? "",
+        problem,
       }))
       .sort((a, b) => a.node.localeCompare(b.node, "en", { numeric: true })),
   };

@@ -13,7 +13,7 @@ import { removalPlanner } from "../../../src/control/osd-removal.ts";
 import type { PlannedMember, PlannerDeps } from "../../../src/control/planner-deps.ts";
 import { MicrocephError } from "../../../src/errors/microceph-error.ts";
 import { crushPlanner } from "../../../src/features/failure-domain/planner.ts";
-import { Departures } from "../../../src/features/members/departures.ts";
+import { departuresOf } from "../../../src/features/members/departures.ts";
 import { networksPlanner } from "../../../src/features/networks/planner.ts";
 import { monitorRebuildPlanner } from "../../../src/features/recovery/monitor-rebuild.ts";
 import type { EntryId, PeerId } from "../../../src/ids/ids.ts";
@@ -159,7 +159,7 @@ export function sitDown(parts: VoterParts): Seat {
     };
     return [{ kind: kinds.bootstrap, body, agent: voter.peer, reason: "first", lane: "seats" }];
   };
-  const departures = new Departures(runtime, {
+  const departures = departuresOf(runtime, {
     members,
     etcd: async () => [...etcd],
     explain: () => undefined,

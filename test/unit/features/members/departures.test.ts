@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { Departures } from "../../../../src/features/members/departures.ts";
+import { departuresOf } from "../../../../src/features/members/departures.ts";
 import { handle, type PeerId } from "../../../../src/ids/ids.ts";
 import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
 
@@ -52,7 +52,7 @@ function world(adopter: { readonly leaving: "moving" | null }, founding = {}) {
     },
   } as unknown as ClusterRuntime;
   const absence = { zone: null, admitted: 1, seats: null, lost: false, steady: true };
-  const departures = new Departures(runtime, {
+  const departures = departuresOf(runtime, {
     members: () => [
       { ...absence, peer: third, handle: handle("n1"), alive: true, leaving: null },
       { ...absence, peer: former, handle: handle("n3"), alive: false, leaving: "dead" },

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { type DepartureDeps, Departures } from "../../../../src/features/members/departures.ts";
+import { type DepartureDeps, departuresOf } from "../../../../src/features/members/departures.ts";
 import {
   issueToken,
   listTokens,
@@ -83,15 +83,15 @@ describe("join tokens", () => {
   });
 
   it("say where to knock and for whom they are; the document has no secret", () => {
-    const { token, expiresAt } = make();
+    const { token, expires_at } = make();
     const content = readToken(` ${token}\n`);
     expect(content).toMatchObject({ v: 1, cluster, name: "n3", at: ["10.77.0.11:7000"] });
     expect(lobbiesIn(content, 7443)).toEqual([{ address: "10.77.0.11", port: 7000 }]);
-    expect(expiresAt).toBe("2026-11-23T12:10:00.000Z");
+    expect(expires_at).toBe("2026-11-23T12:10:00.000Z");
     const kept = JSON.stringify(one.document.view());
     expect(kept).not.toContain(content.secret);
     expect(kept).not.toContain(token);
-    expect(listTokens(one.document)).toEqual([{ name: "n3", expiresAt, usedBy: null }]);
+    expect(listTokens(one.document)).toEqual([{ name: "n3", expires_at, used_by: null }]);
   });
 
   it("let the first node in that shows them, at any member, and no other", () => {
@@ -229,7 +229,7 @@ describe("join tokens", () => {
     expect(honour(one, peer(7), secretOf(shown.token))).toBe(true);
     merge(one, two);
     expect(honour(two, peer(8), secretOf(other.token))).toBe(false);
-    expect(listTokens(two.document)).toMatchObject([{ usedBy: peer(7) }]);
+    expect(listTokens(two.document)).toMatchObject([{ used_by: peer(7) }]);
   });
 
   it("are given by any member for a node that came in without the one that was made for it", () => {
@@ -284,7 +284,7 @@ describe("what would let a removed member in again", () => {
 
   it("goes with it: its tokens and approvals, not its denials or the tokens of others", async () => {
     tombstones.set(one.self, {});
-    const departures = new Departures(runtime(two), { members: () => [] } as unknown as DepartureDeps);
+    const departures = departuresOf(runtime(two), { members: () => [] } as unknown as DepartureDeps);
     await departures.planner(new AbortController().signal, 1);
     expect([honour(two, peer(7), its), honour(two, peer(8), others)]).toEqual([false, true]);
     expect(judged()).toEqual([peer(6)]);

@@ -4,6 +4,7 @@ import type { Json } from "../../../../src/ids/json.ts";
 import type { Daemon } from "../../../../src/node/daemon.ts";
 import type { JobTools } from "../../../../src/node/jobs.ts";
 import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
+import { runtimeOf } from "../../../../src/node/runtime-of.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
 
 const peers = [
@@ -63,7 +64,7 @@ beforeEach(() => {
 });
 
 describe("a migration", () => {
-  const migrate = (): void => checkMigration(daemon, { source: "n1", destination: "n4" });
+  const migrate = (): void => checkMigration(runtimeOf(daemon), { source: "n1", destination: "n4" });
 
   it.each([
     ["mon", { targets: [], off: [last] }, "disable mon.*of n4"],
