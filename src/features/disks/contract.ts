@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
-import { flag, name, type Shape, text, time } from "../../api/contract/shape.ts";
+import { type DeepReadonly, flag, name, type Shape, text, time } from "../../api/contract/shape.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
 import { checkDiskRequest } from "./disk-request.ts";
 
@@ -61,7 +61,7 @@ const match = z.string().max(10_240);
 const size = z.string().max(32);
 const device = z.string().max(1024).nullable();
 
-/** MicroCeph's body keys, and `all_available`. The job's result is a `diskReport`. */
+/** MicroCeph's body keys, and `all_available`. The job's result is a `DiskReport`. */
 export const diskRequestFields = z.strictObject({
   path: z
     .union([z.string(), z.array(z.string().min(1)).max(1000)], "it takes a path, or a list of up to 1000")
@@ -91,41 +91,26 @@ const addDisksRequest = diskRequestFields.superRefine((request, context) => {
   }
 });
 
-const plannedPartition = z.object({
-  kind: z.enum(["wal", "db"]),
-  parent: z.string(),
-  number: z.int(),
-  sizeBytes: z.int(),
-  action: z.enum(["new", "append", "reset"]).describe("what becomes of the disk's partition table"),
-});
+export type PlannedPartition = Readonly<{
+  kind: "wal" | "db";
+  parent: string;
+  number: number;
+  sizeBytes: number;
+  /** What becomes of the disk's partition table. */
+  action: "new" | "append" | "reset";
+}>;
 
 /** What became of each disk; `error` is empty on success. */
-const diskReport = z.object({
-  report: z.array(z.object({ path: z.string(), report: z.enum(["Success", "Failure"]), error: text })),
-  warnings: z.array(text).optional().describe("what is made otherwise than it was asked for"),
-  dryRun: z
-    .object({
-      devices: z.array(
-        z.object({
-          path: z.string(),
-          model: z.string(),
-          vendor: z.string(),
-          type: z.string(),
-          sizeBytes: z.int(),
-        }),
-      ),
-      plan: z.array(
-        z.object({
-          path: z.string(),
-          wal: plannedPartition.nullable(),
-          db: plannedPartition.nullable(),
-        }),
-      ),
-    })
-    .optional()
-    .describe("of a dry run: what would be made"),
-});
-export type DiskReport = Shape<typeof diskReport>;
+export type DiskReport = DeepReadonly<{
+  report: { path: string; report: "Success" | "Failure"; error: string }[];
+  /** What is made otherwise than it was asked for. */
+  warnings?: string[];
+  /** Of a dry run: what would be made. */
+  dryRun?: {
+    devices: Pick<InventoryDisk, "path" | "model" | "vendor" | "type" | "sizeBytes">[];
+    plan: { path: string; wal: PlannedPartition | null; db: PlannedPartition | null }[];
+  };
+}>;
 
 const osdParams = z.strictObject({
   osdid: z.coerce

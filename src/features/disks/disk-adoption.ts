@@ -12,8 +12,8 @@ import { type BlockDevice, listBlockDevices } from "../../ceph/disks/inventory.t
 import { allOurs, readTable } from "../../ceph/disks/partitions.ts";
 import { purgedOsds } from "../../control/osd-removal.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import type { OsdId } from "../../ids/ids.ts";
 import { defineJob } from "../../node/define-job.ts";
-import type { JobTools } from "../../node/jobs.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { commandsOf, commandsOnceKnown } from "../../node/runtime-of.ts";
@@ -35,7 +35,10 @@ export const adoptDisksJob = defineJob({
   needs: "member",
   run: async ({ dryRun, withoutMonitors }, tools): Promise<{ report: AdoptedDisk[] }> => {
     const { cluster, daemon } = tools;
-    if (withoutMonitors) refuseWhileAnswered(cluster);
+    // Where monitors answer, they say what is theirs.
+    if (withoutMonitors && cluster.cephView.answers) {
+      throw new MicrocephError("RECOVERY_REFUSED", "the monitors answer: adopt without --without-monitors");
+    }
     const ceph = withoutMonitors ? null : await commandsOnceKnown(cluster, tools);
     const { deps } = cluster.deps.cephNode;
     const call: CallOptions = { deadlineMs: callMs, signal: tools.signal };
@@ -54,28 +57,38 @@ export const adoptDisksJob = defineJob({
     });
     const purged = purgedOsds(cluster.journal.entries());
     const report: AdoptedDisk[] = [];
-    // They are known here, under names that their disks have no more.
-    for (const { osd, path } of await movedOsds(deps)) {
-      report.push(
-        await reported({ osd, path }, dryRun, tools.signal, async () => {
-          await startOsd(deps, osd);
-          if (!withoutMonitors) await waitOsdUp(deps, osd, { deadlineMs: upMs, signal: tools.signal });
-        }),
-      );
-    }
+    const start = async (osd: OsdId): Promise<void> => {
+      await startOsd(deps, osd);
+      if (!withoutMonitors) await waitOsdUp(deps, osd, { deadlineMs: upMs, signal: tools.signal });
+    };
+    /** One line of the report: what is found, and what became of it. */
+    const attempt = async (osd: number, path: string, act: () => Promise<unknown>): Promise<void> => {
+      try {
+        await act();
+        report.push({ osd, path, report: dryRun ? "Found" : "Success", error: "" });
+      } catch (error) {
+        if (tools.signal.aborted) throw error;
+        const code = isMicrocephError(error) ? ` [${error.code}]` : "";
+        report.push({ osd, path, report: "Failure", error: `${messageOf(error)}${code}` });
+      }
+    };
+    // They are known here, under names that their disks no longer have.
+    for (const { osd, path } of await movedOsds(deps))
+      await attempt(osd, path, async () => dryRun || start(osd));
     for (const [index, one] of found.entries()) {
       const { osd, uuid } = one;
-      const line = { osd, path: one.main.device.stablePath };
-      tools.report(10 + Math.floor((80 * index) / found.length), `osd.${osd} on ${line.path}`);
-      const refuse = (): void => {
+      const { stablePath, partOf, name } = one.main.device;
+      tools.report(10 + Math.floor((80 * index) / found.length), `osd.${osd} on ${stablePath}`);
+      await attempt(osd, stablePath, async () => {
         const runs = dump?.osds.find(({ id }) => id === osd)?.up ?? false;
         if (runs) throw new MicrocephError("DISK_IN_USE", `osd.${osd} runs on another node`);
         if (purged.has(uuid)) throw new MicrocephError("REMOVAL_TOO_LATE", `osd.${osd} was removed`);
-      };
-      const key = `disk ${one.main.device.partOf?.disk ?? one.main.device.name}`;
-      const run = () =>
-        daemon.diskTurns.run([key], () => adopt(cluster, one, { devices, withoutMonitors }, tools));
-      report.push(await reported(line, dryRun, tools.signal, run, refuse));
+        if (dryRun) return;
+        await daemon.diskTurns.run([`disk ${partOf?.disk ?? name}`], async () => {
+          await adopt(cluster, one, { devices, withoutMonitors }, call);
+          await start(osd);
+        });
+      });
     }
     await daemon.disks.look();
     await cluster.upkeep.settleFacts();
@@ -84,34 +97,14 @@ export const adoptDisksJob = defineJob({
   },
 });
 
-/** One line of the report: what is found, and what became of it. `refuse` throws what stands in the way, also dry. */
-async function reported(
-  line: Pick<AdoptedDisk, "osd" | "path">,
-  dryRun: boolean,
-  signal: AbortSignal,
-  run: () => Promise<void>,
-  refuse: () => void = () => undefined,
-): Promise<AdoptedDisk> {
-  try {
-    refuse();
-    if (!dryRun) await run();
-    return { ...line, report: dryRun ? "Found" : "Success", error: "" };
-  } catch (error) {
-    if (signal.aborted) throw error;
-    const code = isMicrocephError(error) ? ` [${error.code}]` : "";
-    return { ...line, report: "Failure", error: `${messageOf(error)}${code}` };
-  }
-}
-
 async function adopt(
   cluster: MemberContext,
   found: FoundOsd,
   { devices, withoutMonitors }: { devices: readonly BlockDevice[]; withoutMonitors: boolean },
-  tools: JobTools,
+  call: CallOptions,
 ): Promise<void> {
   const { deps } = cluster.deps.cephNode;
   const { osd, uuid } = found;
-  const call: CallOptions = { deadlineMs: callMs, signal: tools.signal };
   // Monitors that are made of what OSDs have learn their keys from them, too.
   const key = withoutMonitors
     ? makeKeyLike(cluster.deps.cephNode.access?.adminKey)
@@ -122,15 +115,6 @@ async function adopt(
     cluster.document.setRemoval(uuid, null);
     cluster.wake("disk adopted");
   }
-  await startOsd(deps, osd);
-  if (withoutMonitors) return;
-  await waitOsdUp(deps, osd, { deadlineMs: upMs, signal: tools.signal });
-}
-
-/** Where monitors answer, they say what is theirs. Throws RECOVERY_REFUSED. */
-function refuseWhileAnswered({ cephView }: MemberContext): void {
-  if (!cephView.answers) return;
-  throw new MicrocephError("RECOVERY_REFUSED", "the monitors answer: adopt without --without-monitors");
 }
 
 /** A partition that was made for an OSD: where it lies, so that it goes with the OSD. */

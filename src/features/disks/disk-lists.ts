@@ -1,6 +1,12 @@
 import { borderedTable, type Table } from "../../cli/render/table.ts";
 import { bytes, naturally } from "../../cli/render/words.ts";
-import type { ConfiguredDisk, DiskReport, InventoryDisk, NodeInventory } from "./contract.ts";
+import type {
+  ConfiguredDisk,
+  DiskReport,
+  InventoryDisk,
+  NodeInventory,
+  PlannedPartition,
+} from "./contract.ts";
 
 interface ListedDisk {
   readonly Model: string;
@@ -64,42 +70,27 @@ function listed({ model, sizeBytes, type, path }: InventoryDisk): ListedDisk {
 
 /** MicroCeph's text of it, then what MicroCeph does not tell, where there is something to tell. */
 export function diskListText(list: DiskList): string {
-  const parts = [
-    `Disks configured in MicroCeph:\n${borderedTable(
-      ["OSD", "LOCATION", "PATH"],
-      list.ConfiguredDisks.map(({ osd, location, path }) => [String(osd), location, path]),
-    )}`,
-    `Available unpartitioned disks on this system:\n${borderedTable(
-      ["MODEL", "CAPACITY", "TYPE", "PATH"],
-      list.AvailableDisks.map(({ Model, Size, Type, Path }) => [Model, Size, Type, Path]),
-    )}`,
-  ];
-  if (list.RemoteDisks.length > 0) {
-    const rows = list.RemoteDisks.map(({ Location, Model, Size, Type, Path }) => [
-      ...[Location, Model, Size, Type, Path],
-    ]);
-    parts.push(
-      `Available disks on other members:\n${borderedTable(["LOCATION", "MODEL", "CAPACITY", "TYPE", "PATH"], rows)}`,
-    );
-  }
-  if (list.UnavailableDisks.length > 0) {
-    const rows = list.UnavailableDisks.map(({ Location, Size, Path, Reasons, Wipeable }) => [
-      ...[Location, Size, Path, `${Reasons.join("; ")}${Wipeable ? " (--wipe erases it)" : ""}`],
-    ]);
-    parts.push(
-      `Disks that are not available:\n${borderedTable(["LOCATION", "CAPACITY", "PATH", "WHY"], rows)}`,
-    );
-  }
+  const table = (title: string, header: string[], rows: string[][]): string =>
+    `${title}:\n${borderedTable(header, rows)}`;
+  const ifAny: typeof table = (title, header, rows) =>
+    rows.length === 0 ? "" : `\n${table(title, header, rows)}`;
+  const columns = ["MODEL", "CAPACITY", "TYPE", "PATH"];
+  const cells = ({ Model, Size, Type, Path }: ListedDisk): string[] => [Model, Size, Type, Path];
+  const configured = list.ConfiguredDisks.map(({ osd, location, path }) => [String(osd), location, path]);
+  const remote = list.RemoteDisks.map((disk) => [disk.Location, ...cells(disk)]);
+  const unavailable = list.UnavailableDisks.map(({ Location, Size, Path, Reasons, Wipeable }) => [
+    ...[Location, Size, Path, `${Reasons.join("; ")}${Wipeable ? " (--wipe erases it)" : ""}`],
+  ]);
   const troubled = list.ConfiguredDisks.filter(
-    ({ state, reason }) => reason !== undefined || (state !== undefined && state !== "running"),
-  );
-  if (troubled.length > 0) {
-    const rows = troubled.map(({ osd, location, state = "", reason = "" }) => [
-      ...[String(osd), location, state, reason],
-    ]);
-    parts.push(`OSDs that need a look:\n${borderedTable(["OSD", "LOCATION", "STATE", "REASON"], rows)}`);
-  }
-  return parts.join("\n");
+    ({ state = "running", reason }) => reason !== undefined || state !== "running",
+  ).map(({ osd, location, state = "", reason = "" }) => [String(osd), location, state, reason]);
+  return [
+    table("Disks configured in MicroCeph", ["OSD", "LOCATION", "PATH"], configured),
+    table("\nAvailable unpartitioned disks on this system", columns, list.AvailableDisks.map(cells)),
+    ifAny("Available disks on other members", ["LOCATION", ...columns], remote),
+    ifAny("Disks that are not available", ["LOCATION", "CAPACITY", "PATH", "WHY"], unavailable),
+    ifAny("OSDs that need a look", ["OSD", "LOCATION", "STATE", "REASON"], troubled),
+  ].join("");
 }
 
 /** What became of the disks of one `disk add`. */
@@ -107,21 +98,16 @@ export function diskReportTable({ report }: DiskReport): Table {
   return { header: ["PATH", "STATUS"], rows: report.map(({ path, report: status }) => [path, status]) };
 }
 
-type PlannedPartition = NonNullable<NonNullable<DiskReport["dryRun"]>["plan"][number]["wal"]>;
-
 /** A dry run in MicroCeph's JSON: devices alone, or each OSD with its partitions. */
 export function dryRunData({ report, dryRun, warnings }: DiskReport): object {
   const { devices, plan } = dryRun ?? { devices: [], plan: [] };
-  const partition = (one: PlannedPartition | null): object | undefined =>
-    one === null
-      ? undefined
-      : {
-          kind: one.kind,
-          parent_path: one.parent,
-          partition: one.number,
-          size: bytes(one.sizeBytes),
-          ...(one.action === "reset" ? { reset_before_use: true } : {}),
-        };
+  const partition = (one: PlannedPartition): object => ({
+    kind: one.kind,
+    parent_path: one.parent,
+    partition: one.number,
+    size: bytes(one.sizeBytes),
+    ...(one.action === "reset" ? { reset_before_use: true } : {}),
+  });
   const withPartitions = plan.some(({ wal, db }) => wal !== null || db !== null);
   return {
     validation_error: "",

@@ -7,7 +7,6 @@ import { defineJob } from "../../node/define-job.ts";
 import type { JobTools } from "../../node/jobs.ts";
 import { isAlive } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
-import type { NodeContext } from "../../node/node-context.ts";
 import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
 import { checkSpare, spareConsent } from "./removal-check.ts";
 
@@ -72,7 +71,7 @@ export const removeDiskJob = defineJob({
       } else if (removals[uuid] === undefined && (await isThere(cluster, uuid, tools.signal))) {
         throw new MicrocephError("CANCELLED", `the removal of osd.${asked.osd} was called off`);
       } else if (removals[uuid] !== undefined && tools.isCancelled?.()) {
-        await cancelDiskRemoval(daemon, asked.osd);
+        await cancelDiskRemoval(cluster, asked.osd);
       } else {
         await progress.look(cluster, asked.osd, { ...tools, report: wait.report });
       }
@@ -88,8 +87,7 @@ export async function isThere(cluster: MemberContext, uuid: string, signal: Abor
 }
 
 /** Call a removal off: the OSD gets its data back. Throws REMOVAL_TOO_LATE once it is out of Ceph. */
-export async function cancelDiskRemoval(daemon: NodeContext, osd: number): Promise<{ osd: number }> {
-  const cluster = runtimeOf(daemon);
+export async function cancelDiskRemoval(cluster: MemberContext, osd: number): Promise<{ osd: number }> {
   const { removals } = cluster.document.view();
   const requests = Object.entries(removals).filter(([, request]) => request.osd === osd);
   const purged = purgedOsds(cluster.journal.entries());

@@ -229,16 +229,14 @@ async function gone(daemon: NodeContext, osd: number, uuid: string, tools: JobTo
   const wait = new DecisionWait(daemon, tools, `the replacement of osd.${osd}`);
   for (;;) {
     const cluster = runtimeOf(daemon);
+    const isAsked = cluster.document.view().removals[uuid] !== undefined;
     if (purgedOsds(cluster.journal.entries()).has(uuid)) {
       if (!(await listLocalOsds(cluster.deps.cephNode.deps)).some((one) => one.uuid === uuid)) return;
       wait.report(40, `the old disk of osd.${osd} is emptied`);
-    } else if (
-      cluster.document.view().removals[uuid] === undefined &&
-      (await isThere(cluster, uuid, tools.signal))
-    ) {
+    } else if (!isAsked && (await isThere(cluster, uuid, tools.signal))) {
       throw new MicrocephError("CANCELLED", `the replacement of osd.${osd} was called off`);
-    } else if (tools.isCancelled?.() && cluster.document.view().removals[uuid] !== undefined) {
-      await cancelDiskRemoval(daemon, osd);
+    } else if (tools.isCancelled?.() && isAsked) {
+      await cancelDiskRemoval(cluster, osd);
     } else {
       wait.report(10, `osd.${osd} goes: waiting until all other copies of its data are whole`);
     }

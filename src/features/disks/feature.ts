@@ -46,7 +46,7 @@ export const feature: Feature<typeof diskEndpoints> = {
     },
     removeDisk: ({ osdid, bypass_safety_checks, ...consent }, { start }) =>
       start(removeDiskJob, { osd: osdid, bypass: bypass_safety_checks, ...spareConsent(consent) }),
-    cancelDiskRemoval: ({ osdid }, { daemon }) => cancelDiskRemoval(daemon, osdid),
+    cancelDiskRemoval: ({ osdid }, { cluster }) => cancelDiskRemoval(cluster, osdid),
     adoptDisks: ({ dry_run, without_monitors }, { start }) =>
       start(adoptDisksJob, { dryRun: dry_run, withoutMonitors: without_monitors }),
     replaceDisk: ({ osdid, path, wipe, encrypt, bypass_safety_checks }, call) =>

@@ -11,10 +11,7 @@ export const spareConsent = {
   confirmDowngrade: z.boolean().default(false),
   prohibitScaledown: z.boolean().default(false),
 };
-export interface SpareConsent {
-  readonly confirmDowngrade: boolean;
-  readonly prohibitScaledown: boolean;
-}
+export type SpareConsent = Readonly<Record<keyof typeof spareConsent, boolean>>;
 
 /** OSDs that are to go together. */
 export interface Leavers {
