@@ -10,14 +10,10 @@ import type { DecisionNumber } from "../../state/journal/types.ts";
 
 const lookMs = 5_000;
 
-/** What the placing of one service has that others have not. */
+/** What the placing of NFS gateways has that others have not. */
 export interface Particulars {
   /** Whose daemon another takes over at once, although it has not been away for long. */
   readonly lost: ReadonlySet<Handle>;
-  /** One is taken off before another is placed. */
-  readonly offFirst: boolean;
-  /** Without an OSD it would wait for its pools until it gives up. */
-  readonly needsOsd: boolean;
   readonly reasons: readonly string[];
   /** What the decision says beside what is wanted; null: none can be placed on that host now. */
   readonly placing: (handle: Handle) => Readonly<Record<string, Json>> | null;
@@ -42,8 +38,6 @@ export async function nfsParticulars(facts: NfsFacts): Promise<Particulars> {
   const rankOf = spec === null ? null : ranksFor(spec, identities);
   return {
     lost: silent?.handles ?? new Set(),
-    offFirst: true,
-    needsOsd: true,
     reasons: isFronted && spec !== null ? waiting(spec, members, placed) : [],
     placing: (handle) => {
       const rank = rankOf?.(handle);

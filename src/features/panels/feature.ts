@@ -6,10 +6,10 @@ import { disablePanel, enableDashboard, enablePrometheus, panelReport } from "./
 export const feature: Feature<typeof panelEndpoints> = {
   endpoints: panelEndpoints,
   handlers: {
-    dashboard: (_, { cluster, signal }) => panelReport(cluster, "dashboard", signal),
+    dashboard: (_, call) => panelReport("dashboard", call),
     enableDashboard,
     disableDashboard: (_, call) => disablePanel("dashboard", call),
-    prometheus: (_, { cluster, signal }) => panelReport(cluster, "prometheus", signal),
+    prometheus: (_, call) => panelReport("prometheus", call),
     enablePrometheus,
     disablePrometheus: (_, call) => disablePanel("prometheus", call),
   },

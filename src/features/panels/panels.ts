@@ -40,12 +40,7 @@ const modulesSchema = z.object({
 });
 
 /** Where it is, and whether it is enabled: by Ceph's own word. */
-export async function panelReport(
-  cluster: MemberContext,
-  panel: Panel,
-  signal: AbortSignal,
-): Promise<PanelReport> {
-  const ceph = commandsOf(cluster);
+export async function panelReport(panel: Panel, { ceph, cluster, signal }: Call): Promise<PanelReport> {
   const call = { deadlineMs: callMs, signal };
   const enabled = await isEnabled(ceph, panel, call);
   const port = panelPorts(cluster.document.view().services)[panel] ?? null;
@@ -55,13 +50,10 @@ export async function panelReport(
   const ingress = specFor("ingress", cluster.document.view().services);
   const vip = ingress?.fronts?.includes("dashboard") === false ? null : (ingress?.vip ?? null);
   const hasIngress = placedReport(cluster, "ingress").nodes.some(({ state }) => state === "placed");
+  const url = (host: string | null, at: number): string[] =>
+    host === null ? [] : [`${scheme}://${hostPort(host, at)}${path}`];
   const urls =
-    !enabled || port === null
-      ? []
-      : [
-          ...(vip !== null && hasIngress ? [`${scheme}://${hostPort(vip, port + 1)}${path}`] : []),
-          ...(address === null ? [] : [`${scheme}://${hostPort(address, port)}${path}`]),
-        ];
+    !enabled || port === null ? [] : [...url(hasIngress ? vip : null, port + 1), ...url(address, port)];
   return { enabled, port: enabled ? port : null, urls, user: null, password: null };
 }
 
@@ -73,15 +65,13 @@ async function isEnabled(ceph: CephCommands, panel: ManagerModule, call: CallOpt
  * Ceph's dashboard, with TLS and a user. Run again it completes. Throws MISSING_PROGRAM where managers do not have it,
  * USAGE, DEADLINE_EXCEEDED.
  */
-export const enableDashboard: Handler<"enableDashboard"> = async (
-  asked,
-  { ceph, cluster, daemon, signal },
-) => {
+export const enableDashboard: Handler<"enableDashboard"> = async (asked, request) => {
+  const { ceph, daemon, signal } = request;
   const call = { deadlineMs: callMs, signal };
   const given = givenPair(asked);
   const pair = given === null ? null : parseCertificate(given, daemon.now());
   await enableOrchestrator(ceph, call);
-  const port = await enable(cluster, "dashboard", "ssl_server_port", asked.ssl_port, signal);
+  const port = await enable("dashboard", asked.ssl_port, request);
   const hasOne = (await ceph.secret("mgr/dashboard/crt", call)) !== undefined;
   if (pair !== null) {
     await whileLoading(
@@ -94,8 +84,8 @@ export const enableDashboard: Handler<"enableDashboard"> = async (
   }
   if (pair !== null && hasOne) await reload(ceph, "dashboard", call);
   const password = await whileLoading(() => ensureUser(ceph, asked.new_password, call), signal);
-  await serving(cluster, port, signal);
-  const report = await panelReport(cluster, "dashboard", signal);
+  await serving(port, request);
+  const report = await panelReport("dashboard", request);
   return { ...report, user, password };
 };
 
@@ -111,17 +101,17 @@ export async function enableOrchestrator(ceph: CephCommands, call: CallOptions):
 }
 
 /** The figures of the manager that is active, for Prometheus. Throws as `enableDashboard`. */
-export const enablePrometheus: Handler<"enablePrometheus"> = async (asked, { cluster, signal }) => {
-  const port = await enable(cluster, "prometheus", "server_port", asked.port, signal);
-  await serving(cluster, port, signal);
-  return panelReport(cluster, "prometheus", signal);
+export const enablePrometheus: Handler<"enablePrometheus"> = async (asked, request) => {
+  const port = await enable("prometheus", asked.port, request);
+  await serving(port, request);
+  return panelReport("prometheus", request);
 };
 
 /** Idempotent; users, certificate and settings of the dashboard stay. */
-export async function disablePanel(panel: Panel, { cluster, signal }: Call): Promise<PanelReport> {
-  await commandsOf(cluster).run(["mgr", "module", "disable", panel], { deadlineMs: callMs, signal });
-  cluster.document.setService(panel, null);
-  return panelReport(cluster, panel, signal);
+export async function disablePanel(panel: Panel, request: Call): Promise<PanelReport> {
+  await request.ceph.run(["mgr", "module", "disable", panel], { deadlineMs: callMs, signal: request.signal });
+  request.cluster.document.setService(panel, null);
+  return panelReport(panel, request);
 }
 
 const known = z.array(z.object({ name: z.string() })).default([]);
@@ -148,9 +138,11 @@ export async function managersWithout(
       .filter(({ available_modules }) => !available_modules.some(({ name }) => name === panel))
       .map(({ name }) => name);
   };
-  const { signal } = call;
-  const wait = { deadlineMs: managerMs, intervalMs: 500, ...(signal === undefined ? {} : { signal }) };
-  return waitUntil("a manager that says what it can", look, wait);
+  return waitUntil("a manager that says what it can", look, {
+    ...call,
+    deadlineMs: managerMs,
+    intervalMs: 500,
+  });
 }
 
 /**
@@ -180,13 +172,10 @@ async function haveModule(cluster: MemberContext, panel: Panel, signal: AbortSig
 }
 
 async function enable(
-  cluster: MemberContext,
   panel: Panel,
-  option: string,
   asked: number | undefined,
-  signal: AbortSignal,
+  { ceph, cluster, signal }: Call,
 ): Promise<number> {
-  const ceph = commandsOf(cluster);
   const call = { deadlineMs: callMs, signal };
   const { services } = cluster.document.view();
   const before = panelPorts(services)[panel];
@@ -206,6 +195,7 @@ async function enable(
   }
   await haveModule(cluster, panel, signal);
   const was = await isEnabled(ceph, panel, call);
+  const option = panel === "dashboard" ? "ssl_server_port" : "server_port";
   await ceph.configSet("mgr", `mgr/${panel}/${option}`, String(port), call);
   if (!was) await ceph.run(["mgr", "module", "enable", panel], call);
   else if (before !== port) await reload(ceph, panel, call);
@@ -244,7 +234,7 @@ async function activeAddress(cluster: MemberContext, call: CallOptions): Promise
 }
 
 /** Wait until the active manager listens there. */
-async function serving(cluster: MemberContext, port: number, signal: AbortSignal): Promise<void> {
+async function serving(port: number, { cluster, signal }: Call): Promise<void> {
   const look = async (): Promise<true | undefined> => {
     const host = await activeAddress(cluster, { deadlineMs: callMs, signal });
     return host !== null && (await listens({ host, port })) ? true : undefined;

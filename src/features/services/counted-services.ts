@@ -1,7 +1,7 @@
 import { z } from "zod";
 import type { Shape } from "../../api/contract/shape.ts";
 import { quorumSize } from "../../ceph/plan/quorum.ts";
-import type { CountedDaemon } from "../../ceph/plan/service-daemons.ts";
+import type { CountedDaemon, CountedSpec } from "../../ceph/plan/service-daemons.ts";
 import { decidedMonitors } from "../../control/ceph-planner.ts";
 import { countedSpec } from "../../control/counted-spec.ts";
 import { kinds, monitorOutBody } from "../../control/decisions.ts";
@@ -16,11 +16,9 @@ import { electorateOf, requireElectable } from "../../node/member/electorate.ts"
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { leavingNow, quorumSpecOf } from "../../node/member/member-labels.ts";
 import { daemonLimit } from "../../node/member/voter-control.ts";
-import type { NodeContext } from "../../node/node-context.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
-import { runtimeOf } from "../../node/runtime-of.ts";
-import type { Entry } from "../../state/journal/types.ts";
-import type { countedRequest, PlacedReport } from "./contract.ts";
+import type { PlacedReport } from "./contract.ts";
+import { namesOf } from "./placed-report.ts";
 
 /** Milliseconds that a job waits; what is wanted stays so, and is followed later. */
 const placingMs = 300_000;
@@ -43,12 +41,11 @@ export type FollowedCounted = Shape<typeof followedCounted>;
  * start, and TOO_MANY_MONITORS for more monitors by name than there are to be.
  */
 export function wantCounted(
-  daemon: NodeContext,
+  cluster: MemberContext,
   type: NamedDaemon,
-  asked: Shape<typeof countedRequest>,
+  on: readonly string[],
 ): FollowedCounted {
-  const cluster = runtimeOf(daemon);
-  const members = named(cluster, asked.targets);
+  const members = named(cluster, on);
   const unable = type === "mds" ? members.find(({ handle }) => !isMdsName(handle)) : undefined;
   if (unable !== undefined) {
     throw new MicrocephError(
@@ -62,10 +59,9 @@ export function wantCounted(
   const wanted = new Set([...targets, ...peers]);
   const seats = goesWithVote(cluster, type) ? monitorsByName(cluster) : Number.POSITIVE_INFINITY;
   if (wanted.size > seats) {
-    const names = namedMembers(cluster).flatMap(({ id, name }) => (wanted.has(id) ? [name] : []));
     throw new MicrocephError(
       "TOO_MANY_MONITORS",
-      `monitors would be configured on ${names.sort().join(", ")}; with so many members there are to be ${seats}`,
+      `monitors would be configured on ${namesOf(cluster, [...wanted]).join(", ")}; with so many members there are to be ${seats}`,
       { data: { seats } },
     );
   }
@@ -78,12 +74,11 @@ export function wantCounted(
  * the monitor.
  */
 export function unwantCounted(
-  daemon: NodeContext,
+  cluster: MemberContext,
   type: NamedDaemon,
-  asked: Shape<typeof countedRequest>,
+  on: readonly string[],
 ): FollowedCounted {
-  const cluster = runtimeOf(daemon);
-  const members = named(cluster, asked.targets);
+  const members = named(cluster, on);
   const peers = members.map(({ id }) => id);
   const { targets, off } = specOf(cluster, type);
   const running = placedOn(cluster, type);
@@ -97,25 +92,21 @@ export function unwantCounted(
   const gone = [...off, ...peers];
   const names = members.map(({ name }) => name).join(", ");
   if (goesWithVote(cluster, type)) checkMonitorsWithout(cluster, gone, names);
-  else if (type === "mon") {
-    if ((cluster.deps.cephNode.access?.monitors.length ?? 0) <= peers.length) {
-      throw new MicrocephError("DAEMON_NEEDED", `no monitor but that of ${names} would be left`, {
-        data: { type },
-      });
-    }
-  } else {
-    const left = namedMembers(cluster).filter(
-      ({ id, handle, alive }) => !gone.includes(id) && alive && running.get(handle)?.open === false,
-    );
-    if (left.length === 0) {
-      throw new MicrocephError("DAEMON_NEEDED", `no ${words[type]} but that of ${names} would be left`, {
-        data: { type },
-      });
-    }
+  else {
+    const isLast =
+      type === "mon"
+        ? (cluster.deps.cephNode.access?.monitors.length ?? 0) <= peers.length
+        : !namedMembers(cluster).some(
+            ({ id, handle, alive }) => !gone.includes(id) && alive && running.get(handle)?.open === false,
+          );
+    if (isLast) throw needed(type, `no ${words[type]} but that of ${names} would be left`);
   }
   put(cluster, type, without(targets, peers), gone);
   return { service: type, peers, isWanted: false };
 }
+
+const needed = (type: NamedDaemon, why: string) =>
+  new MicrocephError("DAEMON_NEEDED", why, { data: { type } });
 
 /** Throws DAEMON_NEEDED unless there are members enough to have all monitors that there are to be. */
 function checkMonitorsWithout(cluster: MemberContext, gone: readonly PeerId[], names: string): void {
@@ -129,10 +120,9 @@ function checkMonitorsWithout(cluster: MemberContext, gone: readonly PeerId[], n
   );
   const seats = monitorsByName(cluster);
   if (able.length >= seats) return;
-  throw new MicrocephError(
-    "DAEMON_NEEDED",
+  throw needed(
+    "mon",
     `${seats} monitors are needed, and without ${names} only ${able.length} members are there that could have one`,
-    { data: { type: "mon" } },
   );
 }
 
@@ -140,10 +130,9 @@ function checkMonitorsWithout(cluster: MemberContext, gone: readonly PeerId[], n
 function monitorsByName(cluster: MemberContext): number {
   const seats = quorumSize(stayingMembers(cluster).length);
   if (seats > 1) return seats;
-  throw new MicrocephError(
-    "DAEMON_NEEDED",
+  throw needed(
+    "mon",
     "with one or two members there is one monitor, which is needed; it can be moved: microceph cluster migrate",
-    { data: { type: "mon" } },
   );
 }
 
@@ -174,10 +163,7 @@ function put(cluster: MemberContext, type: NamedDaemon, targets: PeerId[], off: 
 }
 
 /** The spec without members that are none any more. */
-function specOf(
-  cluster: MemberContext,
-  type: NamedDaemon,
-): { readonly targets: PeerId[]; readonly off: PeerId[] } {
+function specOf(cluster: MemberContext, type: NamedDaemon): CountedSpec {
   const { targets, off } = countedSpec(type, cluster.document.view().services);
   const members = cluster.journal.members();
   const present = (peers: readonly PeerId[]): PeerId[] => peers.filter((peer) => members.has(peer));
@@ -185,16 +171,12 @@ function specOf(
 }
 
 /** By handle. */
-function placedOn(
-  cluster: MemberContext,
-  type: NamedDaemon,
-): ReadonlyMap<string, Pick<PlacedDaemon, "open">> {
-  if (type === "mon") return monitorsOn(cluster.journal.entries());
-  const placed = placedDaemons(cluster.journal.entries()).filter((one) => one.type === type);
-  return new Map(placed.map((one) => [one.handle, one]));
-}
-
-function monitorsOn(entries: readonly Entry[]): ReadonlyMap<string, Pick<PlacedDaemon, "open">> {
+function placedOn(cluster: MemberContext, type: NamedDaemon): Map<string, Pick<PlacedDaemon, "open">> {
+  const entries = cluster.journal.entries();
+  if (type !== "mon") {
+    const placed = placedDaemons(entries).filter((one) => one.type === type);
+    return new Map(placed.map((one) => [one.handle, one]));
+  }
   const monitors = new Map<string, { readonly open: boolean }>();
   for (const { kind, state, body } of entries) {
     const handle = kind === kinds.monitor && state === "open" ? namedBody.safeParse(body).data?.handle : null;
@@ -215,7 +197,7 @@ export function countedReport(cluster: MemberContext, type: NamedDaemon): Placed
     const state = one === undefined ? "waiting" : one.open ? "being placed" : "placed";
     return [{ node: name, url: null, state } as const];
   });
-  const names = members.filter(({ id }) => targets.includes(id)).map(({ name }) => name);
+  const names = namesOf(cluster, targets);
   const count = type === "mon" ? quorumSize(stayingMembers(cluster).length) : daemonLimit;
   const wanted = { port: null, tls_port: null, nfs_port: null, targets: names, count, vip: null };
   return { wanted, nodes, waits_for: null };

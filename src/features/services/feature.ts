@@ -55,9 +55,9 @@ export const feature: Feature<typeof serviceEndpoints> = {
       ...countedReport(cluster, type),
       ...(type === "mon" ? { addresses: monitorIps(cluster) } : {}),
     }),
-    enableCounted: ({ daemon: type, ...request }, { daemon, start }) =>
-      start(serviceJob, wantCounted(daemon, type, request)),
-    disableCounted: ({ daemon: type, ...request }, { daemon, start }) =>
-      start(serviceJob, unwantCounted(daemon, type, request)),
+    enableCounted: ({ daemon: type, targets }, { cluster, start }) =>
+      start(serviceJob, wantCounted(cluster, type, targets)),
+    disableCounted: ({ daemon: type, targets }, { cluster, start }) =>
+      start(serviceJob, unwantCounted(cluster, type, targets)),
   },
 };

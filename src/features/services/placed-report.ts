@@ -101,10 +101,9 @@ function waitsForStorage(cluster: MemberContext, service: PlacedService): boolea
 
 /** Where TLS is spoken; null: nowhere. An ingress passes on what its gateways speak. */
 function tlsPortOf(cluster: MemberContext, spec: Spec<PlacedService>): number | null {
-  const gateways = specOf(cluster, "rgw");
   if (!("port" in spec)) return null;
   if (!("vip" in spec)) return "tls" in spec ? (spec.tls?.port ?? null) : null;
-  return gateways?.tls === undefined ? null : (spec.tlsPort ?? defaultTlsPort);
+  return specOf(cluster, "rgw")?.tls === undefined ? null : (spec.tlsPort ?? defaultTlsPort);
 }
 
 /** With TLS, if it is spoken there. */

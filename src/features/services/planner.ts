@@ -9,19 +9,13 @@ import type { PlannerDeps } from "../../control/planner-deps.ts";
 import type { Handle } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
-import { nfsParticulars, type Particulars } from "../nfs/planner.ts";
+import { nfsParticulars } from "../nfs/planner.ts";
 
 const callMs = 20_000;
 const lookMs = 5_000;
 
 /** Fields of a spec that say where a service goes or whom it serves, and not how its daemon is set. */
 const placing = ["targets", "count", "zone", "fronts"];
-
-const plain: Particulars = {
-  ...{ lost: new Set(), offFirst: false, needsOsd: false, reasons: [] },
-  placing: () => ({}),
-  removing: () => ({}),
-};
 
 /** A service where it is wanted: facts from the members and the journal in, proposals out. */
 export function servicePlanner(service: PlacedService, deps: PlannerDeps): Planner {
@@ -39,29 +33,27 @@ export function servicePlanner(service: PlacedService, deps: PlannerDeps): Plann
     );
     if (spec === null && placed.length === 0) return [];
     const network = spec !== null && "vip" in spec ? `${spec.vip}/${spec.prefix}` : null;
-    const particulars =
-      service === "nfs"
-        ? await nfsParticulars({ ...deps, members, placed, isHost })
-        : { ...plain, needsOsd: service === "rgw" };
+    const nfs = service === "nfs" ? await nfsParticulars({ ...deps, members, placed, isHost }) : null;
     const plan = planGateways({
       spec: spec && {
         ...{ settings: settingsOf(spec), targets: spec.targets, count: spec.count, zone: spec.zone },
-        offFirst: particulars.offFirst,
+        offFirst: nfs !== null,
       },
       hosts: members
         // Only who is in the network of the common address can take it.
         .filter(({ addresses }) => network === null || deps.addressIn(addresses, network) !== null)
         .map(({ peer, handle, zone, alive, leaving, servicesLost }) => ({
           ...{ peer, handle, zone, alive, leaving: leaving !== null },
-          lost: servicesLost || particulars.lost.has(handle),
+          lost: servicesLost || nfs?.lost.has(handle) === true,
           refusals: refusalsOf(entries, service, handle),
           ...(spec === null ? {} : { settings: settingsOf(specOn(spec, peer)) }),
         })),
       placed,
     });
-    const reasons = [...plan.reasons, ...particulars.reasons];
+    const reasons = [...plan.reasons, ...(nfs?.reasons ?? [])];
     let { place } = plan;
-    if (particulars.needsOsd && place.length > 0) {
+    // Without an OSD a gateway would wait for its pools until it gives up.
+    if ((service === "rgw" || service === "nfs") && place.length > 0) {
       const call = { deadlineMs: callMs, signal };
       // With fewer its pools take nothing, and it would wait for them.
       const least = minSizeFor(await poolDefault(ceph, "osd_pool_default_size", call));
@@ -76,14 +68,14 @@ export function servicePlanner(service: PlacedService, deps: PlannerDeps): Plann
     const lane = (handle: string): string => `${service}.${handle}`;
     return [
       ...place.flatMap(({ peer, handle, reason }): Proposal[] => {
-        const own = particulars.placing(handle);
+        const own = nfs === null ? {} : nfs.placing(handle);
         if (spec === null || own === null) return [];
         const told = Object.entries(specOn(spec, peer)).filter(([key]) => !placing.includes(key));
         const body = { type: service, handle, ...Object.fromEntries(told), ...own } as Json;
         return [{ kind: kinds.daemon, body, agent: peer, reason, lane: lane(handle) }];
       }),
       ...plan.remove.map(({ handle, reason }): Proposal => {
-        const body: Json = { type: service, handle, ...particulars.removing(handle) };
+        const body: Json = { type: service, handle, ...nfs?.removing(handle) };
         return { kind: kinds.daemonOut, body, agent: null, reason, lane: lane(handle) };
       }),
     ];

@@ -1,4 +1,5 @@
 import { existsSync } from "node:fs";
+import type { Shape } from "../../api/contract/shape.ts";
 import type { PlacedService } from "../../control/placed-spec.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
@@ -7,6 +8,7 @@ import type { MemberContext } from "../../node/member/member-context.ts";
 import { readFrom } from "../../node/member-job.ts";
 import { isInstalled } from "../../process/is-installed.ts";
 import { installedPrograms } from "../upgrade/contract.ts";
+import type { enableMirrorRequest } from "./contract.ts";
 import { specOf } from "./placed-report.ts";
 import { defaultIngress, targetsOf, zoneOf } from "./placed-services.ts";
 
@@ -55,11 +57,7 @@ const askMs = 5_000;
 export async function assertPackages(
   cluster: MemberContext,
   service: PlacedService,
-  asked: {
-    readonly targets: readonly string[];
-    readonly count?: number | undefined;
-    readonly zone?: string | undefined;
-  },
+  asked: Shape<typeof enableMirrorRequest>,
   signal: AbortSignal,
 ): Promise<void> {
   const before = specOf(cluster, service) ?? {
