@@ -17,11 +17,6 @@ export function putRecords(store: LocalStore, records: CephRecords): void {
   store.put(recordsKey, records as unknown as Json);
 }
 
-/** What a backup knew and the monitors of today do not; null when there is nothing to give back. */
-export function recordsToGive(store: Pick<LocalStore, "get">): CephRecords | null {
-  return cephRecords.safeParse(store.get(recordsKey)).data ?? null;
-}
-
 /** What the backup that this node was restored from knew of Ceph goes to the monitors once they answer. */
 export const giveRecordsBack: Upkeep = (member) => [
   {
@@ -30,8 +25,8 @@ export const giveRecordsBack: Upkeep = (member) => [
     run: async (signal) => {
       const { cephNode, store, log } = member.deps;
       if (cephNode.commands === null || !member.cephView.answers) return;
-      const records = recordsToGive(store);
-      if (records === null) return;
+      const records = cephRecords.safeParse(store.get(recordsKey)).data;
+      if (records === undefined) return;
       const { given, refused } = await giveBack(cephNode.commands, records, signal);
       store.delete(recordsKey);
       log.info({ given, refused }, "the monitors know again what the backup knew");

@@ -66,13 +66,10 @@ export const restoreBackup: Handler<"restore"> = async ({ path, passphrase }, { 
 
 async function readBackup(path: string): Promise<Buffer> {
   if (!isAbsolute(path)) throw new MicrocephError("USAGE", "the path of a backup is an absolute one");
-  let file: Awaited<ReturnType<typeof open>>;
-  try {
-    // A pipe would hold the daemon up.
-    file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
-  } catch (error) {
+  // A pipe would hold the daemon up.
+  const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK).catch((error: unknown) => {
     throw new MicrocephError("BACKUP_REFUSED", `${path} cannot be read: ${messageOf(error)}`);
-  }
+  });
   try {
     const about = await file.stat();
     if (!about.isFile() || about.size > maxFileBytes) {

@@ -1,6 +1,5 @@
 import { z } from "zod";
 import type { Shape } from "../../api/contract/shape.ts";
-import type { CallOptions } from "../../ceph/command/commands.ts";
 import { configuredFor } from "../../ceph/command/status-schemas.ts";
 import { isRefusal } from "../../ceph/command/words.ts";
 import { optionsOfCephConf } from "../../ceph/config/ceph-conf.ts";
@@ -49,47 +48,34 @@ function networkRows(cluster: MemberContext): ConfigRow[] {
 }
 
 /** What is set in the monitors' database, for whom. */
-export async function listConfig(cluster: MemberContext, signal: AbortSignal): Promise<ConfigRow[]> {
+async function rowsOf(cluster: MemberContext, signal: AbortSignal): Promise<ConfigRow[]> {
   const said = await commandsOf(cluster).run(["config", "dump"], { deadlineMs: callMs, signal });
-  return configDump
+  const rows = configDump
     .parse(said)
-    .map((one) => ({
-      ...{ key: one.name, value: isSecret(one.name) ? "(hidden)" : one.value },
-      section: configuredFor(one),
-    }))
-    .concat(networkRows(cluster))
+    .map((one) => ({ key: one.name, value: one.value, section: configuredFor(one) }));
+  return [...rows, ...networkRows(cluster)];
+}
+
+/** Secrets are not shown in a list; who asks for one option by its name sees it. */
+export async function listConfig(cluster: MemberContext, signal: AbortSignal): Promise<ConfigRow[]> {
+  return (await rowsOf(cluster, signal))
+    .map((row) => (/(?:password|secret|token)$/.test(row.key) ? { ...row, value: "(hidden)" } : row))
     .sort((a, b) => (a.key < b.key ? -1 : a.key > b.key ? 1 : a.section < b.section ? -1 : 1));
 }
 
-/** Not shown in a list; who asks for one option by its name sees it. */
-function isSecret(name: string): boolean {
-  return /(?:password|secret|token)$/.test(name);
-}
-
 /** Throws NOT_FOUND for an option that this Ceph does not have. */
-export const showOption: Handler<"configOption"> = async ({ key }, { ceph, cluster, signal }) => {
-  const call = { deadlineMs: callMs, signal };
-  const help = await helpOf(cluster, key, call);
-  const dump = configDump.parse(await ceph.run(["config", "dump"], call));
+export const showOption: Handler<"configOption"> = async ({ key }, { cluster, signal }) => {
+  const help = await helpOf(cluster, key, signal);
+  const rows = (await rowsOf(cluster, signal)).filter((row) => row.key === key);
   return {
     ...{ key, type: help.type, description: help.desc, default: help.default, min: help.min, max: help.max },
     ...{ choices: help.enum_values, runtime: help.can_update_at_runtime },
-    values: [
-      ...dump
-        .filter(({ name }) => name === key)
-        .map((one) => ({ section: configuredFor(one), value: one.value })),
-      ...networkRows(cluster)
-        .filter((row) => row.key === key)
-        .map(({ section, value }) => ({ section, value })),
-    ],
+    values: rows.map(({ section, value }) => ({ section, value })),
   };
 };
 
-async function helpOf(
-  cluster: MemberContext,
-  key: string,
-  call: CallOptions,
-): Promise<z.infer<typeof helpSchema>> {
+async function helpOf(cluster: MemberContext, key: string, signal: AbortSignal) {
+  const call = { deadlineMs: callMs, signal };
   try {
     return helpSchema.parse(await commandsOf(cluster).run(["config", "help", key], call));
   } catch (error) {
@@ -114,16 +100,16 @@ export async function checkConfig(
     return;
   }
   if (optionsOfCephConf.has(key)) {
+    const hint = key === "public_network" ? ": microceph cluster network set" : "";
     throw new MicrocephError(
       "SETTING_REFUSED",
-      `${key} is written into every ceph.conf by microceph itself, which wins over what is set here${hintFor(key)}`,
+      `${key} is written into every ceph.conf by microceph itself, which wins over what is set here${hint}`,
       { data: { key } },
     );
   }
-  const call = { deadlineMs: callMs, signal };
-  await helpOf(cluster, key, call);
+  await helpOf(cluster, key, signal);
   if (value === undefined || !ofRecovery.test(key)) return;
-  const queue = await helpOf(cluster, "osd_op_queue", call);
+  const queue = await helpOf(cluster, "osd_op_queue", signal);
   if (!isTakenBack(section, await listConfig(cluster, signal), queue.default)) return;
   throw new MicrocephError(
     "SETTING_REFUSED",
@@ -143,10 +129,6 @@ export function isTakenBack(section: string, rows: readonly ConfigRow[], default
       .map((each) => rows.find((row) => row.section === each && row.key === key)?.value)
       .find((each) => each !== undefined);
   return (set("osd_op_queue") ?? defaultQueue) === "mclock_scheduler" && set(overriding) !== "true";
-}
-
-function hintFor(key: string): string {
-  return key === "public_network" ? ": microceph cluster network set" : "";
 }
 
 /** Both in one: nothing is set by null. */
@@ -170,7 +152,7 @@ export const changeConfigJob = defineJob({
     await untilCephAnswers(cluster, tools);
     const ceph = commandsOf(cluster);
     const call = { deadlineMs: callMs, signal: tools.signal };
-    const { can_update_at_runtime: runtime, type } = await helpOf(cluster, key, call);
+    const { can_update_at_runtime: runtime, type } = await helpOf(cluster, key, tools.signal);
     const value = asked !== null && type === "size" ? sizeValue(asked) : asked;
     const before = await ceph.configGet(section, key, call);
     const isSame = value === null ? before === undefined : before === value;

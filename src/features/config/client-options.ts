@@ -1,16 +1,12 @@
+import type { ClientConfigRow } from "./contract.ts";
+
 /** Settings of the document that say what clients on a host are told: `client-config.HOST.KEY`. */
 export const clientOptionPrefix = "client-config.";
 /** Stands for all hosts; no handle is called so. */
 export const allHosts = "_all";
 
-export interface ClientOption {
-  readonly host: string;
-  readonly key: string;
-  readonly value: string;
-}
-
 /** Another node may have written anything: what may go into ceph.conf is looked at here. */
-export function clientOptions(settings: Readonly<Record<string, string>>): ClientOption[] {
+export function clientOptions(settings: Readonly<Record<string, string>>): ClientConfigRow[] {
   return Object.entries(settings).flatMap(([name, value]) => {
     if (!name.startsWith(clientOptionPrefix)) return [];
     const at = name.lastIndexOf(".");

@@ -148,10 +148,5 @@ function selfText(self: SelfStatus, headline: string): string {
 }
 
 function settingTable(settings: Settings): Table {
-  return {
-    header: ["KEY", "VALUE"],
-    rows: Object.entries(settings)
-      .sort()
-      .map(([key, value]) => [key, value]),
-  };
+  return { header: ["KEY", "VALUE"], rows: Object.entries(settings).sort() };
 }

@@ -13,10 +13,11 @@ const presenceStyles: Readonly<Record<Presence, Style>> = {
 
 /** `microceph mesh status` for people: what is, what it waits for, what to do. */
 export function meshStatusText(mesh: MeshStatus, paint: Paint): string {
+  const header = ["NAME", "ADDRESS", "PRESENCE", "LAST SEEN", "VOTER", "SERVICES", "ZONE"];
   return [
     quorumAlarm(mesh, paint),
     overview(mesh, paint),
-    members(mesh, paint),
+    memberTable(mesh, header, paint, (member) => memberRow(mesh, member)),
     pending(mesh, paint),
     conflicts(mesh, paint),
   ]
@@ -76,6 +77,10 @@ function overview(mesh: MeshStatus, paint: Paint): string {
   rows.push(["This node", `${selfText(mesh, paint)}  ${paint("dim", self.id)}`]);
   if (self.state === "fresh" || self.state === "claimed") rows.push(["Window", windowText(mesh)]);
   if (self.waitingFor !== null) rows.push(["Waiting", paint("yellow", self.waitingFor)]);
+  return labelled(rows, paint);
+}
+
+export function labelled(rows: readonly [string, string][], paint: Paint): string {
   return rows.map(([label, text]) => `${paint("dim", label.padEnd(10))} ${text}\n`).join("");
 }
 
@@ -121,14 +126,13 @@ function monitorsText({ wanted, total, inQuorum }: MonitorCounts, paint: Paint):
   return `${count}: ${paint("yellow", "none may fail")}`;
 }
 
-function members(mesh: MeshStatus, paint: Paint): string {
+type MemberCells = (member: MemberStatus) => Cell[];
+
+export function memberTable(mesh: MeshStatus, header: string[], paint: Paint, cells: MemberCells): string {
   if (mesh.members.length === 0) return "";
   const alive = mesh.members.filter((member) => member.presence === "alive").length;
-  const rows = [...mesh.members]
-    .sort((a, b) => naturally(a.name, b.name))
-    .map((member) => memberRow(mesh, member));
+  const rows = [...mesh.members].sort((a, b) => naturally(a.name, b.name)).map(cells);
   const title = `Members: ${alive} of ${mesh.members.length} alive`;
-  const header = ["NAME", "ADDRESS", "PRESENCE", "LAST SEEN", "VOTER", "SERVICES", "ZONE"];
   return `${paint("bold", title)}\n${alignedTable(header, rows, paint)}`;
 }
 

@@ -1,8 +1,8 @@
 import type { Paint, Style } from "../../cli/render/paint.ts";
 import { alignedTable, type Cell } from "../../cli/render/table.ts";
-import { ago, bytes, counted, naturally, presenceText, serviceOrder } from "../../cli/render/words.ts";
+import { ago, bytes, counted, presenceText, serviceOrder } from "../../cli/render/words.ts";
 import { admissionText } from "../mesh/admission-text.ts";
-import { decisionsText, quorumAlarm } from "../mesh/status-text.ts";
+import { decisionsText, labelled, memberTable, quorumAlarm } from "../mesh/status-text.ts";
 import type { CephHealth, Condition, StatusReport } from "./contract.ts";
 import { recoveryText } from "./recovery-text.ts";
 
@@ -65,7 +65,7 @@ function heading(report: StatusReport, paint: Paint): string {
       `${counted(report.pending.length, "node")}; see ${paint("bold", "microceph mesh status")}`,
     ]);
   }
-  return rows.map(([label, text]) => `${paint("dim", label.padEnd(10))} ${text}\n`).join("");
+  return labelled(rows, paint);
 }
 
 /** @param wanted monitors: Ceph counts those in its map alone */
@@ -102,19 +102,13 @@ function note(style: Style, code: string, text: string, paint: Paint): string {
 }
 
 function members(report: StatusReport, paint: Paint): string {
-  if (report.members.length === 0) return "";
-  const alive = report.members.filter((member) => member.presence === "alive").length;
-  const rows = [...report.members]
-    .sort((a, b) => naturally(a.name, b.name))
-    .map((member): Cell[] => [
-      { text: member.name },
-      { text: member.addresses[0] ?? "" },
-      { text: presenceText(member), style: member.presence === "alive" ? "green" : "red" },
-      { text: serviceOrder(member.services).join(", ") },
-      { text: String(report.disks.filter((disk) => disk.location === member.name).length) },
-    ]);
-  const title = paint("bold", `Members: ${alive} of ${report.members.length} alive`);
-  return `${title}\n${alignedTable(["NAME", "ADDRESS", "PRESENCE", "SERVICES", "DISKS"], rows, paint)}`;
+  return memberTable(report, ["NAME", "ADDRESS", "PRESENCE", "SERVICES", "DISKS"], paint, (member) => [
+    { text: member.name },
+    { text: member.addresses[0] ?? "" },
+    { text: presenceText(member), style: member.presence === "alive" ? "green" : "red" },
+    { text: serviceOrder(member.services).join(", ") },
+    { text: String(report.disks.filter((disk) => disk.location === member.name).length) },
+  ]);
 }
 
 function disks(report: StatusReport, paint: Paint): string {

@@ -1,5 +1,6 @@
 import { z } from "zod";
 import { kinds } from "../../control/decisions.ts";
+import type { NamedMember } from "../../node/member/cluster-report.ts";
 import { admitKind, removeKind } from "../../state/journal/members.ts";
 import type { Entry } from "../../state/journal/types.ts";
 
@@ -22,10 +23,7 @@ const kindsOf: Readonly<Record<string, string>> = {
 };
 
 /** The member that a decision is about. */
-export interface About {
-  readonly id: string;
-  readonly handle: string;
-}
+type About = Pick<NamedMember, "id" | "handle">;
 
 /** What a decision is about, in one word: `mon`, `rgw`, `osd.3`; undefined: none of this member, or of any. */
 export function partOf(entry: Pick<Entry, "kind" | "body" | "agent">, member: About): string | undefined {

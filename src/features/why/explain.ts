@@ -2,13 +2,19 @@ import type { CrushRule, Pool } from "../../ceph/command/commands.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { closest } from "../../ids/closest.ts";
 import type { PeerId } from "../../ids/ids.ts";
-import { configuredDisks, namedMembers, presenceOf } from "../../node/member/cluster-report.ts";
+import {
+  configuredDisks,
+  type NamedMember,
+  namedMembers,
+  presenceOf,
+} from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { readFrom } from "../../node/member-job.ts";
-import { type Nameable, resolveNode } from "../../node/resolve-node.ts";
+import { resolveNode } from "../../node/resolve-node.ts";
 import type { Entry } from "../../state/journal/types.ts";
+import type { ConfiguredDisk } from "../disks/contract.ts";
 import { type Explanation, explanation } from "./contract.ts";
-import { type About, daemonDecisions, isOfOsd, lastDecisions, partOf, told } from "./decisions-about.ts";
+import { daemonDecisions, isOfOsd, lastDecisions, partOf, told } from "./decisions-about.ts";
 import { shownSubject } from "./shown-subject.ts";
 
 const askMs = 8_000;
@@ -37,7 +43,7 @@ export async function explain(
   signal: AbortSignal,
 ): Promise<Explanation> {
   // Before the pools: people ask this while the monitors do not answer.
-  if (subject === "mon" && memberNamed(subject, namedMembers(cluster)) === undefined) {
+  if (subject === "mon" && memberNamed(cluster, subject) === undefined) {
     return { ...(await plannedReasons(cluster, holder, "seats", signal)), subject };
   }
   const reasons = isPlanned(subject)
@@ -51,7 +57,7 @@ export async function explain(
 }
 
 function memberReasons(cluster: MemberContext, subject: string): string[] | null {
-  const member = memberNamed(subject, namedMembers(cluster));
+  const member = memberNamed(cluster, subject);
   if (member === undefined) return null;
   const { name, id, handle } = member;
   const presence = presenceOf(cluster, id);
@@ -60,11 +66,12 @@ function memberReasons(cluster: MemberContext, subject: string): string[] | null
   return [
     `${name} ${presence === "alive" ? "answers" : presence === "suspect" ? "may not answer" : "does not answer"}`,
     ...lastDecisions(entries, { id, handle }).map(told),
-    ...disks.map(({ osd, path, state, reason }) => {
-      return `osd.${osd} on ${path}: ${state ?? "unknown"}${reason ? ` (${reason})` : ""}`;
-    }),
+    ...disks.map((disk) => `osd.${disk.osd} ${diskText(disk)}`),
   ];
 }
+
+const diskText = ({ path, state = "unknown", reason }: ConfiguredDisk): string =>
+  `on ${path}: ${state}${reason ? ` (${reason})` : ""}`;
 
 /** The number in `osd.3`; null where none is named so. */
 function osdNamed(subject: string): number | null {
@@ -81,9 +88,7 @@ function osdReasons(cluster: MemberContext, subject: string): string[] | null {
     throw new MicrocephError("NOT_FOUND", `there is no ${subject}, and none was removed here`);
   }
   const now =
-    disk === undefined
-      ? `no member has ${subject}`
-      : `${subject} is on ${disk.location}, on ${disk.path}: ${disk.state ?? "unknown"}${disk.reason ? ` (${disk.reason})` : ""}`;
+    disk === undefined ? `no member has ${subject}` : `${subject} is on ${disk.location}, ${diskText(disk)}`;
   return [now, ...decisions.slice(-latest).map(told)];
 }
 
@@ -91,7 +96,7 @@ function osdReasons(cluster: MemberContext, subject: string): string[] | null {
 function daemonReasons(cluster: MemberContext, subject: string): string[] | null {
   const [, type = "", on = ""] = /^([a-z-]+)\.(.+)$/.exec(subject) ?? [];
   if (!daemonTypes.includes(type)) return null;
-  const member = memberNamed(on, namedMembers(cluster));
+  const member = memberNamed(cluster, on);
   if (member === undefined) return null;
   const decisions = daemonDecisions(cluster.journal.entries(), member, type);
   if (decisions.length === 0) return [`no ${type} was ever placed on ${member.name}`];
@@ -169,27 +174,18 @@ async function plannedReasons(
   const reasons = known.get(subject);
   if (reasons === undefined) {
     const subjects = [...known.keys()].map(shownSubject).sort().join(", ") || "nothing yet";
-    if (isPlanned(subject)) {
-      throw new MicrocephError(
-        "NOT_FOUND",
-        `nothing is planned for ${shownSubject(subject)}; there are plans for: ${subjects}`,
-      );
-    }
-    throw new MicrocephError(
-      "NOT_FOUND",
-      `nothing is called ${subject}: it takes a member, osd.3, mon.n1, a pool or its rule, or what is planned (${subjects})${suggestion(cluster, subject)}`,
-    );
+    const text = isPlanned(subject)
+      ? `nothing is planned for ${shownSubject(subject)}; there are plans for: ${subjects}`
+      : `nothing is called ${subject}: it takes a member, osd.3, mon.n1, a pool or its rule, or what is planned (${subjects})${suggestion(cluster, subject)}`;
+    throw new MicrocephError("NOT_FOUND", text);
   }
   return { subject, reasons: [...reasons] };
 }
 
 /** A member by name, handle or PeerId; undefined when none is, or several are, called so. */
-export function memberNamed<Member extends Nameable & About>(
-  text: string,
-  members: readonly Member[],
-): Member | undefined {
+function memberNamed(cluster: MemberContext, text: string): NamedMember | undefined {
   try {
-    return resolveNode(text, members);
+    return resolveNode(text, namedMembers(cluster));
   } catch {
     return undefined;
   }
@@ -201,11 +197,10 @@ export function decisionsOf(cluster: MemberContext, subject: string | undefined)
   if (subject === undefined) return entries;
   const osd = osdNamed(subject);
   if (osd !== null) return entries.filter((entry) => isOfOsd(entry, osd));
-  const members = namedMembers(cluster);
-  const whole = memberNamed(subject, members);
+  const whole = memberNamed(cluster, subject);
   if (whole !== undefined) return entries.filter((entry) => partOf(entry, whole) !== undefined);
   const [, type = "", on] = /^([a-z-]+)(?:\.(.+))?$/.exec(subject) ?? [];
-  const hosts = on === undefined ? members : [memberNamed(on, members) ?? []].flat();
+  const hosts = on === undefined ? namedMembers(cluster) : [memberNamed(cluster, on) ?? []].flat();
   if (hosts.length === 0 || ![...daemonTypes, "voter", "member"].includes(type)) {
     throw new MicrocephError(
       "NOT_FOUND",
