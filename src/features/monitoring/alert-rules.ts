@@ -72,7 +72,7 @@ const ofMembers = [
   rule("warning", "MicrocephEventsLost", "0m", {
     expr: "increase(microceph_events_dropped_total[10m]) > 0",
     summary: "{{ $labels.instance }} could not write events to its disk",
-    description: "On this member: df -h /var/lib/microceph",
+    description: "On this member: microceph doctor",
   }),
 ];
 
