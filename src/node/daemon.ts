@@ -118,12 +118,10 @@ export class Daemon implements NodeContext {
   /** Figures in Prometheus' text format. */
   metrics(): string {
     const { lobby, events } = this.#require();
-    const cluster = (): MemberContext | null => this.cluster;
+    const { cluster, loop } = this;
     return renderMetrics([
-      ...processMetrics({ loop: this.loop, events, version: productVersion, startedAt: this.#startedAt }),
-      ...meshMetrics({ lobby, cluster }),
-      ...stateMetrics(cluster, () => this.now()),
-      ...cephMetrics(cluster),
+      ...processMetrics({ loop, events, lobby, version: productVersion, startedAt: this.#startedAt }),
+      ...(cluster === null ? [] : [meshMetrics, stateMetrics, cephMetrics].flatMap((of) => of(cluster))),
     ]);
   }
 

@@ -8,17 +8,10 @@ export interface Sample {
 export interface Metric {
   /** `microceph_…`, ending in the base unit, or in `_total` for a counter. */
   readonly name: string;
-  readonly kind: "counter" | "gauge" | "summary";
+  /** Any other is a counter or a gauge, as its name says. */
+  readonly kind?: "summary";
   readonly help: string;
   readonly read: () => number | null | readonly Sample[];
-}
-
-/** For what only a member can read. */
-export function onMember<Member>(member: () => Member | null) {
-  return (read: (member: Member) => ReturnType<Metric["read"]>) => () => {
-    const now = member();
-    return now === null ? null : read(now);
-  };
 }
 
 /** https://prometheus.io/docs/instrumenting/exposition_formats/ */
@@ -26,7 +19,8 @@ export function renderMetrics(metrics: readonly Metric[]): string {
   return metrics.map(renderMetric).join("");
 }
 
-function renderMetric({ name, kind, help, read }: Metric): string {
+function renderMetric(metric: Metric): string {
+  const { name, help, read, kind = name.endsWith("_total") ? "counter" : "gauge" } = metric;
   const found = read();
   const samples = typeof found === "number" ? [{ value: found }] : (found ?? []);
   const lines = samples.map(
@@ -54,13 +48,12 @@ export function countBy<T>(
   items: Iterable<T>,
   labelsOf: (item: T) => Readonly<Record<string, string>>,
 ): Sample[] {
-  const counts = new Map<string, { labels: Readonly<Record<string, string>>; value: number }>();
-  for (const item of items) {
-    const labels = labelsOf(item);
-    const key = JSON.stringify(labels);
-    const known = counts.get(key);
-    if (known) known.value += 1;
-    else counts.set(key, { labels, value: 1 });
-  }
-  return [...counts].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, sample]) => sample);
+  const groups = Map.groupBy([...items].map(labelsOf), (labels) => JSON.stringify(labels));
+  return [...groups]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([, same]) => ({ labels: same[0] ?? {}, value: same.length }));
+}
+
+export function labelled(label: string, counts: Readonly<Record<string, number>>): Sample[] {
+  return Object.entries(counts).map(([key, value]) => ({ labels: { [label]: key }, value }));
 }

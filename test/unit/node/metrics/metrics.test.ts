@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import type { LobbyHost } from "../../../../src/mesh/lobby/lobby-host.ts";
 import type { EventLog } from "../../../../src/node/events/event-log.ts";
+import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import { cephMetrics } from "../../../../src/node/metrics/ceph.ts";
 import { loopAtEase, nextLoopState } from "../../../../src/node/metrics/loop-slow.ts";
 import { LoopWatch } from "../../../../src/node/metrics/loop-watch.ts";
@@ -16,11 +17,10 @@ const loop = new LoopWatch(() => undefined);
 describe("the text that scrapers read", () => {
   it("has help, type, labels in quotes, and nothing of what has no value", () => {
     const metrics: Metric[] = [
-      { name: "microceph_a", kind: "gauge", help: "A.", read: () => 1.5 },
-      { name: "microceph_b_total", kind: "counter", help: "B.", read: () => null },
+      { name: "microceph_a", help: "A.", read: () => 1.5 },
+      { name: "microceph_b_total", help: "B.", read: () => null },
       {
         name: "microceph_c",
-        kind: "gauge",
         help: "C.",
         read: () => [{ labels: { kind: 'a"b\\c\nd', state: "x" }, value: Number.POSITIVE_INFINITY }],
       },
@@ -41,30 +41,22 @@ describe("the text that scrapers read", () => {
 });
 
 describe("what is declared", () => {
-  const all = [
-    ...processMetrics({ loop, events, version: "1", startedAt: 0 }),
-    ...meshMetrics({ lobby, cluster: () => null }),
-    ...stateMetrics(
-      () => null,
-      () => 0,
-    ),
-    ...cephMetrics(() => null),
-  ];
+  const own = processMetrics({ loop, events, lobby, version: "1", startedAt: 0 });
+  const all = [...own, ...[meshMetrics, stateMetrics, cephMetrics].flatMap((of) => of({} as MemberContext))];
 
-  it("has one name each, and counters are named so", () => {
+  it("has one name each, in base units", () => {
     expect(new Set(all.map(({ name }) => name)).size).toBe(all.length);
-    for (const { name, kind } of all) {
+    for (const { name } of all) {
       expect(name).toMatch(/^microceph_[a-z_]+$/);
-      expect(name.endsWith("_total"), name).toBe(kind === "counter");
       expect(name, "base units only").not.toMatch(/_(ms|milliseconds|kb|mb|percent)(_|$)/);
     }
   });
 
   it("can be read on a node that is no member", () => {
-    const text = renderMetrics(all);
+    const text = renderMetrics(own);
     expect(text).toContain('microceph_lobby_requests_total{outcome="dropped.rate"} 1\n');
     expect(text).toContain("microceph_events_emitted_total 3\n");
-    expect(text).not.toContain("microceph_lease_held");
+    expect(text).toContain("# TYPE microceph_events_emitted_total counter\n");
   });
 });
 
