@@ -1,6 +1,5 @@
 import type { MeshStatus } from "../features/mesh/contract.ts";
 import { clusterFacts } from "./member/cluster-report.ts";
-import { meshReport } from "./mesh-report.ts";
 import type { NodeContext } from "./node-context.ts";
 import { lobbyPending } from "./nodes-in-sight.ts";
 
@@ -8,23 +7,23 @@ import { lobbyPending } from "./nodes-in-sight.ts";
 export function meshStatusOf(daemon: NodeContext): MeshStatus {
   const membership = daemon.membership.status();
   const { cluster } = daemon;
-  const lobby = cluster === null ? lobbyPending(daemon) : [];
   const view = cluster === null ? null : clusterFacts(cluster);
-  return meshReport({
-    now: daemon.now(),
+  const conflicts = [...membership.conflicts, ...(view?.conflicts ?? [])];
+  return {
+    asOf: new Date(daemon.now()).toISOString(),
     self: {
       id: daemon.identity.peerId,
       name: daemon.settings.name,
       handle: cluster?.handle ?? null,
       state: membership.state,
       window: membership.window,
-      waitingFor: membership.waitingFor === null ? [] : [membership.waitingFor],
+      waitingFor: membership.waitingFor,
     },
     cluster: view?.cluster ?? null,
-    lease: view?.lease ?? { holder: null, epoch: null, quorum: false, lastDecision: null },
+    lease: view?.lease ?? { holder: null, epoch: null, quorum: "none", lastDecision: null },
     monitors: view?.monitors ?? null,
     members: view?.members ?? [],
-    pending: view?.pending ?? lobby,
-    conflicts: [...membership.conflicts, ...(view?.conflicts ?? [])],
-  });
+    pending: view?.pending ?? lobbyPending(daemon),
+    conflicts: conflicts.map(({ kind, detail }) => ({ kind, detail })),
+  };
 }

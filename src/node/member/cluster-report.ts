@@ -1,6 +1,6 @@
 import { z } from "zod";
 import { type ConfiguredDisk, inventoryDisk, type NodeInventory } from "../../features/disks/contract.ts";
-import type { Admission, MonitorCounts } from "../../features/mesh/contract.ts";
+import type { Admission, MemberStatus, MeshStatus, MonitorCounts } from "../../features/mesh/contract.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import { shellWord } from "../../ids/shell-word.ts";
 import { fingerprintWords } from "../../mesh/identity/fingerprint.ts";
@@ -8,7 +8,6 @@ import type { AdmissionPlan } from "../../mesh/membership/admission-facts.ts";
 import { planAdmission } from "../../mesh/membership/admission-plan.ts";
 import type { PresenceState } from "../../mesh/presence/presence.ts";
 import type { NodeFacts } from "../../state/document/cluster-document.ts";
-import type { MeshFacts } from "../mesh-report.ts";
 import { osdState } from "../osd-state.ts";
 import { admissionFacts } from "./admission-planner.ts";
 import { fsidOf } from "./cluster-facts.ts";
@@ -17,51 +16,18 @@ import type { MemberContext } from "./member-context.ts";
 import { leavingNow } from "./member-labels.ts";
 
 /** The member's part of the mesh report, from what is here: nobody is asked. */
-export function clusterFacts(runtime: MemberContext): Omit<MeshFacts, "now" | "self"> {
-  const { journal, document, options, self, presence } = runtime;
-  const view = document.view();
-  const entries = journal.entries();
-  const quorum = runtime.quorum.report();
-  const head = journal.last();
-  const voters = runtime.voters();
-  const states = presence.view();
+export function clusterFacts(runtime: MemberContext): Omit<MeshStatus, "asOf" | "self"> {
+  const { journal, options } = runtime;
   const admission = admissionInSight(runtime);
-  const { deps } = runtime;
-  const timeOfDay = (steady: number | null): number | null =>
-    steady === null ? null : Math.round(deps.now() - (deps.steadyNow() - steady));
-  const leaving = leavingNow(runtime);
-  const members = [...journal.members()].map(([peer, member]): MeshFacts["members"][number] => {
-    const facts = view.nodes[peer];
-    const state = states.get(peer);
-    return {
-      id: peer,
-      name: view.labels[peer]?.name ?? facts?.name ?? member.name,
-      handle: member.handle,
-      addresses: facts?.addresses ?? [],
-      presence: peer === self ? "alive" : (state?.state ?? "suspect"),
-      lastSeen: timeOfDay(peer === self ? deps.steadyNow() : (state?.lastSeen ?? null)),
-      voter: voters.includes(peer),
-      services: facts?.services ?? [],
-      zone: view.labels[peer]?.zone ?? null,
-      maintenance: isMaintained(runtime, member.handle),
-      leaving: leaving(peer) !== null,
-    };
-  });
+  const members = memberStatuses(runtime);
   return {
     cluster: {
       id: options.cluster.id,
       name: options.cluster.name,
-      fsid: fsidOf(entries),
+      fsid: fsidOf(journal.entries()),
       admission: admissionOf(runtime),
     },
-    lease: {
-      holder: quorum.holder,
-      epoch: quorum.epoch,
-      // A member of some seconds does not know the voters yet, a founder has no etcd yet: that is no lost quorum.
-      quorum: voters.length === 0 || head === null ? null : quorum.ok,
-      lostSince: runtime.quorum.lostSince,
-      lastDecision: head === null ? null : { number: head.revision, at: head.at },
-    },
+    lease: leaseStatus(runtime),
     monitors: monitorsOf(runtime, members),
     members,
     pending: admission.pending
@@ -80,6 +46,46 @@ export function clusterFacts(runtime: MemberContext): Omit<MeshFacts, "now" | "s
       ...admission.pending.filter(({ stage }) => stage === "denied").map(denial),
     ],
   };
+}
+
+export function leaseStatus(runtime: MemberContext): MeshStatus["lease"] {
+  const { holder, epoch, ok } = runtime.quorum.report();
+  const { lostSince } = runtime.quorum;
+  const head = runtime.journal.last();
+  // A member of some seconds does not know the voters yet, a founder has no etcd yet: that is no lost quorum.
+  const quorum = runtime.voters().length === 0 || head === null ? "none" : ok ? "ok" : "lost";
+  return {
+    holder,
+    epoch,
+    quorum,
+    ...(quorum === "lost" && lostSince !== null ? { lostSince: new Date(lostSince).toISOString() } : {}),
+    lastDecision: head === null ? null : { number: head.revision, at: head.at },
+  };
+}
+
+/** In the order of their handles. */
+export function memberStatuses(runtime: MemberContext): MemberStatus[] {
+  const { document, self, presence, deps } = runtime;
+  const { nodes, labels } = document.view();
+  const voters = runtime.voters();
+  const states = presence.view();
+  const timeOfDay = (steady: number | null): string | null =>
+    steady === null ? null : new Date(Math.round(deps.now() - (deps.steadyNow() - steady))).toISOString();
+  const leaving = leavingNow(runtime);
+  const members = namedMembers(runtime).sort((a, b) => (a.handle < b.handle ? -1 : 1));
+  return members.map(({ id, name, handle }) => ({
+    id,
+    name,
+    handle,
+    addresses: nodes[id]?.addresses ?? [],
+    presence: presenceOf(runtime, id),
+    lastSeen: timeOfDay(id === self ? deps.steadyNow() : (states.get(id)?.lastSeen ?? null)),
+    voter: voters.includes(id),
+    services: nodes[id]?.services ?? [],
+    zone: labels[id]?.zone ?? null,
+    maintenance: isMaintained(runtime, handle),
+    leaving: leaving(id) !== null,
+  }));
 }
 
 /** Ceph's monitors beside those that are wanted; null while they do not answer. */

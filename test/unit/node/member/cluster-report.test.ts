@@ -3,6 +3,8 @@ import type { PeerId } from "../../../../src/ids/ids.ts";
 import {
   configuredDisks,
   inventories,
+  leaseStatus,
+  memberStatuses,
   osdsOf,
   presenceOf,
 } from "../../../../src/node/member/cluster-report.ts";
@@ -73,5 +75,38 @@ it("a member of which nothing is known yet is suspect: it may answer who asks it
     "alive",
     "failed",
     "suspect",
+  ]);
+});
+
+const head = { revision: 7, at: early };
+it.each([
+  ["a majority", true, [third], head, "ok"],
+  ["no majority", false, [third], head, "lost"],
+  ["voters that are not known yet", false, [], head, "none"],
+  ["a founder that has no etcd yet", false, [third], null, "none"],
+])("the quorum, with %s", (_what, ok, voters, last, quorum) => {
+  const lease = leaseStatus({
+    quorum: { report: () => ({ holder: third, epoch: 2, ok }), lostSince: Date.parse(late) },
+    journal: { last: () => last },
+    voters: () => voters,
+  } as unknown as ClusterRuntime);
+  expect([lease.quorum, lease.lostSince]).toEqual([quorum, quorum === "lost" ? late : undefined]);
+});
+
+it("lists members by handle, with the time of day at which each was last seen", () => {
+  const members = new Map([former, anew, third].map((peer, n) => [peer, { handle: `n${3 - n}` }]));
+  const states = new Map([[former, { state: "failed", lastSeen: 4_000 }]]);
+  const listed = memberStatuses({
+    self: third,
+    journal: { members: () => members, entries: () => [] },
+    document: { view: () => ({ nodes: {}, labels: {}, settings: {} }) },
+    presence: { view: () => states, stateOf: (peer: PeerId) => states.get(peer)?.state },
+    deps: { now: () => Date.parse(late), steadyNow: () => 5_000 },
+    voters: () => [third],
+  } as unknown as ClusterRuntime);
+  expect(listed.map(({ handle, presence, lastSeen }) => [handle, presence, lastSeen])).toEqual([
+    ["n1", "alive", late],
+    ["n2", "suspect", null],
+    ["n3", "failed", "2026-11-25T10:59:59.000Z"],
   ]);
 });
