@@ -1,15 +1,16 @@
 import type { CephCommands } from "../ceph/command/commands.ts";
 import type { DaemonDeps } from "../ceph/daemons/deps.ts";
 import { listLocalOsds } from "../ceph/daemons/osd.ts";
-import { abandonOsdPlan, makeOsd, type OsdSource, type OsdStep, planOsd } from "../ceph/daemons/osd-make.ts";
+import { abandonOsdPlan, makeOsd, type OsdStep, planOsd } from "../ceph/daemons/osd-make.ts";
 import type { OsdAux } from "../ceph/daemons/osd-parts.ts";
 import { encryptionSupport, markOf, notSupported } from "../ceph/disks/luks.ts";
 import type { WritableDevice } from "../ceph/disks/writable-device.ts";
+import type { DiskReport } from "../features/disks/contract.ts";
 import { type OsdId, osdId } from "../ids/ids.ts";
 import type { Json } from "../ids/json.ts";
-import { type AddRequestDraft, addRequest } from "./add-request.ts";
+import { type AddRequest, type AddRequestDraft, addRequest } from "./add-request.ts";
 import { type CarrierDeps, carrierKeys, dropAux, prepareCarrier, realizeAux } from "./carriers.ts";
-import { type ChooseDeps, type ChosenDisk, chooseDisks, type DiskResult, failure } from "./choose-disks.ts";
+import { type Choice, type ChooseDeps, chooseDisks, type DiskResult, failure } from "./choose-disks.ts";
 import { type WantedDisks, type WantedOsd, wantedDisks } from "./wanted-disks.ts";
 
 export interface AddDisksDeps extends ChooseDeps, CarrierDeps {
@@ -25,27 +26,6 @@ export interface AddDisksTools {
   readonly memory: Json;
   remember(memory: Json): void;
   report(progress: number, step: string): void;
-}
-
-export interface AddDisksResult {
-  readonly report: DiskResult[];
-  readonly warnings?: string[];
-  /** Only of a dry run: what would be made. */
-  readonly dryRun?: { readonly devices: readonly ChosenDisk[]; readonly plan: readonly PlannedOsd[] };
-}
-
-export interface PlannedOsd {
-  readonly path: string;
-  readonly wal: PlannedPartition | null;
-  readonly db: PlannedPartition | null;
-}
-
-export interface PlannedPartition {
-  readonly kind: "wal" | "db";
-  readonly parent: string;
-  readonly number: number;
-  readonly sizeBytes: number;
-  readonly action: "new" | "append" | "reset";
 }
 
 /** Registering can be repeated, so a slow machine gets the time it needs. */
@@ -68,7 +48,7 @@ export async function addDisks(
   draft: AddRequestDraft,
   deps: AddDisksDeps,
   tools: AddDisksTools,
-): Promise<AddDisksResult> {
+): Promise<DiskReport> {
   const request = addRequest.parse(draft);
   if (request.encrypt || request.wal?.encrypt || request.db?.encrypt) {
     const support = await encryptionSupport(deps);
@@ -90,7 +70,7 @@ export async function addDisks(
     });
 }
 
-function warned(warnings: string[] = []): Pick<AddDisksResult, "warnings"> {
+function warned(warnings: string[] = []): Pick<WantedDisks, "warnings"> {
   return warnings.length === 0 ? {} : { warnings };
 }
 
@@ -117,7 +97,7 @@ interface Work {
 
 async function start(
   { wanted, carriers }: WantedDisks,
-  request: WipeRequest,
+  request: AddRequest,
   deps: AddDisksDeps,
   tools: AddDisksTools,
 ): Promise<Work[]> {
@@ -154,18 +134,11 @@ function progressTeller(
   };
 }
 
-type WipeRequest = {
-  readonly wipe: boolean;
-  readonly encrypt: boolean;
-  readonly wal: { readonly wipe: boolean; readonly encrypt: boolean } | null;
-  readonly db: { readonly wipe: boolean; readonly encrypt: boolean } | null;
-};
-
 /** Make the partitions of an OSD and write its plan, after which its devices are taken. Idempotent. */
 async function take(
   osd: WantedOsd,
   ready: ReadonlyMap<string, Promise<void>>,
-  request: WipeRequest,
+  request: AddRequest,
   deps: AddDisksDeps,
 ): Promise<void> {
   // Run again after a crash, a finished OSD needs no plan: its own device would be found in use.
@@ -177,10 +150,9 @@ async function take(
     db: encrypted(await realizeAux("db", osd, osd.db, deps), request.db?.encrypt),
   }));
   const { encrypt } = request;
-  const source: OsdSource = osd.source;
   const keys = await diskKeys(osd, deps);
   await deps.exclusive(keys, () =>
-    planOsd(deps.daemons, { uuid: osd.uuid, source, encrypt, ...parts }, async (devices) => {
+    planOsd(deps.daemons, { uuid: osd.uuid, source: osd.source, encrypt, ...parts }, async (devices) => {
       const { guard } = deps;
       const erased: WritableDevice[] = [];
       // All are asked about before the first is written to.
@@ -265,13 +237,8 @@ async function isFinished(uuid: string, deps: AddDisksDeps): Promise<boolean> {
   return (await listLocalOsds(deps.daemons)).some((osd) => osd.uuid === uuid);
 }
 
-function dryRun({
-  wanted,
-  carriers,
-  devices,
-  warnings,
-}: Awaited<ReturnType<typeof chooseDisks>>): AddDisksResult {
-  const planned = (kind: "wal" | "db", osd: WantedOsd): PlannedPartition | null => {
+function dryRun({ wanted, carriers, devices, warnings }: Choice): DiskReport {
+  const planned = (kind: "wal" | "db", osd: WantedOsd) => {
     const aux = osd[kind];
     if (aux?.kind !== "partition") return null;
     const action = carriers.find(({ path }) => path === aux.carrier)?.action ?? "append";

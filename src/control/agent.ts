@@ -2,6 +2,7 @@ import type { Logger } from "pino";
 import { isMicrocephError, MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import type { EntryId } from "../ids/ids.ts";
 import type { Json } from "../ids/json.ts";
+import type { AgentFence } from "../state/journal/agent-fence.ts";
 import type { DecisionNumber } from "../state/journal/types.ts";
 
 /** A decision as it reaches the node that carries it out. */
@@ -28,17 +29,7 @@ export interface StepTools {
 export type Step = (order: Order, tools: StepTools) => Promise<Json>;
 
 /** What the agent needs of the durable fence (state/journal). */
-export interface Fence {
-  check(
-    entry: EntryId,
-    number: DecisionNumber,
-  ):
-    | { readonly verdict: "obey" }
-    | { readonly verdict: "stale" }
-    | { readonly verdict: "done"; readonly result: Json };
-  finish(entry: EntryId, number: DecisionNumber, result: Json): void;
-  acknowledgeCancel(entry: EntryId, number: DecisionNumber, reverted?: boolean): boolean;
-}
+export type Fence = Pick<AgentFence, "check" | "finish" | "acknowledgeCancel">;
 
 /**
  * Takes back what an interrupted step of this kind may have begun. False when it cannot be taken back, because

@@ -1,16 +1,10 @@
 import type { CephCommands } from "../ceph/command/commands.ts";
-import type { Json } from "../ids/json.ts";
+import type { PlacedMemory } from "./placed-here.ts";
 import type { MovedDeps } from "./restart-moved.ts";
 
-/** What the node remembers of Ceph, so that it can start everything at boot from local disk alone. */
-export interface CephMemory {
-  get(key: string): Json | undefined;
-  put(key: string, value: Json): void;
-  delete(key: string): void;
-}
-
 export interface CephNodeDeps extends MovedDeps {
-  readonly memory: CephMemory;
+  /** What the node remembers of Ceph, so that it can start everything at boot from local disk alone. */
+  readonly memory: PlacedMemory;
   readonly commands: () => CephCommands;
   /** Own address in one of these networks (CIDR, comma list); null when there is none. */
   readonly addressIn: (networks: string) => string | null;

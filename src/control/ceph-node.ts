@@ -18,7 +18,7 @@ import { readFileIfPresent } from "../files/atomic-file.ts";
 import type { Handle, OsdId } from "../ids/ids.ts";
 import type { Json } from "../ids/json.ts";
 import type { DecisionNumber } from "../state/journal/types.ts";
-import type { CephMemory, CephNodeDeps } from "./ceph-node-deps.ts";
+import type { CephNodeDeps } from "./ceph-node-deps.ts";
 import { type CephAccess, cephAccess } from "./decisions.ts";
 import { NodeGateway } from "./gateway.ts";
 import { NodeIngress } from "./ingress.ts";
@@ -40,7 +40,7 @@ const networksKey = "ceph/networks";
 export const formerKey = "ceph/former-monmap";
 
 /** Know how to reach a cluster from the next start on. */
-export function rememberAccess(memory: Pick<CephMemory, "put">, access: Json): void {
+export function rememberAccess(memory: Pick<CephNodeDeps["memory"], "put">, access: Json): void {
   memory.put(accessKey, access);
 }
 

@@ -4,15 +4,11 @@ import { parseMatch } from "../ceph/disks/match/parse.ts";
 import { type AuxSource, type Carrier, planPartitions } from "../ceph/disks/match/plan.ts";
 import { allOurs, type PartitionTable } from "../ceph/disks/partitions.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../errors/microceph-error.ts";
+import type { DiskReport } from "../features/disks/contract.ts";
 import type { AddRequest, AuxRequest } from "./add-request.ts";
 import type { WantedAux, WantedCarrier, WantedDisks, WantedOsd } from "./wanted-disks.ts";
 
-export interface DiskResult {
-  readonly path: string;
-  readonly report: "Success" | "Failure";
-  readonly error: string;
-  readonly [key: string]: string;
-}
+export type DiskResult = DiskReport["report"][number];
 
 export interface ChooseDeps {
   readonly newUuid: () => string;
@@ -27,13 +23,7 @@ export interface ChooseDeps {
 }
 
 /** A disk that an expression or `--all-available` chose. */
-export interface ChosenDisk {
-  readonly path: string;
-  readonly model: string;
-  readonly vendor: string;
-  readonly type: string;
-  readonly sizeBytes: number;
-}
+type ChosenDisk = NonNullable<DiskReport["dryRun"]>["devices"][number];
 
 export interface Choice extends WantedDisks {
   /** The disks that an expression chose, for a dry run. */
@@ -45,7 +35,8 @@ export async function chooseDisks(request: AddRequest, deps: ChooseDeps): Promis
   if (request.osdMatch !== null) return chooseMatching(request, request.osdMatch, deps);
   if (request.allAvailable) {
     const free = (await deps.survey()).filter(({ reasons }) => reasons.length === 0);
-    return plain(free.map((disk) => fromSurvey(disk, deps.newUuid())));
+    const wanted = free.map((disk) => fromSurvey(disk, deps.newUuid()));
+    return { wanted, refused: [], carriers: [], devices: [] };
   }
   const wanted: WantedOsd[] = [];
   const refused: (DiskResult & { report: "Failure" })[] = [];
@@ -76,10 +67,6 @@ export async function chooseDisks(request: AddRequest, deps: ChooseDeps): Promis
 export function failure(path: string, error: unknown): DiskResult & { report: "Failure" } {
   const code = isMicrocephError(error) ? ` [${error.code}]` : "";
   return { path, report: "Failure", error: `${messageOf(error)}${code}` };
-}
-
-function plain(wanted: readonly WantedOsd[]): Choice {
-  return { wanted: [...wanted], refused: [], carriers: [], devices: [] };
 }
 
 function fromSurvey({ device }: SurveyedDisk, uuid: string): WantedOsd {

@@ -45,11 +45,7 @@ export const monitorBody = z.object({
 /** Give `client.admin` and `mon.` other keys, because of a member that is gone. */
 export const rekeyBody = z.object({ peer: brandedPeer, handle: brandedHandle });
 /** Take a monitor out of the monitor map that the plan was made from. */
-export const monitorOutBody = z.object({
-  peer: brandedPeer,
-  handle: brandedHandle,
-  monmapEpoch: z.int().min(1),
-});
+export const monitorOutBody = voterOutBody.extend({ monmapEpoch: monitorBody.shape.monmapEpoch });
 /** All monitors at once at the addresses that their hosts have now: the whole new map. */
 export const renumberBody = z.object({
   publicNetwork: z.string().max(1024),

@@ -1,20 +1,17 @@
+import type { z } from "zod";
 import type { CallOptions, CephCommands } from "../ceph/command/commands.ts";
 import type { EntryId, Handle, PeerId } from "../ids/ids.ts";
 import type { Json } from "../ids/json.ts";
-import type { OsdRemoval } from "../state/document/cluster-document.ts";
 import type { Entry } from "../state/journal/types.ts";
 import type { Order } from "./agent.ts";
 import type { Executor, Outcome } from "./controller.ts";
-import type { CephAccess } from "./decisions.ts";
+import type { bootstrapPayload, CephAccess } from "./decisions.ts";
+import type { PlannerDeps } from "./planner-deps.ts";
 
 /** Secrets of Ceph, kept in etcd. */
-export interface CephSecrets {
-  readonly adminKey: string;
-  readonly monKey: string;
-}
+export type CephSecrets = Readonly<z.infer<typeof bootstrapPayload>>;
 
-export interface ExecutorDeps {
-  readonly ceph: () => CephCommands | null;
+export interface ExecutorDeps extends Pick<PlannerDeps, "ceph" | "isAway" | "removals" | "services"> {
   /** The secrets, made at the first asking; fenced by the lease. */
   readonly secrets: () => Promise<CephSecrets>;
   readonly access: (signal: AbortSignal) => Promise<CephAccess>;
@@ -29,14 +26,8 @@ export interface ExecutorDeps {
   readonly voters: VoterChange;
   /** The node is dead and is being removed, or was: nothing waits for it, and no promise of its agent is needed. */
   readonly isGone: (peer: PeerId) => boolean;
-  /** The node does not answer, and not because its host is maintained; it may come back. */
-  readonly isAway: (peer: PeerId) => boolean;
   /** Whether the mesh has a connection to it now. */
   readonly isConnected: (peer: PeerId) => boolean;
-  /** OSDs that are to go, by uuid. */
-  readonly removals: () => Readonly<Record<string, OsdRemoval>>;
-  /** Services that are wanted, as the document has them. */
-  readonly services: () => Readonly<Record<string, Json>>;
   /** Milliseconds that one Ceph command may take now: under half of what is left of the lease. */
   readonly callMs: () => number;
   /** The current number of an entry: it may have been re-stamped. */

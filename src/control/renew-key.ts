@@ -23,14 +23,11 @@ const lookMs = 5_000;
 const entrySchema = z
   .array(z.object({ key: z.string().refine(isCephKey), caps: z.record(z.string(), z.string()).default({}) }))
   .length(1)
-  .transform(([entry]) => entry as { key: string; caps: Record<string, string> });
+  .transform(([entry]) => entry as NonNullable<typeof entry>);
+type AuthEntry = z.output<typeof entrySchema>;
 
 /** A key and what it opens. Throws CEPH_REFUSED with ENOENT. */
-async function authEntry(
-  ceph: CephCommands,
-  entity: string,
-  call: CallOptions,
-): Promise<{ readonly key: string; readonly caps: Readonly<Record<string, string>> }> {
+async function authEntry(ceph: CephCommands, entity: string, call: CallOptions): Promise<AuthEntry> {
   return parseAnswer("auth get", entrySchema, await ceph.run(["auth", "get", entity], call));
 }
 

@@ -1,4 +1,3 @@
-import type { Logger } from "pino";
 import type { DaemonDeps } from "../ceph/daemons/deps.ts";
 import { waitOsdUp } from "../ceph/daemons/osd.ts";
 import { isMicrocephError } from "../errors/microceph-error.ts";
@@ -7,7 +6,6 @@ import { type OsdId, osdId } from "../ids/ids.ts";
 export interface MovedDeps extends DaemonDeps {
   /** Milliseconds that an OSD gets to come up after its restart at a new address; default 45 s. */
   readonly upMs?: number;
-  readonly log: Logger;
 }
 
 interface Wait {

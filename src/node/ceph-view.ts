@@ -1,6 +1,6 @@
 import type { Logger } from "pino";
 import { olderKeyChecks, olderKeyHolders } from "../ceph/command/ciphers.ts";
-import type { CephCommands, CephStatus, OsdTree, Pool } from "../ceph/command/commands.ts";
+import type { CallOptions, CephCommands, CephStatus, OsdTree, Pool } from "../ceph/command/commands.ts";
 import { type SharedHosts, sharedHosts } from "../ceph/plan/shared-hosts.ts";
 import { liveOsds, poolDefault } from "../control/crush-facts.ts";
 import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
@@ -222,7 +222,7 @@ export class CephView {
       this.#quorum = status.quorum;
       this.#answersNow = true;
       this.#misses = 0;
-      this.#deps.onLook({ snapshot: snapshotOf(status, tree), epochs: status.epochs });
+      this.#deps.onLook({ snapshot: { osds: osdsOf(tree), quorum: status.quorum }, epochs: status.epochs });
     } catch (error) {
       this.#answersNow = false;
       // Monitors that come back can have been made anew, with other maps of the same epochs.
@@ -247,11 +247,7 @@ export class CephView {
   }
 
   /** Pools and tree follow from the OSD map: what is known of one epoch is not asked for again. */
-  async #treeOf(
-    ceph: CephCommands,
-    { epochs }: CephStatus,
-    call: { readonly deadlineMs: number; readonly signal: AbortSignal },
-  ): Promise<OsdTree> {
+  async #treeOf(ceph: CephCommands, { epochs }: CephStatus, call: CallOptions): Promise<OsdTree> {
     if (this.#tree !== null && epochs.osds !== null && epochs.osds === this.#mapOf) return this.#tree;
     this.#mapOf = null;
     this.#pools = await ceph.pools(call);
@@ -266,10 +262,6 @@ export class CephView {
     this.#mapOf = epochs.osds;
     return this.#tree;
   }
-}
-
-function snapshotOf(status: CephStatus, tree: OsdTree): CephSnapshot {
-  return { osds: osdsOf(tree), quorum: status.quorum };
 }
 
 function osdsOf({ osds }: OsdTree): CephSnapshot["osds"] {

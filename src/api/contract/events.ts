@@ -122,10 +122,7 @@ export const meshEvent: z.ZodType = z.discriminatedUnion(
 
 /** An event by its type. */
 export type MeshEvent = {
-  readonly [T in EventType]: {
-    readonly seq: number;
-    readonly at: string;
-    readonly node: string;
+  readonly [T in EventType]: Shape<z.ZodObject<typeof head>> & {
     readonly type: T;
     readonly data: EventData<T>;
   };

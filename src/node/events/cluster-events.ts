@@ -2,11 +2,12 @@ import type { Handle, PeerId } from "../../ids/ids.ts";
 import type { ClusterDocument } from "../../state/document/cluster-document.ts";
 import type { DocumentStore } from "../../state/document/document-store.ts";
 import type { JournalCopy } from "../../state/journal/journal-copy.ts";
+import type { QuorumReport } from "../member/quorum-view.ts";
 import { type CephSnapshot, cephEvents } from "./ceph-events.ts";
 import { documentEvents } from "./document-events.ts";
 import type { EventLog } from "./event-log.ts";
 import { journalEvents } from "./journal-events.ts";
-import { type LeaseReport, type LeaseTold, leaseEvents } from "./lease-events.ts";
+import { type LeaseTold, leaseEvents } from "./lease-events.ts";
 
 export interface ClusterEventsDeps {
   readonly events: EventLog;
@@ -87,7 +88,7 @@ export class ClusterEvents {
     this.#deps.events.emit(`member.${state}`, { peer, handle: this.handleOf(peer) });
   }
 
-  leaseChanged(report: LeaseReport): void {
+  leaseChanged(report: QuorumReport): void {
     const { events, journal, cluster } = this.#deps;
     // A recovered cluster counts its epochs anew.
     const cursor = `lease/${cluster}/${journal.head()?.generation ?? 1}`;

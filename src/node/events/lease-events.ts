@@ -1,12 +1,6 @@
 import type { PeerId } from "../../ids/ids.ts";
+import type { QuorumReport } from "../member/quorum-view.ts";
 import type { NewEvent } from "./event-log.ts";
-
-/** Who may decide now, as this node last heard. */
-export interface LeaseReport {
-  readonly holder: PeerId | null;
-  readonly epoch: number | null;
-  readonly ok: boolean;
-}
 
 /** What was told already. */
 export interface LeaseTold {
@@ -24,7 +18,7 @@ export interface LeaseTold {
  */
 export function leaseEvents(
   told: LeaseTold,
-  report: LeaseReport,
+  report: QuorumReport,
 ): { readonly events: readonly NewEvent[]; readonly told: LeaseTold } {
   const events: NewEvent[] = [];
   let { epoch, holder } = told;

@@ -5,7 +5,7 @@ import { kinds, rebuildBody } from "../../control/decisions.ts";
 import { contributeMaps, type GatherMaps } from "../../control/rebuild.ts";
 import { receiveStore, sayAlive, sendStore } from "../../control/store-parcel.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import { entryId, osdId, type PeerId } from "../../ids/ids.ts";
+import { type EntryId, entryId, osdId, type PeerId } from "../../ids/ids.ts";
 import type { MemberContext } from "./member-context.ts";
 
 const service = "osd-maps";
@@ -102,12 +102,7 @@ async function serve(runtime: MemberContext, from: PeerId, stream: Duplex): Prom
 }
 
 /** Throws RECOVERY_REFUSED unless an open decision lets this member ask this node, which a voter confirms. */
-async function mayAsk(
-  runtime: MemberContext,
-  from: PeerId,
-  id: ReturnType<typeof entryId>,
-  signal: AbortSignal,
-): Promise<void> {
+async function mayAsk(runtime: MemberContext, from: PeerId, id: EntryId, signal: AbortSignal): Promise<void> {
   const end = performance.now() + knownMs;
   let entry = runtime.journal.entry(id);
   while (entry === undefined && performance.now() < end) {

@@ -35,10 +35,7 @@ export const orderBody = z.object({
   payload: json,
 });
 export const cancelBody = orderBody.omit({ payload: true });
-export const numberedEntry = z.object({
-  entry: z.string().transform((value) => entryId(value)),
-  number,
-});
+export const numberedEntry = orderBody.pick({ entry: true, number: true });
 export const claimDelivery = numberedEntry.extend({ peer });
 export const admitDelivery = z.object({
   peer,

@@ -2,18 +2,13 @@ import { z } from "zod";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 
-/** Who may decide now, as far as this node can tell. */
-export interface QuorumReport {
-  readonly holder: PeerId | null;
-  readonly epoch: number | null;
-  readonly ok: boolean;
-}
-
 const reportSchema = z.object({
   holder: z.custom<PeerId>(isPeerId).nullable(),
   epoch: z.int().nullable(),
   ok: z.boolean(),
 });
+/** Who may decide now, as far as this node can tell. */
+export type QuorumReport = Readonly<z.infer<typeof reportSchema>>;
 
 export interface QuorumViewDeps {
   readonly self: PeerId;

@@ -1,12 +1,11 @@
 import { randomBytes } from "node:crypto";
-import { z } from "zod";
 import { makeCephKey } from "../../ceph/config/keyring.ts";
 import { installedKeyKind } from "../../ceph/daemons/key-kind.ts";
 import type { Order } from "../../control/agent.ts";
 import { cephPlanners, placedMonitors } from "../../control/ceph-planner.ts";
 import { Controller, type Proposal } from "../../control/controller.ts";
 import { estimateMoves } from "../../control/crush-estimate.ts";
-import { type CephAccess, kinds, lanes, laneWithout } from "../../control/decisions.ts";
+import { bootstrapPayload, type CephAccess, kinds, lanes, laneWithout } from "../../control/decisions.ts";
 import type { CephSecrets, ExecutorDeps } from "../../control/executor-deps.ts";
 import { cephExecutors } from "../../control/executors.ts";
 import { isGuest, originOf } from "../../control/origin.ts";
@@ -159,7 +158,7 @@ export class VoterControl {
           const make = await keyMaker(deps.cephNode);
           return { adminKey: make(), monKey: make() };
         });
-        return cephSecretsSchema.parse(secret);
+        return bootstrapPayload.parse(secret);
       },
       keepSecrets: (secrets) => decider.putSecret(cephSecret, { ...secrets }),
       alive: () =>
@@ -288,7 +287,7 @@ export class VoterControl {
       const make = (): string => makeCephKey(randomBytes, now(), kind);
       return { adminKey: make(), monKey: make() };
     });
-    return cephSecretsSchema.parse(secret);
+    return bootstrapPayload.parse(secret);
   }
 
   /** How to reach Ceph; null before it is there. */
@@ -296,7 +295,7 @@ export class VoterControl {
     const { journal, deps } = this.#runtime;
     const fsid = fsidOf(journal.entries());
     if (fsid === null) return null;
-    const secrets = cephSecretsSchema.parse(await this.#deps.decider.getSecret(cephSecret));
+    const secrets = bootstrapPayload.parse(await this.#deps.decider.getSecret(cephSecret));
     const map = await deps.cephNode.commands?.monMap({ deadlineMs: 3000, signal }).catch(() => undefined);
     const entries = journal.entries();
     // The journal does not follow the monitors of an adopted Ceph.
@@ -334,5 +333,3 @@ export function votersAmong(
   const peers = new Map([...members].map(([peer, { handle }]) => [handle as string, peer]));
   return etcd.filter(({ learner }) => !learner).flatMap((member) => peers.get(handleOf(member) ?? "") ?? []);
 }
-
-const cephSecretsSchema = z.object({ adminKey: z.string(), monKey: z.string() });

@@ -5,8 +5,9 @@ import { type CephSnapshot, cephEvents } from "../../../../src/node/events/ceph-
 import { documentEvents } from "../../../../src/node/events/document-events.ts";
 import type { NewEvent } from "../../../../src/node/events/event-log.ts";
 import { journalEvents } from "../../../../src/node/events/journal-events.ts";
-import { type LeaseReport, type LeaseTold, leaseEvents } from "../../../../src/node/events/lease-events.ts";
+import { type LeaseTold, leaseEvents } from "../../../../src/node/events/lease-events.ts";
 import { sightEvents } from "../../../../src/node/events/sight-events.ts";
+import type { QuorumReport } from "../../../../src/node/member/quorum-view.ts";
 import type { ClusterDocument, NodeFacts } from "../../../../src/state/document/cluster-document.ts";
 import type { Entry, JournalRecord } from "../../../../src/state/journal/types.ts";
 
@@ -179,12 +180,12 @@ describe("from Ceph's maps", () => {
 
 describe("from the lease", () => {
   const anew: LeaseTold = { epoch: 0, holder: null, quorum: null };
-  const report = (holder: PeerId | null, epoch: number | null, ok = true): LeaseReport => ({
+  const report = (holder: PeerId | null, epoch: number | null, ok = true): QuorumReport => ({
     holder,
     epoch,
     ok,
   });
-  function after(told0: LeaseTold, ...reports: LeaseReport[]): string[] {
+  function after(told0: LeaseTold, ...reports: QuorumReport[]): string[] {
     let state = told0;
     return reports.flatMap((one) => {
       const { events, told: next } = leaseEvents(state, one);
@@ -193,7 +194,7 @@ describe("from the lease", () => {
     });
   }
 
-  it.each<[string, LeaseTold, LeaseReport[], string[]]>([
+  it.each<[string, LeaseTold, QuorumReport[], string[]]>([
     ["taken", anew, [report(a, 5)], ["lease.taken holder:a,epoch:5"]],
     ["told once", anew, [report(a, 5), report(a, 5)], ["lease.taken holder:a,epoch:5"]],
     [
