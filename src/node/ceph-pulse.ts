@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { askAdminSocket } from "../ceph/command/admin-socket.ts";
 import { messageOf } from "../errors/microceph-error.ts";
+import { Poller } from "./poller.ts";
 
 export interface CephPulseDeps {
   /** Socket of this node's monitor; null while it has none. */
@@ -40,47 +41,28 @@ const monitorSchema = z.object({
  * Ceph offers no event that costs less than a client of its own (`ceph -w`: 43 MB), so this is the one thing
  * that is polled: the admin socket of this node's monitor, which leads to a real look only when it differs.
  */
-export class CephPulse {
+export class CephPulse extends Poller {
+  protected readonly everyMs = periodMs;
   readonly #deps: CephPulseDeps;
-  #timer: NodeJS.Timeout | undefined;
   #last: string | null = null;
   /** The monitor follows another one, and counts nothing. */
   #isPeon = false;
-  #looking: Promise<void> | null = null;
-  #stop = new AbortController();
 
   constructor(deps: CephPulseDeps) {
+    super();
     this.#deps = deps;
   }
 
-  start(): void {
-    this.#stop = new AbortController();
-    this.#timer = setInterval(() => this.#look(), periodMs);
-    this.#timer.unref();
-  }
-
-  async stop(): Promise<void> {
-    clearInterval(this.#timer);
-    this.#stop.abort();
-    await this.#looking;
-  }
-
-  #look(): void {
+  protected async poll(signal: AbortSignal): Promise<void> {
     const socket = this.#deps.monSocket();
     if (socket === null) return;
-    this.#looking ??= this.#feel(socket)
-      .then((now) => {
-        const before = this.#last;
-        this.#last = now;
-        if (before !== now) this.#deps.onBeat();
-      })
-      .finally(() => {
-        this.#looking = null;
-      });
+    const before = this.#last;
+    this.#last = await this.#feel(socket, signal);
+    if (this.#last !== before) this.#deps.onBeat();
   }
 
-  async #feel(socket: string): Promise<string> {
-    const options = { deadlineMs: periodMs, signal: this.#stop.signal };
+  async #feel(socket: string, signal: AbortSignal): Promise<string> {
+    const options = { deadlineMs: periodMs, signal };
     try {
       if (!this.#isPeon) {
         const counts = await this.#deps.ask(socket, { prefix: "perf dump", logger: "cluster" }, options);

@@ -1,6 +1,7 @@
 import type { Logger } from "pino";
 import { messageOf } from "../errors/microceph-error.ts";
 import type { runProgram } from "../process/run-program.ts";
+import { Poller } from "./poller.ts";
 
 /** snapd looks for refreshes some four times a day; no event tells us of one. */
 const everyMs = 60 * 60_000;
@@ -19,13 +20,11 @@ export function pendingVersion(text: string): string | null {
  * Whether snapd is about to refresh the snap that this daemon is in. That refreshes are held (`snap refresh --hold`) is
  * not told to a snap: what is ready stays so then, and a person decides.
  */
-export class SnapRefresh {
+export class SnapRefresh extends Poller {
+  protected readonly everyMs = everyMs;
   readonly #run: typeof runProgram;
   readonly #log: Logger;
   readonly #onChange: () => void;
-  readonly #abort = new AbortController();
-  #timer: NodeJS.Timeout | undefined;
-  #looking: Promise<void> = Promise.resolve();
   #pending: string | null = null;
 
   constructor(deps: {
@@ -33,6 +32,7 @@ export class SnapRefresh {
     readonly log: Logger;
     readonly onChange: () => void;
   }) {
+    super();
     this.#run = deps.run;
     this.#log = deps.log;
     this.#onChange = deps.onChange;
@@ -42,25 +42,14 @@ export class SnapRefresh {
     return this.#pending;
   }
 
-  start(): void {
-    const look = (): void => {
-      this.#looking = this.#look();
-    };
-    look();
-    this.#timer = setInterval(look, everyMs);
-    this.#timer.unref();
+  override start(): void {
+    super.start();
+    void this.look();
   }
 
-  async stop(): Promise<void> {
-    clearInterval(this.#timer);
-    this.#abort.abort();
-    await this.#looking;
-  }
-
-  async #look(): Promise<void> {
+  protected async poll(signal: AbortSignal): Promise<void> {
     const before = this.#pending;
     try {
-      const { signal } = this.#abort;
       const { stdout } = await this.#run("snapctl", ["refresh", "--pending"], { deadlineMs, signal });
       this.#pending = pendingVersion(stdout);
     } catch (error) {

@@ -3,6 +3,7 @@ import { z } from "zod";
 import { messageOf } from "../../errors/microceph-error.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
+import { Poller } from "../poller.ts";
 import { isAgreed, lostPartner, type OwnEtcd } from "./survivor-plan.ts";
 
 /** Asked of each member by the one that is left of two voters. */
@@ -37,7 +38,6 @@ export interface SurvivorDeps {
   readonly log: Logger;
 }
 
-const lookEveryMs = 5_000;
 const askMs = 3_000;
 /**
  * Milliseconds for which the other voter must have been gone: a daemon that restarts is back before, and what a former
@@ -49,43 +49,24 @@ export const goneMs = 30_000;
  * A cluster that grows from one voter to three has two for a moment. Where one of them is lost just then, nothing could
  * be decided any more although nearly all members are there: the one that is left goes on alone, if that is safe.
  */
-export class Survivor {
+export class Survivor extends Poller {
+  protected readonly everyMs = 5_000;
   readonly #deps: SurvivorDeps;
-  #timer: NodeJS.Timeout | undefined;
-  #looking: Promise<void> | null = null;
   #ledTerm: number | null = null;
   #gone: { readonly peer: PeerId; readonly since: number } | null = null;
-  #stop = new AbortController();
 
   constructor(deps: SurvivorDeps) {
+    super();
     this.#deps = deps;
   }
 
-  start(): void {
-    this.#stop = new AbortController();
-    this.#timer = setInterval(() => void this.look(), lookEveryMs);
-    this.#timer.unref();
+  protected poll(signal: AbortSignal): Promise<void> {
+    return this.#look(signal).catch((error) =>
+      this.#deps.log.warn({ error: messageOf(error) }, "this voter does not go on alone yet"),
+    );
   }
 
-  async stop(): Promise<void> {
-    clearInterval(this.#timer);
-    this.#stop.abort();
-    await this.#looking;
-  }
-
-  /** Never rejects. */
-  look(): Promise<void> {
-    this.#looking ??= this.#look()
-      .catch((error) =>
-        this.#deps.log.warn({ error: messageOf(error) }, "this voter does not go on alone yet"),
-      )
-      .finally(() => {
-        this.#looking = null;
-      });
-    return this.#looking;
-  }
-
-  async #look(): Promise<void> {
+  async #look(stopped: AbortSignal): Promise<void> {
     const { self, isGone, members, now, log } = this.#deps;
     // One that is a learner, or starts, does not answer.
     const etcd = await this.#deps.etcd().catch(() => null);
@@ -99,8 +80,8 @@ export class Survivor {
     if (this.#gone?.peer !== lost) this.#gone = { peer: lost, since: now() };
     if (now() - this.#gone.since < goneMs) return;
     const all = members();
-    const agreeing = await this.#agreeing(all, lost);
-    if (!isAgreed(self, all, agreeing) || this.#stop.signal.aborted) return;
+    const agreeing = await this.#agreeing(all, lost, stopped);
+    if (!isAgreed(self, all, agreeing) || stopped.aborted) return;
     const agreed = agreeing.size + 1;
     log.warn({ lost, agreed, members: all.length }, "of two voters one is lost: this one goes on alone");
     const isStill = (then: OwnEtcd): boolean =>
@@ -109,10 +90,10 @@ export class Survivor {
     this.#gone = null;
   }
 
-  async #agreeing(members: readonly PeerId[], lost: PeerId): Promise<Set<PeerId>> {
+  async #agreeing(members: readonly PeerId[], lost: PeerId, stopped: AbortSignal): Promise<Set<PeerId>> {
     const { self, ask, generation } = this.#deps;
     const others = members.filter((peer) => peer !== self && peer !== lost);
-    const signal = AbortSignal.any([this.#stop.signal, AbortSignal.timeout(askMs)]);
+    const signal = AbortSignal.any([stopped, AbortSignal.timeout(askMs)]);
     // One of an earlier version does not know the question, and does not count.
     const said = await Promise.allSettled(
       others.map(async (peer) => {

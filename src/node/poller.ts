@@ -1,0 +1,29 @@
+/** Looks at what no event tells of: at intervals, and one look at a time. */
+export abstract class Poller {
+  protected abstract readonly everyMs: number;
+  #timer: NodeJS.Timeout | undefined;
+  #looking: Promise<void> | null = null;
+  #stop = new AbortController();
+
+  /** One look; the signal aborts at the stop. Must not reject. */
+  protected abstract poll(signal: AbortSignal): Promise<void>;
+
+  start(): void {
+    this.#stop = new AbortController();
+    this.#timer = setInterval(() => void this.look(), this.everyMs).unref();
+  }
+
+  async stop(): Promise<void> {
+    clearInterval(this.#timer);
+    this.#stop.abort();
+    await this.#looking;
+  }
+
+  /** The look that is under way, else a new one. */
+  look(): Promise<void> {
+    this.#looking ??= this.poll(this.#stop.signal).finally(() => {
+      this.#looking = null;
+    });
+    return this.#looking;
+  }
+}
