@@ -2,6 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { isErrorCode } from "../errors/codes.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import { type Endpoints, type RouteName, routes } from "../features/routes.ts";
+import { jsonIn } from "../ids/json.ts";
 import type { DraftOf, ReplyOf } from "./contract/endpoint.ts";
 import type { Envelope } from "./contract/envelope.ts";
 import type { MeshEvent } from "./contract/events.ts";
@@ -250,12 +251,8 @@ async function readAll(answer: IncomingMessage): Promise<string> {
 }
 
 function parseEnvelope(content: string): Envelope {
-  try {
-    const envelope = JSON.parse(content) as Envelope;
-    if (typeof envelope === "object" && envelope !== null && "metadata" in envelope) return envelope;
-  } catch {
-    // Said below.
-  }
+  const envelope = jsonIn(content) as Envelope | undefined;
+  if (typeof envelope === "object" && envelope !== null && "metadata" in envelope) return envelope;
   throw new MicrocephError("INTERNAL", `the daemon's answer is no envelope: ${content.slice(0, 80)}`);
 }
 
@@ -287,14 +284,6 @@ function connectionError(error: unknown, socketPath: string): MicrocephError {
 
 /** Ends at once when the signal aborts. */
 export function pause(ms: number, signal?: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(done, ms);
-    function done(): void {
-      clearTimeout(timer);
-      signal?.removeEventListener("abort", done);
-      resolve();
-    }
-    signal?.addEventListener("abort", done, { once: true });
-    if (signal?.aborted) done();
-  });
+  const timers = process.getBuiltinModule("node:timers/promises");
+  return timers.setTimeout(ms, undefined, { signal }).catch(() => undefined);
 }

@@ -10,26 +10,21 @@ export async function withDeadline<T>(
   run: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const ending = new AbortController();
-  let timer: NodeJS.Timeout | undefined;
-  let onLeave: (() => void) | undefined;
-  const ended = new Promise<never>((_, reject) => {
-    const end = (error: MicrocephError): void => {
-      reject(error);
-      ending.abort(error);
-    };
-    timer = setTimeout(
-      () => end(new MicrocephError("DEADLINE_EXCEEDED", `no answer within ${deadlineMs} ms`)),
-      deadlineMs,
-    );
-    onLeave = () => end(new MicrocephError("CANCELLED", "the caller left"));
-    if (caller.aborted) onLeave();
-    else caller.addEventListener("abort", onLeave, { once: true });
-  });
+  const { promise: ended, reject } = Promise.withResolvers<never>();
+  const end = (code: "DEADLINE_EXCEEDED" | "CANCELLED", message: string): void => {
+    const error = new MicrocephError(code, message);
+    reject(error);
+    ending.abort(error);
+  };
+  const timer = setTimeout(() => end("DEADLINE_EXCEEDED", `no answer within ${deadlineMs} ms`), deadlineMs);
+  const onLeave = (): void => end("CANCELLED", "the caller left");
+  if (caller.aborted) onLeave();
+  else caller.addEventListener("abort", onLeave, { once: true });
   try {
     return await Promise.race([run(ending.signal), ended]);
   } finally {
     clearTimeout(timer);
-    if (onLeave) caller.removeEventListener("abort", onLeave);
+    caller.removeEventListener("abort", onLeave);
     ended.catch(() => undefined);
   }
 }

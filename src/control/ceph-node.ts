@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { readFile, rm } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
@@ -323,9 +324,7 @@ export class CephNode {
     const runs = (await deps.runner.status(unitName("mon", handle)))?.pid != null;
     const isAlone = (this.#access?.monitors.length ?? 0) <= 1;
     const { signal } = this.#stopped;
-    const stopped = new Promise<false>((resolve) =>
-      signal.addEventListener("abort", () => resolve(false), { once: true }),
-    );
+    const stopped = once(signal, "abort").then(() => false);
     if (!runs && !isAlone && !(await Promise.race([mayJoin(), stopped]))) return;
     await this.inOrder(async () => {
       if (signal.aborted) return;

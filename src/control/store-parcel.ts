@@ -1,5 +1,5 @@
-import { createReadStream, createWriteStream } from "node:fs";
-import { mkdir, readdir, rm, stat } from "node:fs/promises";
+import { createReadStream } from "node:fs";
+import { mkdir, readdir, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { Duplex } from "node:stream";
 import { z } from "zod";
@@ -70,7 +70,7 @@ export async function receiveStore(
   for (const { path, size } of files) {
     const target = join(store, path);
     await mkdir(dirname(target), { recursive: true, mode: 0o700 });
-    await reader.file(target, size);
+    await writeFile(target, reader.bytes(size), { flag: "wx", mode: 0o600, flush: true });
   }
   return note;
 }
@@ -118,28 +118,14 @@ class Reader {
     }
   }
 
-  async file(target: string, size: number): Promise<void> {
-    const out = createWriteStream(target, { flags: "wx", mode: 0o600, flush: true });
-    const ended = new Promise<void>((resolve, reject) => {
-      out.once("error", reject);
-      out.once("close", () => resolve());
-    });
-    // It is awaited below; until then it must not end the process.
-    ended.catch(() => undefined);
-    try {
-      for (let left = size; left > 0; ) {
-        if (this.#rest.length === 0) this.#rest = await this.#more();
-        const part = this.#rest.subarray(0, left);
-        this.#rest = this.#rest.subarray(part.length);
-        left -= part.length;
-        if (!out.write(part)) {
-          await Promise.race([ended, new Promise((resolve) => out.once("drain", resolve))]);
-        }
-      }
-    } finally {
-      out.end();
+  async *bytes(size: number): AsyncGenerator<Buffer> {
+    for (let left = size; left > 0; ) {
+      if (this.#rest.length === 0) this.#rest = await this.#more();
+      const part = this.#rest.subarray(0, left);
+      this.#rest = this.#rest.subarray(part.length);
+      left -= part.length;
+      yield part;
     }
-    await ended;
   }
 
   async #more(): Promise<Buffer> {

@@ -121,10 +121,8 @@ export class Jobs {
   async wait(id: string, timeoutMs: number): Promise<JobRecord | undefined> {
     const running = this.#running.get(id);
     if (running) {
-      let timer: NodeJS.Timeout | undefined;
-      const timeout = new Promise<void>((resolve) => {
-        timer = setTimeout(resolve, timeoutMs);
-      });
+      const { promise: timeout, resolve } = Promise.withResolvers<void>();
+      const timer = setTimeout(resolve, timeoutMs);
       await Promise.race([running.done, timeout]);
       clearTimeout(timer);
     }

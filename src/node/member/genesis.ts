@@ -5,6 +5,7 @@ import { bootstrapBody, bootstrapPayload, kinds, lanes } from "../../control/dec
 import { bootstrapOf, cephOrigin, foundKind, originOf } from "../../control/origin.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
+import { fieldsOf } from "../../ids/json.ts";
 import { certificateMs, signCertificate } from "../../mesh/identity/certificate.ts";
 import type { ClusterKey } from "../../mesh/identity/cluster-key.ts";
 import { foundingAdmission } from "../../state/document/admission-policy.ts";
@@ -119,7 +120,7 @@ async function admitSelf(
 ): Promise<void> {
   const pending = runtime.journal
     .openEntries()
-    .find(({ kind, body }) => kind === admitKind && subjectOf(body) === runtime.self);
+    .find(({ kind, body }) => kind === admitKind && fieldsOf(body).peer === runtime.self);
   const body = { peer: runtime.self, name: runtime.options.settings.name, handle: runtime.handle };
   const draft = { kind: admitKind, body, agent: null, reason: "the founder" };
   const entry = pending ?? (await decider.open(draft, { epoch }));
@@ -177,8 +178,4 @@ function deferredProposal(runtime: MemberContext): readonly Proposal[] {
   const body = { fsid: randomUUID(), handle, ...settings };
   const reason = `an operator asks for the first monitor on ${handle}`;
   return [{ kind: kinds.bootstrap, body, agent: peer, reason, lane: lanes.monitors }];
-}
-
-function subjectOf(body: Json): Json {
-  return body !== null && typeof body === "object" && !Array.isArray(body) ? (body.peer ?? null) : null;
 }
