@@ -7,7 +7,7 @@ import { type RouteName, routes } from "../features/routes.ts";
 import type { Json } from "../ids/json.ts";
 import { limitConnections } from "./connections.ts";
 import type { Endpoint } from "./contract/endpoint.ts";
-import { asyncEnvelope, errorEnvelope, syncEnvelope } from "./contract/envelope.ts";
+import { asyncEnvelope, type Envelope, errorEnvelope, syncEnvelope } from "./contract/envelope.ts";
 import { eventsQuery, meshEvent } from "./contract/events.ts";
 import { type Job, job } from "./contract/jobs.ts";
 import { nodeReference } from "./contract/shape.ts";
@@ -101,7 +101,7 @@ function addRoute(
   const readingSteps = new WeakSet<FastifyRequest>();
   const sendOutcome = (answer: FastifyReply, ended: Job): FastifyReply => {
     const { status, body } = outcomeReply(ended, readingSteps.has(answer.request));
-    return sendRaw(answer.header("location", body.operation), status, body as unknown as Json);
+    return sendRaw(answer.header("location", body.operation), status, body);
   };
   for (const [index, path] of [route.path, ...(route.aliases ?? [])].entries()) {
     app.route({
@@ -216,16 +216,16 @@ function answerFaults(app: FastifyInstance, log: Logger): void {
     if (error.code === "INTERNAL") {
       log.error({ err: thrown, method: request.method, path: request.routeOptions.url }, "request failed");
     }
-    return sendRaw(answer, error.httpStatus, errorReply(error) as unknown as Json);
+    return sendRaw(answer, error.httpStatus, errorReply(error));
   });
   app.setNotFoundHandler(async (request, answer) => {
     const path = request.url.split("?")[0] ?? "";
     const error = new MicrocephError("NOT_FOUND", `no such path: ${request.method} ${path.slice(0, 200)}`);
-    return sendRaw(answer, error.httpStatus, errorReply(error) as unknown as Json);
+    return sendRaw(answer, error.httpStatus, errorReply(error));
   });
 }
 
-function sendRaw(answer: FastifyReply, status: number, body: Json): FastifyReply {
+function sendRaw(answer: FastifyReply, status: number, body: Json | Envelope): FastifyReply {
   return answer
     .code(status)
     .header("content-type", "application/json; charset=utf-8")

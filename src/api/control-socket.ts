@@ -28,11 +28,12 @@ export function isSocketAlive(path: string): Promise<boolean> {
 /**
  * Listen on a Unix socket with mode 0660. A socket that nobody answers on is replaced; it appears under
  * its name only when its rights are set. Throws DAEMON_RUNNING, PORT_IN_USE, PATH_TOO_LONG or what listening throws.
+ * @returns unlinks the file, unless another daemon put its own there since
  */
 export async function openControlSocket(
   path: string,
-  listen: (path: string) => Promise<void>,
-): Promise<ControlSocket> {
+  listen: (path: string) => Promise<unknown>,
+): Promise<() => Promise<void>> {
   if (Buffer.byteLength(path) > longestPath) {
     throw new MicrocephError("PATH_TOO_LONG", `the path is too long for a socket: ${path}`);
   }
@@ -50,31 +51,17 @@ export async function openControlSocket(
   try {
     await listen(temporary);
     await chmod(temporary, 0o660);
-    const group = await groupIdOf(socketGroup);
+    const group = findGroup(await readFile("/etc/group", "utf8").catch(() => ""), socketGroup);
     if (group !== undefined && process.getuid?.() === 0) await chown(temporary, 0, group).catch(notGiven);
     await rename(temporary, path);
   } catch (error) {
     await unlink(temporary).catch(() => undefined);
     throw socketError(error, path);
   }
-  return new ControlSocket(path, (await lstat(path)).ino);
-}
-
-/** The socket file this process made. */
-export class ControlSocket {
-  readonly path: string;
-  readonly #inode: number;
-
-  constructor(path: string, inode: number) {
-    this.path = path;
-    this.#inode = inode;
-  }
-
-  /** Unlink the file, unless another daemon put its own there since. */
-  async remove(): Promise<void> {
-    const now = await lstat(this.path).catch(absent);
-    if (now?.ino === this.#inode) await unlink(this.path).catch(absent);
-  }
+  const { ino } = await lstat(path);
+  return async () => {
+    if ((await lstat(path).catch(absent))?.ino === ino) await unlink(path).catch(absent);
+  };
 }
 
 /** Number of a local group, from the text of /etc/group. */
@@ -84,10 +71,6 @@ export function findGroup(groupFile: string, name: string): number | undefined {
     if (group === name && id !== undefined && /^[0-9]+$/.test(id)) return Number(id);
   }
   return undefined;
-}
-
-async function groupIdOf(name: string): Promise<number | undefined> {
-  return findGroup(await readFile("/etc/group", "utf8").catch(() => ""), name);
 }
 
 function socketError(error: unknown, path: string): unknown {

@@ -33,7 +33,6 @@ const pageLines = 256;
  */
 export class EventStreams {
   readonly #open = new Set<ServerResponse>();
-  #written = 0;
 
   serve(response: ServerResponse, source: EventSource, options: StreamOptions): void {
     response.writeHead(200, { "content-type": "application/x-ndjson", "cache-control": "no-store" });
@@ -50,7 +49,6 @@ export class EventStreams {
         }
         const lines = [...(gap === null ? [] : [JSON.stringify(gap)]), ...events.map(({ line }) => line)];
         after = events.at(-1)?.seq ?? gap?.seq ?? after;
-        this.#written += lines.length;
         full = !response.write(`${lines.join("\n")}\n`);
       }
     };
@@ -66,15 +64,6 @@ export class EventStreams {
     });
     write();
     if (response.destroyed) off();
-  }
-
-  get count(): number {
-    return this.#open.size;
-  }
-
-  /** Lines written to all readers. */
-  get written(): number {
-    return this.#written;
   }
 
   /** End all, as the daemon stops. */

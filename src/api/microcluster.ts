@@ -63,7 +63,9 @@ export function addMicrocluster(app: FastifyInstance, handlers: Handlers, succes
   ): void => {
     app.route({
       ...{ method, url, schema: { hide: true } },
-      handler: async (request, reply) => syncReply(await answer(request, contextOf(reply), reply)),
+      // The signal aborts when the caller leaves; what was begun goes on.
+      handler: async (request, reply) =>
+        syncReply(await answer(request, { signal: callerOf(reply), deadlineMs: quickMs }, reply)),
     });
   };
 
@@ -166,9 +168,4 @@ function bootstrapOf({ address, config }: z.output<typeof control>): Shape<typeo
     v2Only: given("V2Only") === "true",
     ...(given("DeferCeph") === "true" ? { deferCeph: true } : {}),
   };
-}
-
-/** Ends when the caller leaves; what was begun goes on. */
-function contextOf(reply: FastifyReply): RequestContext {
-  return { signal: callerOf(reply), deadlineMs: quickMs };
 }

@@ -2,7 +2,7 @@ import type { FastifyInstance, InjectOptions } from "fastify";
 import type { Logger } from "pino";
 import type { Json } from "../ids/json.ts";
 import { buildRoutes, type RoutesOptions } from "./application.ts";
-import { type ControlSocket, openControlSocket } from "./control-socket.ts";
+import { openControlSocket } from "./control-socket.ts";
 import { EventStreams } from "./event-stream.ts";
 import type { ForwardReply, ForwardRequest, Handlers, Served } from "./handlers.ts";
 import { forwardedHeader } from "./handlers.ts";
@@ -25,7 +25,7 @@ export class ApiServer {
   /** Resolves when the request that has reset the node is answered; null while there is none. */
   #outliving: Promise<unknown> | null = null;
   #app: FastifyInstance | undefined;
-  #socket: ControlSocket | undefined;
+  #removeSocket: (() => Promise<void>) | undefined;
 
   constructor(options: ApiServerOptions, deps: ApiServerDeps) {
     this.#options = options;
@@ -43,16 +43,14 @@ export class ApiServer {
       },
     });
     await app.ready();
-    this.#socket = await openControlSocket(this.#options.socketPath, async (path) => {
-      await app.listen({ path });
-    });
+    this.#removeSocket = await openControlSocket(this.#options.socketPath, (path) => app.listen({ path }));
     this.#app = app;
   }
 
   /** No new requests; running ones are cut off, as their operations stop too. */
   async stop(): Promise<void> {
     this.#streams.end();
-    await this.#socket?.remove();
+    await this.#removeSocket?.();
     const app = this.#app;
     this.#app = undefined;
     if (this.#outliving === null) return app?.close();

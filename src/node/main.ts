@@ -53,10 +53,7 @@ async function main(): Promise<void> {
 
   const stop = (signal: string): void => {
     log.info({ signal }, "stopping");
-    daemon.stop().then(
-      () => process.exit(0),
-      (error) => fail(error),
-    );
+    daemon.stop().then(() => process.exit(0), fail);
   };
   process.on("SIGTERM", stop);
   process.on("SIGINT", stop);

@@ -19,12 +19,6 @@ const envelope = z.object({
   error_code: z.number().default(0),
   metadata: z.json().nullable().default(null),
 });
-/** What another member's server has answered with. Throws what it refused with. */
-function metadataOf(body: Json): Json {
-  const said = envelope.parse(body);
-  if (said.type === "error") throw errorFromEnvelope(said as Envelope);
-  return said.metadata;
-}
 
 /** Ask a member's API, this one's too. Throws what it refuses with, PEER_UNREACHABLE, DEADLINE_EXCEEDED. */
 async function askMember(
@@ -35,7 +29,9 @@ async function askMember(
 ): Promise<Json> {
   const reply =
     peer === cluster.self ? await cluster.deps.inject(asked) : await cluster.forward(peer, asked, context);
-  return metadataOf(z.object({ body: z.json() }).parse(reply).body);
+  const said = z.object({ body: envelope }).parse(reply).body;
+  if (said.type === "error") throw errorFromEnvelope(said as Envelope);
+  return said.metadata;
 }
 
 /** GET of a member. Throws as `askMember`. */

@@ -20,9 +20,12 @@ export interface WantedPools {
  */
 export async function placeable(ceph: CephCommands, wanted: WantedPools, call: CallOptions): Promise<number> {
   await checkPlaces(ceph, wanted.size, call);
-  const { pgNum } = wanted;
-  const { fitting, short } = await roomFor(ceph, wanted, call);
+  const { osds, room, usualSize } = await roomOf(ceph, call);
+  const usualPgs = await poolDefault(ceph, "osd_pool_default_pg_num", call);
+  const { count, size = usualSize, pgNum } = wanted;
+  const fitting = fittingPgNum(room, { count, size, wanted: pgNum ?? usualPgs });
   if (fitting !== null && (pgNum === undefined || fitting === pgNum)) return fitting;
+  const short = tooLittle(osds, room, count * size * (pgNum ?? usualPgs));
   throw needed(`${short}${pgNum === undefined ? "" : ", or ask for fewer with --pg-num"}`);
 }
 
@@ -56,21 +59,6 @@ async function checkPlaces(ceph: CephCommands, size: number | undefined, call: C
       `a pool of ${copies} copies takes nothing before ${least} ${domain}s have running OSDs, there are ${serving}`,
     );
   }
-}
-
-/** @returns how many placement groups each can have, null for none, and what to say then */
-async function roomFor(
-  ceph: CephCommands,
-  { count, size, pgNum }: WantedPools,
-  call: CallOptions,
-): Promise<{ readonly fitting: number | null; readonly short: string }> {
-  const { osds, room, usualSize } = await roomOf(ceph, call);
-  const usualPgs = await poolDefault(ceph, "osd_pool_default_pg_num", call);
-  const wanted = { count, size: size ?? usualSize, wanted: pgNum ?? usualPgs };
-  return {
-    fitting: fittingPgNum(room, wanted),
-    short: tooLittle(osds, room, count * wanted.size * wanted.wanted),
-  };
 }
 
 interface Room {

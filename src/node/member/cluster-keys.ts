@@ -8,6 +8,8 @@ import { keyReplacementOf } from "./cluster-facts.ts";
 import { clusterKeySecret } from "./genesis.ts";
 import type { MemberContext } from "./member-context.ts";
 
+type Secrets = Pick<Decider<ClusterKey>, "getSecret" | "ensureSecret">;
+
 const keyPairSchema = z.object({ publicKey: z.string(), privateKey: z.string() });
 const clusterKeySchema = keyPairSchema.extend({ id: z.string() });
 
@@ -17,7 +19,7 @@ const successorSecret = (entry: EntryId): string => `${clusterKeySecret}-after-$
 /** The cluster's own key, which voters keep in etcd, and what took its place. */
 export class ClusterKeys {
   readonly #member: MemberContext;
-  readonly #secrets: Pick<Decider<ClusterKey>, "getSecret" | "ensureSecret">;
+  readonly #secrets: Secrets;
   readonly #onKey: () => void;
   #first: ClusterKey | null = null;
   /** What took its place, by the decision that made it. */
@@ -25,16 +27,10 @@ export class ClusterKeys {
   #reading: Promise<void> | null = null;
 
   /** `onKey`: it has been read, and decisions can be signed now. */
-  constructor(
-    member: MemberContext,
-    deps: {
-      readonly secrets: Pick<Decider<ClusterKey>, "getSecret" | "ensureSecret">;
-      readonly onKey: () => void;
-    },
-  ) {
+  constructor(member: MemberContext, secrets: Secrets, onKey: () => void) {
     this.#member = member;
-    this.#secrets = deps.secrets;
-    this.#onKey = deps.onKey;
+    this.#secrets = secrets;
+    this.#onKey = onKey;
   }
 
   /** Whether it is here; what is missing of it is fetched from etcd meanwhile. */

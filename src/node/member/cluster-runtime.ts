@@ -25,7 +25,7 @@ import { ClusterEvents } from "../events/cluster-events.ts";
 import type { EventRelay } from "../events/event-relay.ts";
 import { nodeSigner, nodeVerifier } from "../node-signature.ts";
 import type { CertificateRenewal } from "./certificate-renewal.ts";
-import { confirmSomewhere, type Question } from "./confirm.ts";
+import { confirmSomewhere } from "./confirm.ts";
 import { expelledBy } from "./expulsions.ts";
 import { forwardTo } from "./forward.ts";
 import { frontOf } from "./front.ts";
@@ -38,7 +38,6 @@ import { MemberKnowledge } from "./member-knowledge.ts";
 import { MemberNews } from "./member-news.ts";
 import {
   documentSyncOf,
-  forwardDepsOf,
   journalOf,
   journalSyncOf,
   monitorWatchOf,
@@ -122,7 +121,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     const fence = new AgentFence({ store });
     this.agent = new Agent({
       fence,
-      confirm: (id, number, signal) => this.confirm({ id, number }, signal),
+      confirm: (id, number, signal) => confirmSomewhere(this, { id, number }, signal),
       steps: {
         ...cephSteps(deps.cephNode, {
           gather: mapGatherer(this),
@@ -190,8 +189,8 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     if (this.options.founded !== null || alone) this.document.endRefetch();
     this.clusterEvents.start();
     serveMembers(this);
-    this.#unsubscribe.push(offerMaps(this));
     this.#unsubscribe.push(
+      offerMaps(this),
       this.journal.on("change", () => this.#journalChanged()),
       this.document.on("change", () => this.#documentChanged()),
       this.mesh.subscribe("heads", (from, body) => this.documentSync.onHeads(from, body)),
@@ -286,17 +285,13 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
 
   /** Hand a request of the API to another member. */
   forward(peer: PeerId, request: ForwardRequest, options: RequestContext): Promise<ForwardReply> {
-    return forwardTo(forwardDepsOf(this), peer, request, options);
+    return forwardTo(this, peer, request, options);
   }
 
   /** How to reach Ceph, from the holder of the secrets; asked by members that have none yet. */
   async cephAccess(signal: AbortSignal): Promise<CephAccess | null> {
     const own = await this.voter.access(signal).catch(() => null);
     return own ?? this.deps.cephNode.access;
-  }
-
-  confirm(question: Question, signal: AbortSignal): Promise<boolean> {
-    return confirmSomewhere(this, question, signal);
   }
 
   #journalChanged(): void {

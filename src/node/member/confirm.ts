@@ -1,19 +1,14 @@
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { DecisionNumber } from "../../state/journal/types.ts";
+import type { Entry } from "../../state/journal/types.ts";
 import type { MemberContext } from "./member-context.ts";
 import { methods } from "./member-rpc.ts";
 
 const confirmMs = 5_000;
 
-export interface Question {
-  readonly id: string;
-  readonly number: DecisionNumber;
-}
-
 /** Whether the decision is open under this number: a linearizable read by this node's etcd, or by another voter's. */
 export async function confirmSomewhere(
   member: MemberContext,
-  { id, number }: Question,
+  { id, number }: Pick<Entry, "id" | "number">,
   signal: AbortSignal,
 ): Promise<boolean> {
   const { self, mesh, voter } = member;

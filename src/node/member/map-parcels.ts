@@ -6,6 +6,7 @@ import { contributeMaps, type GatherMaps } from "../../control/rebuild.ts";
 import { receiveStore, sayAlive, sendStore } from "../../control/store-parcel.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { type EntryId, entryId, osdId, type PeerId } from "../../ids/ids.ts";
+import { confirmSomewhere } from "./confirm.ts";
 import type { MemberContext } from "./member-context.ts";
 
 const service = "osd-maps";
@@ -114,7 +115,7 @@ async function mayAsk(runtime: MemberContext, from: PeerId, id: EntryId, signal:
   if (entry === undefined || body?.builder !== from || !isAsked) {
     throw new MicrocephError("RECOVERY_REFUSED", "no decision lets this member ask for maps of OSDs");
   }
-  if (!(await runtime.confirm(entry, signal))) {
+  if (!(await confirmSomewhere(runtime, entry, signal))) {
     throw new MicrocephError("RECOVERY_REFUSED", `decision ${id} is no longer open`);
   }
 }

@@ -129,11 +129,6 @@ export interface MemberContext {
   forward(peer: PeerId, request: ForwardRequest, options: RequestContext): Promise<ForwardReply>;
   /** How to reach Ceph, from the holder of the secrets; asked by members that have none yet. */
   cephAccess(signal: AbortSignal): Promise<CephAccess | null>;
-  /** Whether the decision is open under this number. */
-  confirm(
-    question: { readonly id: string; readonly number: DecisionNumber },
-    signal: AbortSignal,
-  ): Promise<boolean>;
 }
 
 /** What others have of this member's vote. */

@@ -7,7 +7,6 @@ import { JournalSync } from "../../state/journal/journal-sync.ts";
 import { EventRelay } from "../events/event-relay.ts";
 import { CertificateRenewal } from "./certificate-renewal.ts";
 import { keyInUse } from "./cluster-facts.ts";
-import type { ForwardDeps } from "./forward.ts";
 import { witnessOf } from "./member-certificate.ts";
 import type { ClusterDeps, ClusterOptions, MemberContext } from "./member-context.ts";
 import { leavingNow } from "./member-labels.ts";
@@ -79,30 +78,21 @@ export function documentSyncOf(
 
 export function quorumOf(
   member: MemberContext,
-  seat: Voter,
+  voter: Voter,
   onChange: QuorumViewDeps["onChange"],
 ): QuorumView {
   const { self, mesh, deps } = member;
   return new QuorumView({
     self,
     voters: () => member.voters(),
-    look: (signal) => seat.look(signal),
-    isVoter: () => seat.votes,
+    look: (signal) => voter.look(signal),
+    isVoter: () => voter.votes,
     ask: (peer, signal) => mesh.request(peer, methods.quorum, null, { deadlineMs: rpcMs, signal }),
     isReachable: (peer) => mesh.reaches(peer),
     isLinked: (peer) => mesh.connected().includes(peer),
     now: deps.now,
     onChange,
   });
-}
-
-export function forwardDepsOf({ mesh, presence, deps }: MemberContext): ForwardDeps {
-  return {
-    request: mesh.request.bind(mesh),
-    reaches: mesh.reaches.bind(mesh),
-    hasFailed: (peer) => presence.view().get(peer)?.state === "failed",
-    next: deps.events.next.bind(deps.events),
-  };
 }
 
 export function relayOf({ mesh, deps }: MemberContext): EventRelay {
@@ -149,12 +139,12 @@ export function renewalOf(member: MemberContext): CertificateRenewal {
 }
 
 /** What lets the one that is left of two voters go on. */
-export function survivorOf(member: MemberContext, seat: Voter): Survivor {
+export function survivorOf(member: MemberContext, voter: Voter): Survivor {
   const { self, mesh, journal, deps } = member;
   return new Survivor({
     self,
     // An operator's recovery that is under way comes first.
-    etcd: async () => (recoveryRequestOf(member) === null ? seat.etcd() : null),
+    etcd: async () => (recoveryRequestOf(member) === null ? voter.etcd() : null),
     hasQuorum: () => member.quorum.report().ok,
     members: (): PeerId[] => [...journal.members().keys()],
     isGone: (peer) => member.isGone(peer),
@@ -162,7 +152,7 @@ export function survivorOf(member: MemberContext, seat: Voter): Survivor {
     ask: (peer, body, signal) => mesh.request(peer, methods.survivor, body, { deadlineMs: rpcMs, signal }),
     goOn: async ({ generation, lost, agreed, isStill }) => {
       const remember = (): void => putRecoveryRequest(deps.store, { generation, lost: [lost], agreed });
-      await seat.recover(generation, { isStill, remember });
+      await voter.recover(generation, { isStill, remember });
       member.wake("recovery");
     },
     now: deps.steadyNow,

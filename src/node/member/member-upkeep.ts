@@ -152,7 +152,9 @@ export class MemberUpkeep {
   #publishSoon(): Promise<void> {
     this.#nextFacts ??= this.#facts.then(() => {
       this.#nextFacts = null;
-      this.#facts = this.#publish();
+      this.#facts = this.#gatherFacts().catch((error) =>
+        this.#runtime.deps.log.warn({ error: messageOf(error) }, "own facts cannot be published"),
+      );
       return this.#facts;
     });
     return this.#nextFacts;
@@ -165,14 +167,6 @@ export class MemberUpkeep {
       this.#runtime.document.flushFacts();
     } catch (error) {
       this.#runtime.deps.log.warn({ error: messageOf(error) }, "own facts cannot be written yet");
-    }
-  }
-
-  async #publish(): Promise<void> {
-    try {
-      await this.#gatherFacts();
-    } catch (error) {
-      this.#runtime.deps.log.warn({ error: messageOf(error) }, "own facts cannot be published");
     }
   }
 

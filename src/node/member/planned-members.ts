@@ -1,4 +1,4 @@
-import type { PlannedMember } from "../../control/planner-deps.ts";
+import type { PlannedMember, PlannerDeps } from "../../control/planner-deps.ts";
 import type { Handle, PeerId } from "../../ids/ids.ts";
 import { lostForGood } from "./cluster-facts.ts";
 import { electorateOf } from "./electorate.ts";
@@ -52,15 +52,11 @@ export function ownerOf(member: MemberContext, uuid: string): { peer: PeerId; ha
 }
 
 /** Members and former members by the name of their host bucket, with their zones. */
-export function zonesOf({ journal, document }: MemberContext): {
-  members: Map<string, string | null>;
-  former: Set<string>;
-} {
+export function zonesOf({ journal, document }: MemberContext): ReturnType<PlannerDeps["zones"]> {
   const { labels } = document.view();
-  const members = [...journal.members()].map(([peer, { handle }]): [string, string | null] => [
-    handle,
-    labels[peer]?.zone ?? null,
-  ]);
+  const members = [...journal.members()].map(
+    ([peer, { handle }]) => [handle, labels[peer]?.zone ?? null] as const,
+  );
   const former = [...journal.tombstones().values()].map(({ handle }): string => handle);
   return { members: new Map(members), former: new Set(former) };
 }

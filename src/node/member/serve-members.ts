@@ -29,10 +29,7 @@ export function serveMembers(runtime: MemberContext): void {
     return runtime.documentSync.handle(from, body);
   });
   mesh.handle(methods.journalPull, async (from, body) => runtime.journalSync.handle(from, body));
-  mesh.handle(methods.confirm, async (_from, body) => {
-    const { entry, number } = numberedEntry.parse(body);
-    return runtime.voter.confirm({ entry, number });
-  });
+  mesh.handle(methods.confirm, async (_from, body) => runtime.voter.confirm(numberedEntry.parse(body)));
   mesh.handle(methods.quorum, () => runtime.quorum.answer());
   mesh.handle(methods.obey, async (from, body, signal) => {
     const order = orderBody.parse(body);

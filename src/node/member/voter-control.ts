@@ -66,7 +66,7 @@ export class VoterControl {
   constructor(runtime: MemberContext, deps: VoterControlDeps) {
     this.#runtime = runtime;
     this.#deps = deps;
-    this.keys = new ClusterKeys(runtime, { secrets: deps.decider, onKey: deps.onKey });
+    this.keys = new ClusterKeys(runtime, deps.decider, deps.onKey);
   }
 
   /** The controller of this voter, with all that its planners and executors need. */

@@ -3,25 +3,27 @@ import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { Deadline } from "../../../../src/mesh/host/deadline.ts";
-import { type ForwardDeps, forwardTo } from "../../../../src/node/member/forward.ts";
+import { forwardTo } from "../../../../src/node/member/forward.ts";
+import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 
 const peer: PeerId = peerId(`12D3KooW${"b".repeat(44)}`);
 const signal = new AbortController().signal;
 const request = { method: "GET", path: "/1.0/jobs/1/wait?timeout=30", body: null } as const;
 
 /** A member that answers with this, and the deadlines that it was given. */
-function member(reply: Json, change: Partial<ForwardDeps> = {}): { deps: ForwardDeps; given: Deadline[] } {
+function member(reply: Json, change: object = {}): { deps: MemberContext; given: Deadline[] } {
   const given: Deadline[] = [];
-  const deps: ForwardDeps = {
-    request: async (_peer, _method, _body, deadline) => {
+  const { next, stateOf, ...mesh } = {
+    request: async (_peer: PeerId, _method: string, _body: Json, deadline: Deadline) => {
       given.push(deadline);
       return reply;
     },
     reaches: () => true,
-    hasFailed: () => false,
+    stateOf: () => "suspect",
     next: async () => undefined,
     ...change,
   };
+  const deps = { mesh, presence: { stateOf }, deps: { events: { next } } } as unknown as MemberContext;
   return { deps, given };
 }
 
@@ -68,7 +70,7 @@ describe("a request handed to another member", () => {
         throw new MicrocephError("PEER_UNREACHABLE", "not connected");
       },
     };
-    const gone = member(null, { ...unreachable, hasFailed: () => true }).deps;
+    const gone = member(null, { ...unreachable, stateOf: () => "failed" }).deps;
     const code = { code: "PEER_UNREACHABLE" };
     await expect(forwardTo(gone, peer, request, { deadlineMs: 10_000, signal })).rejects.toMatchObject(code);
     expect(looks).toBe(0);
