@@ -1,5 +1,5 @@
 import { Command, CommanderError, Option } from "commander";
-import { type ExitCode, isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
+import { type ExitCode, MicrocephError } from "../errors/microceph-error.ts";
 import { loadCommands } from "../features/commands.ts";
 import { installedVersions } from "../version/installed.ts";
 import type { CliCommand } from "./command.ts";
@@ -119,7 +119,7 @@ function typedCommand(program: Command, args: readonly string[]): Command {
 
 /** What commander refuses is a usage error. */
 function coded(error: unknown, typed: Command): unknown {
-  if (isMicrocephError(error) || !(error instanceof CommanderError)) return error;
+  if (!(error instanceof CommanderError)) return error;
   if (error.code === "commander.help") {
     const names = typed.commands.map((command) => command.name()).join(", ");
     return new MicrocephError("USAGE", `\`${pathOf(typed)}\` takes one of: ${names}`);

@@ -20,7 +20,7 @@ import type { Handle, OsdId } from "../ids/ids.ts";
 import type { Json } from "../ids/json.ts";
 import type { DecisionNumber } from "../state/journal/types.ts";
 import type { CephNodeDeps } from "./ceph-node-deps.ts";
-import { type CephAccess, cephAccess } from "./decisions.ts";
+import { type CephAccess, cephAccess, plainMonitors } from "./decisions.ts";
 import { NodeGateway } from "./gateway.ts";
 import { NodeIngress } from "./ingress.ts";
 import type { DecidedNetworks } from "./networks.ts";
@@ -144,7 +144,7 @@ export class CephNode {
   /** Follow a newer monitor map. */
   async follow(map: MonMap): Promise<void> {
     if (this.#access === null) return;
-    const monitors = map.monitors.map(({ name, addresses }) => ({ name, addresses: [...addresses] }));
+    const monitors = plainMonitors(map.monitors);
     if (JSON.stringify(monitors) === JSON.stringify(this.#access.monitors)) return;
     await this.#reconfigure((access) => ({ ...access, monitors }));
   }

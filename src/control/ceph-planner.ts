@@ -1,6 +1,5 @@
 import type { z } from "zod";
-import type { MonMap } from "../ceph/command/commands.ts";
-import { isUnanswered } from "../ceph/command/words.ts";
+import type { MonMap, QuorumStatus } from "../ceph/command/commands.ts";
 import { monitorAddresses, speakV2Only } from "../ceph/config/monitor-address.ts";
 import { movedMonitors, type PlacedMonitor, planRebuild, planRenumbering } from "../ceph/plan/moves.ts";
 import { planNamedMonitors } from "../ceph/plan/named-monitors.ts";
@@ -30,6 +29,7 @@ import { failedHostsPlanner } from "./failed-hosts.ts";
 import { isDeferred, isGuest, unlessGuest } from "./origin.ts";
 import { placedDaemons } from "./placed-daemons.ts";
 import type { PlannedMember, PlannerDeps } from "./planner-deps.ts";
+import { quorumOrNull } from "./quorum-or-null.ts";
 import { wholeMaps } from "./renumber.ts";
 
 const callMs = 20_000;
@@ -64,15 +64,12 @@ export function cephPlanners(
   function isGrowing(members: readonly PlannedMember[]): boolean {
     const alive = members.filter((member) => member.alive).length;
     const target = quorumSize(members.length);
-    const seated = decidedMonitors(deps.entries()).size >= target;
+    const isComplete = decidedMonitors(deps.entries()).size >= target;
     if (alive < target) growing = null;
-    else if (!seated)
+    else if (!isComplete)
       growing = growing?.monitors ? growing : { until: deps.now() + growingMs, monitors: true };
     else if (growing?.monitors) growing = { until: deps.now() + grownMs, monitors: false };
-    if (growing === null) return false;
-    const leftMs = growing.until - deps.now();
-    if (leftMs > 0) deps.later(leftMs);
-    return leftMs > 0;
+    return growing !== null && isBefore(growing.until);
   }
 
   /** Whether a member came so lately that it may be getting its first OSDs. */
@@ -80,7 +77,12 @@ export function cephPlanners(
     const revision = Math.max(0, ...members.map(({ admitted }) => admitted));
     if (newest === null) newest = { revision, at: Number.NEGATIVE_INFINITY };
     else if (revision > newest.revision) newest = { revision, at: deps.now() };
-    const leftMs = newest.at + grownMs - deps.now();
+    return isBefore(newest.at + grownMs);
+  }
+
+  /** Whether that time is still to come; then it plans again. */
+  function isBefore(time: number): boolean {
+    const leftMs = time - deps.now();
     if (leftMs > 0) deps.later(leftMs);
     return leftMs > 0;
   }
@@ -109,19 +111,14 @@ export function cephPlanners(
     const ceph = votesOnly ? null : deps.ceph();
     const isAtRest = !moved && isSettled(deps, desired.members, voters, plan.target);
     if (plan.next === null && ceph !== null && !isAtRest) {
-      const quorum = await ceph
-        .quorumStatus({ deadlineMs: moved ? movedCallMs : callMs, signal })
-        .catch((error: unknown) => {
-          if (moved && isUnanswered(error)) return null;
-          throw error;
-        });
+      const quorum = moved
+        ? await quorumOrNull(ceph, { deadlineMs: movedCallMs, signal })
+        : await ceph.quorumStatus({ deadlineMs: callMs, signal });
       if (quorum === null) return moves.renumbering(members);
       monmap = quorum.monMap;
-      const monitors = monmap.monitors.map((monitor) => monitor.name as Handle);
-      const monitorsInQuorum = quorum.quorum as readonly Handle[];
-      const monitorsLost = [...deps.monitorsLost(monitors), ...moves.lost(monmap.monitors, members)];
-      const seen = { monitors, monitorsInQuorum, monitorsLost };
-      plan = planQuorum({ self, members: desired.members, voters, ...seen });
+      const seen = monitorsIn(quorum);
+      const monitorsLost = [...seen.monitorsLost, ...moves.lost(monmap.monitors, members)];
+      plan = planQuorum({ self, members: desired.members, voters, ...seen, monitorsLost });
     }
     // They were not asked.
     const reasons = plan.reasons.map((reason) =>
@@ -154,19 +151,9 @@ export function cephPlanners(
     const voters = await deps.voters();
     const desired = desiredFor(members, voters).members;
     if (planQuorum({ self, members: desired, voters, ...noMonitors }).next?.kind !== "voter") return [];
-    const { quorum, monMap } = await ceph.quorumStatus({ deadlineMs: callMs, signal });
-    const monitors = monMap.monitors.map((monitor) => monitor.name as Handle);
-    const monitorsLost = deps.monitorsLost(monitors);
-    const monitorsInQuorum = quorum as readonly Handle[];
-    const { beside } = planQuorum({
-      self,
-      members: desired,
-      voters,
-      monitors,
-      monitorsInQuorum,
-      monitorsLost,
-    });
-    return beside === null ? [] : monitorProposals(beside, monMap, members);
+    const status = await ceph.quorumStatus({ deadlineMs: callMs, signal });
+    const { beside } = planQuorum({ self, members: desired, voters, ...monitorsIn(status) });
+    return beside === null ? [] : monitorProposals(beside, status.monMap, members);
   };
 
   /** Of an adopted Ceph, whose monitors do not go with the votes. */
@@ -183,6 +170,12 @@ export function cephPlanners(
     const step = planNamedMonitors({ members, spec, ours, quorum, monitors: monMap.monitors });
     return step === null ? [] : monitorProposals(step, monMap, members);
   };
+
+  function monitorsIn({ quorum, monMap }: QuorumStatus) {
+    const monitors = monMap.monitors.map(({ name }) => name as Handle);
+    const monitorsInQuorum = quorum as readonly Handle[];
+    return { monitors, monitorsInQuorum, monitorsLost: deps.monitorsLost(monitors) };
+  }
 
   /** With what people have said of monitors by name. */
   function desiredFor(members: readonly PlannedMember[], voters: readonly PeerId[]) {

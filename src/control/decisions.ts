@@ -1,5 +1,6 @@
 import { z } from "zod";
 import { nfsSettings } from "../ceph/daemons/nfs-config.ts";
+import type { PlacedMonitor } from "../ceph/plan/moves.ts";
 import { ipAddress, isEndpoint } from "../ids/address.ts";
 import { fsid, handle, osdId, type PeerId, peerId } from "../ids/ids.ts";
 import type { Json } from "../ids/json.ts";
@@ -275,6 +276,11 @@ export const cephAccess = z.object({
     .max(50),
 });
 export type CephAccess = z.infer<typeof cephAccess>;
+
+/** Names and addresses alone, as an access has them. */
+export function plainMonitors(monitors: readonly PlacedMonitor[]): CephAccess["monitors"] {
+  return monitors.map(({ name, addresses }) => ({ name, addresses: [...addresses] }));
+}
 
 /** A certificate chain and its key, both PEM. */
 export const certificatePair = z.object({

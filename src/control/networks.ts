@@ -1,4 +1,3 @@
-import type { Json } from "../ids/json.ts";
 import type { Entry } from "../state/journal/types.ts";
 import type { Step } from "./agent.ts";
 import type { CephNode } from "./ceph-node.ts";
@@ -33,7 +32,7 @@ export function networksExecutor(
   return async (entry, signal) => {
     const { publicNetwork, clusterNetwork } = networksBody.parse(entry.body);
     const access = { ...(await deps.access(signal)), publicNetwork, clusterNetwork };
-    const payload = { access } as unknown as Json;
+    const payload = { access };
     await deps.handed(entry.id);
     const given = await Promise.allSettled(
       [...deps.alive().values()].map((peer) => handOver(deps, entry, peer, payload, signal)),

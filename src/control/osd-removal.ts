@@ -22,6 +22,9 @@ export interface RemovalPlannerDeps extends Pick<PlannerDeps, "ceph" | "entries"
   readonly forget: (uuid: string) => void;
 }
 
+type MappedOsd = OsdDump["osds"][number];
+
+const namedOsd = osdPurgeBody.pick({ uuid: true });
 const callMs = 10_000;
 /** Milliseconds that OSDs and the manager take at most to tell of a change, and between two looks whether they have. */
 const tellMs = 20_000;
@@ -50,7 +53,7 @@ export function removalPlanner(deps: RemovalPlannerDeps): Planner {
       const asks = weight === 0 && (mode === "drain" || mode === "fewer-copies");
       const plan = planRemoval({
         ...{ osd, uuid, mode, weight, drainedFrom: drained.get(uuid)?.weight ?? null },
-        isDecided: isPurging(deps.entries(), uuid),
+        isDecided: purges(deps.entries(), "open").has(uuid),
         isSafe: asks ? await ceph.safeToDestroy(osdId(osd), call) : null,
         mayStop: asks && entry && mode === "fewer-copies" ? await othersServe(ceph, entry, call) : null,
         isUp: entry?.up ?? false,
@@ -100,28 +103,21 @@ export function drainedOsds(entries: readonly Entry[]): Map<string, { osd: numbe
       if (weight > 0) drained.set(uuid, { osd, weight });
     }
     if ((kind === kinds.osdRefill || kind === kinds.osdPurge) && state === "done") {
-      const uuid = osdPurgeBody.pick({ uuid: true }).safeParse(body).data?.uuid;
+      const uuid = namedOsd.safeParse(body).data?.uuid;
       if (uuid !== undefined) drained.delete(uuid);
     }
   }
   return drained;
 }
 
-function isPurging(entries: readonly Entry[], uuid: string): boolean {
-  return entries.some(({ kind, state, body }) => {
-    if (kind !== kinds.osdPurge || state !== "open") return false;
-    return osdPurgeBody.pick({ uuid: true }).safeParse(body).data?.uuid === uuid;
-  });
-}
-
 /** OSDs that the journal has taken out of Ceph for good: what their hosts have of them is to be cleaned up. */
 export function purgedOsds(entries: readonly Entry[]): Set<string> {
-  return new Set(
-    entries.flatMap(({ kind, state, body }) => {
-      if (kind !== kinds.osdPurge || state !== "done") return [];
-      return osdPurgeBody.pick({ uuid: true }).safeParse(body).data?.uuid ?? [];
-    }),
-  );
+  return purges(entries, "done");
+}
+
+function purges(entries: readonly Entry[], state: Entry["state"]): Set<string> {
+  const found = entries.filter((entry) => entry.kind === kinds.osdPurge && entry.state === state);
+  return new Set(found.flatMap(({ body }) => namedOsd.safeParse(body).data?.uuid ?? []));
 }
 
 /**
@@ -130,7 +126,7 @@ export function purgedOsds(entries: readonly Entry[]): Set<string> {
  */
 async function isSpare(
   ceph: CephCommands,
-  { id, up }: OsdDump["osds"][number],
+  { id, up }: MappedOsd,
   call: CallOptions,
 ): Promise<boolean | null> {
   try {
@@ -145,11 +141,7 @@ async function isSpare(
 }
 
 /** Whether the others serve all data without it; Ceph's own answer leaves out groups that wait for one that is down. */
-function othersServe(
-  ceph: CephCommands,
-  { id, up }: Pick<OsdDump["osds"][number], "id" | "up">,
-  call: CallOptions,
-): Promise<boolean | null> {
+function othersServe(ceph: CephCommands, { id, up }: MappedOsd, call: CallOptions): Promise<boolean | null> {
   return up ? ceph.okToStop([id], call) : wholeWithout(id, ceph, call);
 }
 
@@ -164,7 +156,7 @@ export interface RemovalExecutorDeps extends ExecutorTools, Pick<ExecutorDeps, "
 /** Carries out decisions about OSDs that go; each step re-reads what it rests on. */
 export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Executor> {
   const { ceph } = deps;
-  const inMap = (dump: OsdDump, osd: number, uuid: string): OsdDump["osds"][number] | undefined =>
+  const inMap = (dump: OsdDump, osd: number, uuid: string): MappedOsd | undefined =>
     dump.osds.find((one) => one.id === osd && one.uuid === uuid);
 
   const drain: Executor = async (entry, signal) => {
@@ -239,7 +231,7 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
    * purged a moment ago, while it ran.
    */
   async function whyNot(
-    entry: OsdDump["osds"][number],
+    entry: MappedOsd,
     keepId: boolean,
     call: CallOptions,
     stopped = false,

@@ -83,13 +83,7 @@ export function rebuildExecutor(deps: RebuildDeps): Executor {
     await deps.handed(entry.id);
     let result: Json;
     try {
-      result = await handOver(
-        deps,
-        entry,
-        body.builder,
-        { access, monKey: next.monKey } as unknown as Json,
-        signal,
-      );
+      result = await handOver(deps, entry, body.builder, { access, monKey: next.monKey }, signal);
     } catch (error) {
       signal.throwIfAborted();
       const gone = isMicrocephError(error, "PEER_UNREACHABLE") ? missing() : [];

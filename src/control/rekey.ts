@@ -8,7 +8,6 @@ import { storeFsid } from "../ceph/daemons/mon.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import { writeFileAtomic } from "../files/atomic-file.ts";
 import { type PeerId, peerId } from "../ids/ids.ts";
-import type { Json } from "../ids/json.ts";
 import type { Entry } from "../state/journal/types.ts";
 import type { Step } from "./agent.ts";
 import type { CephNode } from "./ceph-node.ts";
@@ -49,7 +48,7 @@ export function rekeyExecutor(deps: RekeyDeps): Executor {
     const { monMap } = await deps.ceph().quorumStatus({ deadlineMs: electionMs, signal });
     const alive = deps.alive();
     const hosts = monMap.monitors.flatMap(({ name }) => alive.get(name) ?? []);
-    const payload = { access: after, monKey: next.monKey } as unknown as Json;
+    const payload = { access: after, monKey: next.monKey };
     await deps.handed(entry.id);
     const given = await Promise.allSettled(hosts.map((peer) => handOver(deps, entry, peer, payload, signal)));
     const failed = given.find((each) => each.status === "rejected");

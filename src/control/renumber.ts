@@ -5,7 +5,6 @@ import { injectMonMap, monState, readMonMap, startMon, storeFsid } from "../ceph
 import { hostOf, type PlacedMonitor } from "../ceph/plan/moves.ts";
 import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import type { EntryId, PeerId } from "../ids/ids.ts";
-import type { Json } from "../ids/json.ts";
 import type { DecisionNumber, Entry } from "../state/journal/types.ts";
 import type { Step, Undo } from "./agent.ts";
 import { type CephNode, formerKey } from "./ceph-node.ts";
@@ -14,6 +13,7 @@ import {
   type CephAccess,
   cephAccess,
   kinds,
+  plainMonitors,
   type RenumberBody,
   renumberBody,
   renumberPayload,
@@ -44,7 +44,7 @@ export function renumberingOf(entries: readonly Entry[]): Renumbering | null {
 /** How to reach Ceph once the monitors are where this decision says. */
 export function accessAfter(access: CephAccess, body: RenumberBody): CephAccess {
   const { publicNetwork, clusterNetwork } = body;
-  const monitors = body.monitors.map(({ name, addresses }) => ({ name, addresses: [...addresses] }));
+  const monitors = plainMonitors(body.monitors);
   return { ...access, publicNetwork, clusterNetwork, monitors };
 }
 
@@ -103,7 +103,7 @@ export function renumberExecutor(deps: RenumberDeps): Executor {
     const access = accessAfter(await deps.access(signal), body);
     await deps.handed(entry.id);
     const given = await Promise.allSettled(
-      peers.map((peer) => handOver(deps, entry, peer, { access } as unknown as Json, signal)),
+      peers.map((peer) => handOver(deps, entry, peer, { access }, signal)),
     );
     const moved = given.filter(({ status }) => status === "fulfilled").length;
     if (moved * 2 <= body.monitors.length) {
@@ -247,7 +247,5 @@ function keepFormer(node: CephNode, entry: EntryId): void {
 function keepFormerMap(node: CephNode, monitors: readonly PlacedMonitor[]): void {
   const former = formerOf(node);
   if (former === undefined || former.monitors !== null) return;
-  const kept = monitors.map(({ name, addresses }) => ({ name, addresses: [...addresses] }));
-  const next: Former = { ...former, monitors: kept };
-  node.deps.memory.put(formerKey, next);
+  node.deps.memory.put(formerKey, { ...former, monitors: plainMonitors(monitors) });
 }

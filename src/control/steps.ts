@@ -128,27 +128,20 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
     if (asked.type === "rgw") {
       const settings = { port: asked.port, ...(asked.tls === undefined ? {} : { tls: asked.tls }) };
       await node.gateway.place({ key, settings, pair: tls, by: number, confirm, signal });
-      return null;
-    }
-    if (asked.type === "ingress") {
+    } else if (asked.type === "ingress") {
       const { vip, prefix, port, tlsPort, nfsPort } = asked;
-      await node.ingress.place({
-        settings: { vip, prefix, port, tlsPort, nfsPort },
-        front: front(),
-        ...{ by: number, confirm, signal },
-      });
-      return null;
-    }
-    if (asked.type === "nfs") {
+      const settings = { vip, prefix, port, tlsPort, nfsPort };
+      await node.ingress.place({ settings, front: front(), by: number, confirm, signal });
+    } else if (asked.type === "nfs") {
       const { rank } = asked;
       if (rank === null) throw new MicrocephError("STALE_DECISION", "an NFS gateway without a rank");
       const settings = nfsSettings.parse(asked);
       await node.nfs.place({ key, settings, rank, exports: exports(), by: number, confirm, signal });
-      return null;
+    } else {
+      const { mgr, mds, mirror, fileMirror } = node;
+      const standbys = { mgr, mds, "rbd-mirror": mirror, "cephfs-mirror": fileMirror };
+      await standbys[asked.type].place({ key, by: number, confirm });
     }
-    const { mgr, mds, mirror, fileMirror } = node;
-    const standbys = { mgr, mds, "rbd-mirror": mirror, "cephfs-mirror": fileMirror };
-    await standbys[asked.type].place({ key, by: number, confirm });
     return null;
   };
 
@@ -160,13 +153,9 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
     return null;
   };
 
-  const inOrder =
-    (step: Step): Step =>
-    (order, tools) =>
-      node.inOrder(() => step(order, tools));
   return {
     [kinds.bootstrap]: bootstrap,
-    [kinds.monitor]: inOrder(monitor),
+    [kinds.monitor]: (order, tools) => node.inOrder(() => monitor(order, tools)),
     [kinds.renumber]: renumberStep(node),
     [kinds.rekey]: rekeyStep(node),
     [kinds.networks]: networksStep(node),

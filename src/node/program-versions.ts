@@ -9,30 +9,28 @@ export interface ProgramVersions {
 
 const deadlineMs = 10_000;
 
-async function versionOf(program: Program, args: readonly string[]): Promise<string> {
-  try {
-    const { stdout } = await runProgram(program, args, { deadlineMs });
-    return /\b(\d+\.\d+\.\d+)\b/.exec(stdout)?.[1] ?? "";
-  } catch {
-    return "";
-  }
+/** What it answers to `--version`; empty when it is not installed. */
+async function saidBy(program: Program): Promise<string> {
+  return (await runProgram(program, ["--version"], { deadlineMs }).catch(() => null))?.stdout ?? "";
+}
+
+async function versionOf(program: Program): Promise<string> {
+  return /\b\d+\.\d+\.\d+\b/.exec(await saidBy(program))?.[0] ?? "";
 }
 
 /** As it says itself; empty when it is not installed. */
 export function etcdVersion(): Promise<string> {
-  return versionOf("etcd", ["--version"]);
+  return versionOf("etcd");
 }
 
 /** What Ceph's programs say of themselves now, in full; empty when they are not installed. */
 export async function cephBuild(): Promise<string> {
-  return runProgram("ceph-mon", ["--version"], { deadlineMs })
-    .then(({ stdout }) => stdout.split("\n")[0]?.trim() ?? "")
-    .catch(() => "");
+  return (await saidBy("ceph-mon")).split("\n")[0]?.trim() ?? "";
 }
 
 /** Versions of the installed programs, as they say themselves. */
 export async function programVersions(): Promise<ProgramVersions> {
-  const [ceph, etcd] = await Promise.all([versionOf("ceph-mon", ["--version"]), etcdVersion()]);
+  const [ceph, etcd] = await Promise.all([versionOf("ceph-mon"), etcdVersion()]);
   return { ceph, etcd };
 }
 

@@ -92,7 +92,7 @@ export class ClusterEvents {
     const { events, journal, cluster } = this.#deps;
     // A recovered cluster counts its epochs anew.
     const cursor = `lease/${cluster}/${journal.head()?.generation ?? 1}`;
-    const told = this.#lease ?? { epoch: events.cursor(cursor) ?? 0, holder: null, quorum: null };
+    const told = this.#lease ?? { holder: null, quorum: null };
     const next = leaseEvents({ ...told, epoch: events.cursor(cursor) ?? 0 }, report);
     this.#lease = next.told;
     events.emitAll(next.events);

@@ -116,13 +116,9 @@ export class EventLog {
       return { gap, events: this.#readKept(0, limit) };
     }
     const oldest = this.#oldest();
-    if (after + 1 < oldest && after < this.#seq) {
-      return {
-        gap: this.#gap(after + 1, oldest - 1, "not-kept", oldest - 1),
-        events: this.#readKept(after, limit),
-      };
-    }
-    return { gap: null, events: this.#readKept(after, limit) };
+    const isCut = after + 1 < oldest && after < this.#seq;
+    const gap = isCut ? this.#gap(after + 1, oldest - 1, "not-kept", oldest - 1) : null;
+    return { gap, events: this.#readKept(after, limit) };
   }
 
   /** Those after a number that this node tells the others, and the oldest number that is kept. */

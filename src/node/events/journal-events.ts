@@ -39,23 +39,8 @@ function followUp(kind: string, { body }: Entry, handleOf: (peer: PeerId) => Han
   const { peer: named, handle } = fieldsOf(body);
   if (typeof named !== "string") return [];
   const peer = named as PeerId;
-  switch (kind) {
-    case admitKind:
-      return [
-        {
-          type: "member.joined",
-          data: { peer, handle: typeof handle === "string" ? handle : handleOf(peer) },
-        },
-      ];
-    case removeKind:
-      return [{ type: "member.removed", data: { peer, handle: handleOf(peer) } }];
-    case kinds.voter: {
-      const seated = voterBody.safeParse(body);
-      return seated.success
-        ? [{ type: "voter.seated", data: { peer: seated.data.peer, handle: seated.data.handle } }]
-        : [];
-    }
-    default:
-      return [];
-  }
+  if (kind === removeKind) return [{ type: "member.removed", data: { peer, handle: handleOf(peer) } }];
+  const data = { peer, handle: typeof handle === "string" ? handle : handleOf(peer) };
+  if (kind === admitKind) return [{ type: "member.joined", data }];
+  return kind === kinds.voter && voterBody.safeParse(body).success ? [{ type: "voter.seated", data }] : [];
 }

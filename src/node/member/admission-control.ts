@@ -6,8 +6,7 @@ import type { MemberCertificate } from "../../mesh/identity/certificate.ts";
 import type { DecisionNumber } from "../../mesh/lobby/messages.ts";
 import type { AdmissionFacts, AdmissionPlan, ClaimOutcome } from "../../mesh/membership/admission-facts.ts";
 import { planAdmission } from "../../mesh/membership/admission-plan.ts";
-
-export const admitKind = "member.admit";
+import { admitKind } from "../../state/journal/members.ts";
 
 export interface AdmissionControlDeps {
   /** Everything but what this control remembers itself. */

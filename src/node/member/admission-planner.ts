@@ -9,8 +9,9 @@ import type {
   Reservation,
   Verdict,
 } from "../../mesh/membership/admission-facts.ts";
+import { admitKind } from "../../state/journal/members.ts";
 import type { Entry } from "../../state/journal/types.ts";
-import { AdmissionControl, type AdmissionControlDeps, admitKind } from "./admission-control.ts";
+import { AdmissionControl, type AdmissionControlDeps } from "./admission-control.ts";
 import { foundingOf } from "./cluster-facts.ts";
 import { contactsOf } from "./lobby-answers.ts";
 import { certificateFor } from "./member-certificate.ts";
@@ -79,7 +80,7 @@ export function admissionControl(
 export function admissionFacts(runtime: MemberContext): Omit<AdmissionFacts, "outcomes" | "refusals"> {
   const { journal, document, presence, self, options, deps } = runtime;
   const view = document.view();
-  const alive = (peer: PeerId): boolean => presence.view().get(peer)?.state === "alive";
+  const alive = (peer: PeerId): boolean => presence.stateOf(peer) === "alive";
   const entries = journal.entries();
   const admissions = entries.filter(({ kind }) => kind === admitKind).map(admissionOf);
   const members: [PeerId, ReturnType<AdmissionFacts["journal"]["members"]["get"]> & object][] = [];

@@ -77,10 +77,10 @@ export function keyReplacedFor(entries: readonly Entry[]): ReadonlySet<PeerId> {
 /** Everyone who ever had a vote, and so the cluster's key. */
 export function everyVoter(entries: readonly Entry[]): ReadonlySet<PeerId> {
   const founder = foundingOf(entries)?.founder;
-  const seated = entries.flatMap(({ kind, body }) =>
+  const later = entries.flatMap(({ kind, body }) =>
     kind === kinds.voter || kind === recoveredKind ? (voterNamed.safeParse(body).data?.peer ?? []) : [],
   );
-  return new Set([...(founder === undefined ? [] : [founder]), ...seated]);
+  return new Set([...(founder === undefined ? [] : [founder]), ...later]);
 }
 
 /** The networks that Ceph uses: those of the founding, until they were changed or all monitors were renumbered. */

@@ -10,7 +10,7 @@ import { certificateMs, signCertificate } from "../../mesh/identity/certificate.
 import type { ClusterKey } from "../../mesh/identity/cluster-key.ts";
 import { foundingAdmission } from "../../state/document/admission-policy.ts";
 import type { Decider } from "../../state/journal/decider.ts";
-import { admitKind } from "./admission-control.ts";
+import { admitKind } from "../../state/journal/members.ts";
 import { type FoundBody, foundingOf } from "./cluster-facts.ts";
 import { contactsOf } from "./lobby-answers.ts";
 import type { MemberContext } from "./member-context.ts";
@@ -139,13 +139,9 @@ async function admitSelf(
 /** A new cluster takes everyone on the link for a day, unless the founder was told otherwise. */
 function welcome(runtime: MemberContext): void {
   if (runtime.document.view().admission.specs.length > 0) return;
-  const mode = runtime.options.settings.admission;
-  if (mode === undefined || mode === "auto") {
-    const { until } = foundingAdmission(runtime.deps.now());
-    runtime.document.setAdmission("auto", until);
-  } else {
-    runtime.document.setAdmission(mode, null);
-  }
+  const mode = runtime.options.settings.admission ?? "auto";
+  const until = mode === "auto" ? foundingAdmission(runtime.deps.now()).until : null;
+  runtime.document.setAdmission(mode, until);
 }
 
 function bootstrapProposal(runtime: MemberContext): readonly Proposal[] {

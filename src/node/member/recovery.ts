@@ -1,6 +1,5 @@
 import { z } from "zod";
-import type { Executor, Planner } from "../../control/controller.ts";
-import { done } from "../../control/done.ts";
+import type { Planner } from "../../control/controller.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { recoveredKind, recoveryOf } from "./cluster-facts.ts";
@@ -55,5 +54,3 @@ export function recoveryPlanner(runtime: MemberContext): Planner {
     return [{ kind: recoveredKind, body, agent: null, reason, lane: `${recoveredKind} ${self}` }];
   };
 }
-
-export const recoveryExecutor: Executor = async (entry) => done(entry.reason);

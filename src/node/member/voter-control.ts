@@ -5,13 +5,20 @@ import type { Order } from "../../control/agent.ts";
 import { cephPlanners, placedMonitors } from "../../control/ceph-planner.ts";
 import { Controller, type Proposal } from "../../control/controller.ts";
 import { estimateMoves } from "../../control/crush-estimate.ts";
-import { bootstrapPayload, type CephAccess, kinds, lanes, laneWithout } from "../../control/decisions.ts";
+import {
+  bootstrapPayload,
+  type CephAccess,
+  kinds,
+  lanes,
+  laneWithout,
+  plainMonitors,
+} from "../../control/decisions.ts";
 import type { CephSecrets, ExecutorDeps } from "../../control/executor-deps.ts";
 import { cephExecutors } from "../../control/executors.ts";
 import { isGuest, originOf } from "../../control/origin.ts";
 import { keyMaker } from "../../control/renew-key.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import { type EntryId, type Handle, isHandle, type PeerId } from "../../ids/ids.ts";
+import type { EntryId, Handle, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { ClusterKey } from "../../mesh/identity/cluster-key.ts";
 import { ownNetworks } from "../../mesh/membership/public-network.ts";
@@ -27,6 +34,7 @@ import { commandsOf } from "../runtime-of.ts";
 import { admissionControl } from "./admission-planner.ts";
 import { fsidOf, isGoneForGood, lostForGood, networksOf, recoveredKind } from "./cluster-facts.ts";
 import { ClusterKeys } from "./cluster-keys.ts";
+import { isAlive } from "./cluster-report.ts";
 import { electorateKind, votersNamed, votersSetting } from "./electorate.ts";
 import { expelKind, expelledBy, judgementExecutor, spareKind, standDownPlanner } from "./expulsions.ts";
 import { bootstrapPlanner, cephSecret, genesisPlanner } from "./genesis.ts";
@@ -35,7 +43,7 @@ import { isMaintained } from "./maintained.ts";
 import type { HolderContext, MemberContext } from "./member-context.ts";
 import { methods } from "./member-rpc.ts";
 import { plannedMembers, zonesOf } from "./planned-members.ts";
-import { recoveryExecutor, recoveryPlanner } from "./recovery.ts";
+import { recoveryPlanner } from "./recovery.ts";
 import { wantedRemovals } from "./returned-members.ts";
 import { SoonestTimer } from "./soonest-timer.ts";
 
@@ -135,10 +143,8 @@ export class VoterControl {
       },
       restamp: (entry) => decider.restamp(entry),
       cancel: async (peer, entry, signal) => {
-        const { kind, number } = entry;
-        if (peer === runtime.self)
-          return runtime.agent.cancel({ entry: entry.id, number, kind, body: entry.body });
-        const body = { entry: entry.id, number: { ...number }, kind, body: entry.body };
+        const body = { entry: entry.id, number: { ...entry.number }, kind: entry.kind, body: entry.body };
+        if (peer === runtime.self) return runtime.agent.cancel(body);
         return (await mesh.request(peer, methods.cancel, body, { deadlineMs: 10_000, signal })) === true;
       },
       voters: {
@@ -165,10 +171,7 @@ export class VoterControl {
         new Map(
           plannedMembers(runtime).flatMap(({ handle, peer, alive }) => (alive ? [[handle, peer]] : [])),
         ),
-      addressesOf: (peer) =>
-        peer === runtime.self || runtime.presence.stateOf(peer) === "alive"
-          ? runtime.addressesOf(peer)
-          : null,
+      addressesOf: (peer) => (isAlive(runtime, peer) ? runtime.addressesOf(peer) : null),
       adopt: async (access) => {
         await deps.cephNode.configure(access);
         deps.cephNode.commands?.reconnect();
@@ -219,7 +222,7 @@ export class VoterControl {
         },
         executors: {
           ...cephExecutors(acting, registered),
-          [recoveredKind]: recoveryExecutor,
+          [recoveredKind]: judgementExecutor,
           [kinds.takeOver]: judgementExecutor,
           [expelKind]: judgementExecutor,
           [spareKind]: judgementExecutor,
@@ -248,11 +251,10 @@ export class VoterControl {
     const expelled = expelledBy(journal.entries());
     return [...lostVoters].flatMap((peer): Proposal[] => {
       const handle = journal.members().get(peer)?.handle;
-      const seat = members.find((member) => handle !== undefined && handleOf(member) === handle);
-      if (handle === undefined || seat === undefined || presence.view().get(peer)?.state !== "alive")
-        return [];
+      const voter = members.find((member) => handle !== undefined && handleOf(member) === handle);
+      if (handle === undefined || voter === undefined || presence.stateOf(peer) !== "alive") return [];
       if (expelled.has(peer)) return [];
-      const body = { peer, handle, replaces: seat.id };
+      const body = { peer, handle, replaces: voter.id };
       const reason = `the etcd of ${handle} has lost its data`;
       return [{ kind: kinds.voter, body, agent: peer, reason, lane: lanes.votes }];
     });
@@ -300,10 +302,7 @@ export class VoterControl {
     const entries = journal.entries();
     // The journal does not follow the monitors of an adopted Ceph.
     const seen = map ?? (isGuest(entries) ? (deps.cephNode.access ?? originOf(entries).adopted) : undefined);
-    const monitors = (seen?.monitors ?? placedMonitors(entries)).map(({ name, addresses }) => ({
-      name,
-      addresses: [...addresses],
-    }));
+    const monitors = plainMonitors(seen?.monitors ?? placedMonitors(entries));
     // As they are after the waiting: what was decided meanwhile is followed once, and not to be taken back by this.
     const networks = networksOf(journal.entries());
     if (networks === null) return null;
@@ -314,22 +313,20 @@ export class VoterControl {
   async #addLearner(name: Handle): Promise<{ handle: Handle; peer: PeerId }[]> {
     const members = await addLearner(this.#deps.client, name, { deadlineMs: voterMs });
     await this.#deps.followVoters();
-    const peers = new Map(
-      [...this.#runtime.journal.members()].map(([peer, member]) => [member.handle as string, peer]),
-    );
-    return members.flatMap((member) => {
-      const handle = handleOf(member);
-      const peer = handle === undefined ? undefined : peers.get(handle);
-      return peer !== undefined && isHandle(handle) ? [{ handle, peer }] : [];
-    });
+    return membersAmong(members, this.#runtime.journal.members());
   }
 }
 
+type Members = ReadonlyMap<PeerId, { readonly handle: Handle }>;
+
+/** The members of etcd that the journal names. */
+function membersAmong(etcd: readonly EtcdMember[], members: Members): { handle: Handle; peer: PeerId }[] {
+  const named = new Map([...members].map(([peer, { handle }]) => [handle as string, { handle, peer }]));
+  return etcd.flatMap((member) => named.get(handleOf(member) ?? "") ?? []);
+}
+
 /** Who of the members of etcd votes; a learner does not yet. */
-export function votersAmong(
-  etcd: readonly EtcdMember[],
-  members: ReadonlyMap<PeerId, { readonly handle: Handle }>,
-): PeerId[] {
-  const peers = new Map([...members].map(([peer, { handle }]) => [handle as string, peer]));
-  return etcd.filter(({ learner }) => !learner).flatMap((member) => peers.get(handleOf(member) ?? "") ?? []);
+export function votersAmong(etcd: readonly EtcdMember[], members: Members): PeerId[] {
+  const voting = etcd.filter(({ learner }) => !learner);
+  return membersAmong(voting, members).map(({ peer }) => peer);
 }

@@ -129,8 +129,8 @@ export async function openParts(
 }
 
 function otherVoters({ journal, self }: MemberContext): { readonly peer: PeerId; readonly handle: Handle }[] {
-  const seats = new Set(votersToBe(journal.entries()));
+  const voters = new Set(votersToBe(journal.entries()));
   return [...journal.members()]
-    .filter(([peer]) => peer !== self && seats.has(peer))
+    .filter(([peer]) => peer !== self && voters.has(peer))
     .map(([peer, member]) => ({ peer, handle: member.handle }));
 }

@@ -37,9 +37,9 @@ export class Voter {
   #refused: string | null = null;
   #teller: NodeJS.Timeout | undefined;
   #etcd: EtcdProcess | null = null;
-  #standing: Promise<void> = Promise.resolve();
+  #ending: Promise<void> = Promise.resolve();
   /** The start from local disk and an order to vote may come together: there is one etcd all the same. */
-  #beginning: Promise<void> = Promise.resolve();
+  #beginning: Promise<unknown> = Promise.resolve();
 
   constructor(runtime: MemberContext) {
     this.#runtime = runtime;
@@ -86,7 +86,7 @@ export class Voter {
   async stop(): Promise<void> {
     clearInterval(this.#teller);
     await this.#beginning;
-    await this.#standing;
+    await this.#ending;
     await this.#stopParts();
   }
 
@@ -186,7 +186,7 @@ export class Voter {
     return {
       [kinds.voter]: async ({ entry, payload, number }, { confirm }) => {
         const { members } = voterPayload.parse(payload);
-        await Promise.all([this.#beginning, this.#standing]);
+        await Promise.all([this.#beginning, this.#ending]);
         const { store } = this.#runtime.deps;
         const { generation } = number;
         if (this.#parts) {
@@ -213,7 +213,7 @@ export class Voter {
 
   /** Without its etcd's data a member goes on as one, and is given another vote by the others. */
   #voteOrGiveUp(record: VoterRecord): Promise<void> {
-    const sat = this.#beginVoting(record).catch(async (error) => {
+    const begun = this.#beginVoting(record).catch(async (error) => {
       if (isMicrocephError(error, "UPGRADE_BLOCKED")) {
         this.#refused = messageOf(error);
         this.#runtime.deps.log.error({ reason: this.#refused }, "this voter's etcd is not started");
@@ -223,15 +223,15 @@ export class Voter {
       await this.#giveUp(messageOf(error));
     });
     // An order to vote anew comes after the old data is set aside.
-    this.#beginning = sat.catch(() => undefined);
-    return sat;
+    this.#beginning = begun.catch(() => undefined);
+    return begun;
   }
 
   /**
    * Go on alone with the data of this voter, as the only member of etcd, and number decisions with this generation.
    * For the guided recovery, and for the one that is left of two voters: that one says what must still hold of its etcd
    * once nobody reaches it, and what is remembered with the new vote. Run again after a crash it completes. Throws
-   * NOT_READY without a seat, or when that does not hold: then nothing has changed.
+   * NOT_READY without a vote, or when that does not hold: then nothing has changed.
    */
   async recover(
     generation: number,
@@ -239,7 +239,7 @@ export class Voter {
   ): Promise<void> {
     const { handle, self, deps } = this.#runtime;
     const { store } = deps;
-    await Promise.all([this.#beginning, this.#standing]);
+    await Promise.all([this.#beginning, this.#ending]);
     const present = recordSchema.safeParse(store.get(recordKey));
     if (!present.success || this.lost !== null) {
       throw new MicrocephError("NOT_READY", "this node has no vote, or its etcd has lost its data");
@@ -262,10 +262,7 @@ export class Voter {
       });
       return true;
     });
-    this.#beginning = made.then(
-      () => undefined,
-      () => undefined,
-    );
+    this.#beginning = made.catch(() => undefined);
     const isAlone = await made;
     await this.#beginVoting(isAlone ? record : present.data);
     if (!isAlone) throw new MicrocephError("NOT_READY", "the other voter has been there meanwhile");
@@ -298,7 +295,7 @@ export class Voter {
 
   /** The etcd ended for good while it ran, or is not wanted any more. */
   #endVoting(reason: string): void {
-    this.#standing = this.#standing
+    this.#ending = this.#ending
       // One that is just beginning to vote has no parts yet, and would run on what is taken away beneath it.
       .then(() => this.#beginning)
       .then(() => this.#stopParts())
@@ -347,9 +344,9 @@ export class Voter {
   }
 
   #beginVoting(record: VoterRecord): Promise<void> {
-    const sat = this.#beginning.then(() => (this.#parts ? undefined : this.#openVote(record)));
-    this.#beginning = sat.catch(() => undefined);
-    return sat;
+    const begun = this.#beginning.then(() => (this.#parts ? undefined : this.#openVote(record)));
+    this.#beginning = begun.catch(() => undefined);
+    return begun;
   }
 
   async #openVote(record: VoterRecord): Promise<void> {
