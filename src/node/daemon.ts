@@ -68,7 +68,7 @@ export class Daemon implements NodeContext {
   readonly log: Logger;
   readonly #onReset: () => Promise<Daemon>;
   readonly #startedAt = Date.now();
-  readonly #readInterfaces: () => InterfaceFact[];
+  #interfaces: () => readonly InterfaceFact[];
   #lock: InstanceLock | undefined;
   #parts: Parts | undefined;
   #versions: ProgramVersions = { ceph: "", etcd: "" };
@@ -85,14 +85,16 @@ export class Daemon implements NodeContext {
     deps: { readonly log: Logger; readonly onReset: () => Promise<Daemon> },
   ) {
     this.settings = settings;
-    this.#readInterfaces = recentInterfaceFacts(settings.interfaces, () => this.steadyNow());
+    this.#interfaces = recentInterfaceFacts(settings.interfaces, () => this.steadyNow());
     this.log = deps.log;
     this.#onReset = deps.onReset;
     this.#life = new MemberLife({
       ...{ settings, log: deps.log, node: this },
       cephNode: (handle) => this.#cephNode(handle),
       cluster: () => {
-        const { sights, api } = this.#require();
+        const { sights, api, store } = this.#require();
+        // An operator may have chosen an address a moment ago.
+        this.#interfaces = this.#ownInterfaces(store);
         return {
           sights,
           interfaces: () => this.#interfaces(),
@@ -207,6 +209,7 @@ export class Daemon implements NodeContext {
       },
     });
     this.#parts = { ...parts, cephNode: null };
+    this.#interfaces = this.#ownInterfaces(parts.store);
     this.#residents.make(this, features);
     const { identity, events, health, lobby, discovery, membership, jobs, api } = parts;
     events.emit("daemon.started", { version: productVersion });
@@ -295,11 +298,12 @@ export class Daemon implements NodeContext {
   }
 
   /** The interfaces with this node's own addresses: one that it shares with others as their ingress is none. */
-  #interfaces(): InterfaceFact[] {
-    const facts = this.#readInterfaces();
-    if (!this.#parts) return facts;
-    const shared = sharedAddresses(this.#parts.store);
-    return markChosen(this.#parts.store, facts).filter(({ address }) => !shared.has(address));
+  #ownInterfaces(store: LocalStore): () => readonly InterfaceFact[] {
+    const own = (facts: InterfaceFact[]): InterfaceFact[] => {
+      const shared = sharedAddresses(store);
+      return markChosen(store, facts).filter(({ address }) => !shared.has(address));
+    };
+    return recentInterfaceFacts(this.settings.interfaces, () => this.steadyNow(), own);
   }
 
   #cephNode(handle: Handle): CephNode {

@@ -55,15 +55,16 @@ export function interfaceFacts(only?: readonly string[]): InterfaceFact[] {
 /** Milliseconds for which what was read holds: many ask in one turn, and each reading is some system calls. */
 const freshMs = 100;
 
-/** `interfaceFacts`, read at most ten times a second. */
+/** `interfaceFacts`, read at most ten times a second; `amend` is applied once to each reading. */
 export function recentInterfaceFacts(
   only: readonly string[] | undefined,
   steadyNow: () => number,
-): () => InterfaceFact[] {
+  amend = (facts: InterfaceFact[]): InterfaceFact[] => facts,
+): () => readonly InterfaceFact[] {
   let last: { readonly at: number; readonly facts: InterfaceFact[] } | null = null;
   return () => {
     const now = steadyNow();
-    if (last === null || now - last.at >= freshMs) last = { at: now, facts: interfaceFacts(only) };
+    if (last === null || now - last.at >= freshMs) last = { at: now, facts: amend(interfaceFacts(only)) };
     return last.facts;
   };
 }

@@ -25,7 +25,15 @@ describe("addressIn", () => {
 describe("recentInterfaceFacts", () => {
   it("are read again after a tenth of a second", () => {
     let now = 5;
-    const read = recentInterfaceFacts(undefined, () => now);
+    let amended = 0;
+    const read = recentInterfaceFacts(
+      undefined,
+      () => now,
+      (facts) => {
+        amended += 1;
+        return facts;
+      },
+    );
     const first = read();
     now += 99;
     expect(read()).toBe(first);
@@ -33,6 +41,7 @@ describe("recentInterfaceFacts", () => {
     const second = read();
     expect(second).not.toBe(first);
     expect(second).toEqual(first);
+    expect(amended).toBe(2);
   });
 });
 
