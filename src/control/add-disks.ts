@@ -70,7 +70,7 @@ export async function addDisks(
     });
 }
 
-function warned(warnings: string[] = []): Pick<WantedDisks, "warnings"> {
+function warned(warnings: string[] = []): { readonly warnings?: string[] } {
   return warnings.length === 0 ? {} : { warnings };
 }
 
