@@ -1,5 +1,6 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "../ceph/command/commands.ts";
+import { tolerate } from "../ceph/command/words.ts";
 import { answersAt, greets, type Listens } from "../ceph/daemons/listens.ts";
 import { hostOf } from "../ceph/plan/moves.ts";
 import type { CountedDaemon } from "../ceph/plan/service-daemons.ts";
@@ -20,6 +21,8 @@ const pauseMs = 300_000;
 const markdownMs = 600_000;
 /** Of those five; the others are left to Ceph. */
 const mostMarkdowns = 3;
+/** A metadata server that takes over waits 45 s for each client (mds_reconnect_timeout), and needs some to get there. */
+const reconnectMs = 60_000;
 
 const addresses = z
   .object({ addrvec: z.array(z.object({ addr: z.string().max(64) })).max(8) })
@@ -73,6 +76,8 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
   const marked = new Map<Handle, readonly number[]>();
   /** What Ceph was told, until the host is back. */
   const told = new Map<Handle, string>();
+  /** Until when a metadata server may wait for the mounts of a host's lost manager. */
+  const awaited = new Map<Handle, number>();
 
   /** Whether there are such daemons, and none of them answers. */
   async function isGone(addresses: readonly string[]): Promise<boolean> {
@@ -122,6 +127,11 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
     }
     const servers = await looking;
     for (const type of servers) await failOver(ceph, type, handle, apart);
+    // Ceph shuts out only those mounts that the manager had reported. Sessions do not tell mgr.NAME from client.NAME.
+    if (servers.includes("mgr")) {
+      const namesake = await ceph.run(["auth", "get", `client.${handle}`], apart).catch(tolerate("ENOENT"));
+      if (namesake === undefined) awaited.set(handle, deps.now() + reconnectMs);
+    }
     const lost = [...osds.map((osd) => `osd.${osd}`), ...servers.map((type) => `${type}.${handle}`)];
     next.set(handle, deps.now() + pauseMs);
     if (lost.length === 0) return;
@@ -135,6 +145,7 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
     const back = [...next.keys()].filter((host) => away.every(({ handle }) => handle !== host));
     for (const host of back) {
       next.delete(host);
+      awaited.delete(host);
       if (told.delete(host)) deps.explain("hosts", [...told.values()]);
     }
     if (away.length === 0 || ceph === null) return [];
@@ -143,10 +154,12 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
     const gateways = placedDaemons(deps.entries()).flatMap(({ nfs, handle }) =>
       nfs !== null && away.some((one) => one.handle === handle) ? [nfsUser(nfs)] : [],
     );
-    if (gateways.length === 0) return [];
+    const managers = [...awaited].filter(([, until]) => deps.now() < until).map(([host]) => host);
+    const users = [...gateways, ...managers];
+    if (users.length === 0) return [];
     // Who had locked something there claims it from the gateway's next run.
     const { waiting, unserved } = await ceph.mdsStat(call);
-    for (const server of waiting) for (const user of gateways) await evict(ceph, server, user, () => true);
+    for (const server of waiting) for (const user of users) await evict(ceph, server, user, () => true);
     if (unserved.length > 0) deps.later(lookMs);
     return [];
   };

@@ -299,6 +299,37 @@ labSuite("three hosts with one disk each, and faults", () => {
     expect((await cluster.ceph("n3", "fsid")).trim()).toBe(before?.fsid);
   });
 
+  it("serve files again without waiting for a mount that a lost manager had not reported", async () => {
+    await cluster.run("n1", "fs", "create", "files");
+    const ask = async (node: string, ...words: string[]) =>
+      JSON.parse(await cluster.ceph(node, ...words, "--format", "json"));
+    const server = async (node: string): Promise<string | undefined> =>
+      Object.values<{ name: string; state: string }>(
+        (await ask(node, "fs", "get", "files")).mdsmap.info,
+      ).find(({ state }) => state === "up:active")?.name;
+    const victim: string = (await ask("n1", "mgr", "dump")).active_name;
+    const [observer = ""] = others(trio, victim);
+    await cluster.ceph("n1", "config", "set", `mds.${victim}`, "mds_join_fs", "files");
+    // Longer than this test waits: only an eviction ends it.
+    await cluster.ceph("n1", "config", "set", "mds", "mds_reconnect_timeout", "600");
+    await lab.waitFor(`${victim} to serve`, async () => (await server("n1")) === victim, minutes(2));
+    const mount = `import cephfs, os, rados
+ceph = rados.Rados(name="mgr.${victim}", conffile=os.environ["CEPH_CONF"])
+ceph.connect()
+files = cephfs.LibCephFS(rados_inst=ceph)
+files.mount(filesystem_name=b"files")
+os._exit(0)`;
+    await lab.run(victim, ["python3", "-c", mount], minutes(1));
+    await lab.cut(victim);
+    await lab.waitFor(
+      "another to serve",
+      async () => ((await server(observer)) ?? victim) !== victim,
+      minutes(2),
+    );
+    await lab.heal(victim);
+    await cluster.formed([...trio, "n4"]);
+  });
+
   it("seat a voter anew whose etcd has lost its data", async () => {
     const { members, lease } = await lab.mesh("n1");
     const victim = members.find(({ voter, id }) => voter && id !== lease.holder);

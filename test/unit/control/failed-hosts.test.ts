@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, it } from "vitest";
 import type { CallOptions, CephCommands } from "../../../src/ceph/command/commands.ts";
 import { kinds } from "../../../src/control/decisions.ts";
 import { failedHostsPlanner } from "../../../src/control/failed-hosts.ts";
+import { MicrocephError } from "../../../src/errors/microceph-error.ts";
 import { handle, type PeerId } from "../../../src/ids/ids.ts";
 import type { Entry } from "../../../src/state/journal/types.ts";
 
@@ -17,6 +18,8 @@ let later: number;
 let explained: Map<string, readonly string[]>;
 /** The long-lived `ceph` waits for a dead manager. */
 let isBlocked: boolean;
+/** There is a client.n1. */
+let hasNamesake: boolean;
 
 const at = (port: number) => ({ addrvec: [{ type: "v2", addr: `192.0.2.1:${port}`, nonce: 1 }] });
 
@@ -44,9 +47,13 @@ const ceph = {
       const info = { gid_7: { name: "n1", addrs: at(6901) } };
       return { fsmap: { filesystems: [{ mdsmap: { info } }] } };
     }
+    if (what === "auth") {
+      if (hasNamesake) return [];
+      throw new MicrocephError("CEPH_REFUSED", "no such key", { data: { errno: "ENOENT" } });
+    }
     if (words.at(-1) !== "ls") commands.push(words.join(" "));
     if (verb === "down") for (const id of words.slice(2)) up.delete(Number(id));
-    return ["nfs.share.0", "nfs.share.1", "admin"].map((entity_id, id) => ({
+    return ["nfs.share.0", "nfs.share.1", "admin", "n1", "n2"].map((entity_id, id) => ({
       ...{ id, inst: `client.${id} v1:192.0.2.1:0/1745`, client_metadata: { entity_id } },
     }));
   },
@@ -80,6 +87,7 @@ beforeEach(() => {
   now = 1_000_000;
   later = 0;
   isBlocked = false;
+  hasNamesake = true;
   explained = new Map();
 });
 
@@ -172,4 +180,14 @@ describe("an NFS gateway that died with a metadata server", () => {
     await plan();
     expect([commands, later]).toEqual([["mds stat"], 0]);
   });
+});
+
+it.each([
+  ["are not waited for", false, [], ["tell mds.n2 client evict id=3"]],
+  ["stay where they might be those of a client with the host's name", true, [], []],
+  ["stay while the manager answers", false, ["192.0.2.1:6900"], []],
+])("the mounts of a failed host's manager %s", async (_, namesake, answering, evicted) => {
+  [hasNamesake, living, waiting] = [namesake, answering, ["n2"]];
+  await plan();
+  expect(commands.filter((command) => command.includes("evict"))).toEqual(evicted);
 });
