@@ -196,5 +196,15 @@ labSuite("odd hosts", () => {
     },
   );
 
+  it("a disk add that fails leaves no OSD, key or folder", async () => {
+    const traces = "ceph osd ls; ceph auth ls 2>/dev/null | grep ^osd; ls /var/lib/microceph/data/osd";
+    const before = await type("n1", traces);
+    await type("n1", "mount --bind /usr/bin/false /usr/bin/ceph-osd");
+    const { exitCode, stdout, stderr } = await cluster.cli("n1", "disk", "add", "loop,1G,1");
+    await type("n1", "umount /usr/bin/ceph-osd");
+    expect([exitCode === 0, stdout + stderr]).toEqual([false, expect.stringContaining("ceph-osd")]);
+    expect(await type("n1", traces)).toBe(before);
+  });
+
   it("Ceph ends healthy", () => cluster.healthy("n1", minutes(1)));
 });
