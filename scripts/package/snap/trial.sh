@@ -12,5 +12,9 @@ sh "$root/scripts/setup.sh" --quiet --with-vm
 command -v debootstrap >/dev/null 2>&1 || apt-get install -y --no-install-recommends debootstrap >/dev/null
 [ -n "${MICROCEPH_TRIAL_SNAP:-}" ] || sh "$root/scripts/package.sh" snap
 cd "$root"
-sh scripts/run.sh node_modules/vitest/vitest.mjs run --project snap "$@"
+vitest="sh scripts/run.sh node_modules/vitest/vitest.mjs run --project snap --passWithNoTests"
+# The lab needs a tree's programs; the base snap and the virtual machine need this machine's apt and QEMU.
+sh scripts/run.sh test/snap/support/built-snap.ts >/dev/null
+sh scripts/lab/in-tree.sh $vitest --exclude '**/machine.test.ts' "$@"
+$vitest --exclude '**/lab.test.ts' "$@"
 [ $# != 0 ] || exec sh scripts/package/snap/pages.sh
