@@ -86,15 +86,16 @@ async function gatewaysOn(
   const added = targets.filter((peer) => !running.includes(peer));
   const hosts = [...running, ...added];
   const digest = given?.digest ?? before.tls?.certificate;
-  // As in MicroCeph, a new gateway may bring a certificate for names of its own. Any other is everyone's.
-  const isOwn = !given || (added.length >= Math.max(1, asked.targets.length) && !given.isRenewal);
-  const to = isOwn ? added : hosts;
+  // As in MicroCeph, a new gateway may bring a certificate of its own; given to those that run, it is everyone's.
+  const to = !given || added.length >= Math.max(1, asked.targets.length) ? added : hosts;
+  // A renewal also reaches the ingress, and the gateways that have none of their own.
+  const base = given?.isRenewal ? { ...before, tls: { port: tlsPort, certificate: given.digest } } : before;
   return putSpec(cluster, "rgw", {
     port,
     targets: [...targets],
     count: asked.count ?? before.count,
     ...zoneOf(asked.zone, before.zone),
-    ...(digest === undefined ? {} : withCertificate(before, hosts, { digest, to, port: tlsPort })),
+    ...(digest === undefined ? {} : withCertificate(base, hosts, { digest, to, port: tlsPort })),
   });
 }
 
