@@ -126,12 +126,9 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
       marked.set(handle, [...lately, deps.now()]);
     }
     const servers = await looking;
+    // Ceph shuts out only those mounts that the manager had reported.
+    if (servers.includes("mgr")) awaited.set(handle, deps.now() + reconnectMs);
     for (const type of servers) await failOver(ceph, type, handle, apart);
-    // Ceph shuts out only those mounts that the manager had reported. Sessions do not tell mgr.NAME from client.NAME.
-    if (servers.includes("mgr")) {
-      const namesake = await ceph.run(["auth", "get", `client.${handle}`], apart).catch(tolerate("ENOENT"));
-      if (namesake === undefined) awaited.set(handle, deps.now() + reconnectMs);
-    }
     const lost = [...osds.map((osd) => `osd.${osd}`), ...servers.map((type) => `${type}.${handle}`)];
     next.set(handle, deps.now() + pauseMs);
     if (lost.length === 0) return;
@@ -155,11 +152,17 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
       nfs !== null && away.some((one) => one.handle === handle) ? [nfsUser(nfs)] : [],
     );
     const managers = [...awaited].filter(([, until]) => deps.now() < until).map(([host]) => host);
-    const users = [...gateways, ...managers];
-    if (users.length === 0) return [];
+    if (gateways.length + managers.length === 0) return [];
     // Who had locked something there claims it from the gateway's next run.
     const { waiting, unserved } = await ceph.mdsStat(call);
-    for (const server of waiting) for (const user of users) await evict(ceph, server, user, () => true);
+    for (const server of waiting) {
+      for (const user of gateways) await evict(ceph, server, user, () => true);
+      for (const host of managers) {
+        // Sessions do not tell mgr.NAME from client.NAME.
+        const namesake = await ceph.run(["auth", "get", `client.${host}`], call).catch(tolerate("ENOENT"));
+        if (namesake === undefined) await evict(ceph, server, host, () => true);
+      }
+    }
     if (unserved.length > 0) deps.later(lookMs);
     return [];
   };

@@ -94,7 +94,7 @@ beforeEach(() => {
 describe("a host that has failed", () => {
   it("is one to Ceph at once: its OSDs are down, and others take over", async () => {
     expect(await plan()).toEqual([]);
-    expect(commands).toEqual(["osd down 0 3", "mds stat", "mds fail n1", "mgr fail n1"]);
+    expect(commands).toEqual(["osd down 0 3", "mds stat", "mds fail n1", "mgr fail n1", "mds stat"]);
   });
 
   it("is explained until it is back", async () => {
