@@ -157,7 +157,15 @@ export class JournalWriter {
     };
     const { etcd, copy } = this.#deps;
     // The copy says which key is in use.
-    if ((copy.head()?.revision ?? 0) < number.revision - 1) await catchUp(etcd, copy);
+    if ((copy.head()?.revision ?? 0) < number.revision - 1) {
+      await catchUp(etcd, copy);
+      if (event === "open") {
+        throw new MicrocephError(
+          "STALE_DECISION",
+          "planned by a copy of the journal that was behind: plan again",
+        );
+      }
+    }
     const seal = await this.#deps.sealRecord(withoutSeal(said));
     const unsigned = seal === null ? said : { ...said, seal };
     const text = signedText(unsigned);

@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import type { ErrorCode } from "../../../../src/errors/codes.ts";
 import { isMicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { clusterId } from "../../../../src/ids/ids.ts";
@@ -292,6 +292,17 @@ describe("Decider", () => {
       );
       expect(copy.records.length).toBe(1);
     });
+  });
+
+  test("refuses a draft that was planned while the copy lacked the last decision", async () => {
+    const world = new Deciding();
+    const { decider, copy } = await world.ready("n1");
+    vi.spyOn(copy, "append").mockImplementationOnce(() => {
+      throw new Error("disk full");
+    });
+    await world.settle(decider.open(draft));
+    expect(await world.codeOf(decider.open(other))).toBe("STALE_DECISION");
+    expect(copy.openEntries().map(({ body }) => body)).toEqual([draft.body]);
   });
 
   test("a later generation counts on, and is never left again", async () => {
