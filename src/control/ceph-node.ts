@@ -256,7 +256,7 @@ export class CephNode {
   }
 
   /**
-   * Clean up after the monitor that this node had: the monitor map names it no more. With an order to make
+   * Clean up after the monitor that this node had: the monitor map no longer names it. With an order to make
    * one again it is one after the other. Its store is kept beside, where the monitors were made anew without it.
    * @returns whether there was anything to clean up
    */
@@ -347,7 +347,7 @@ export class CephNode {
   }
 
   /**
-   * This node belongs to its cluster no more: no daemon runs, and no key of the cluster stays on disk. The OSDs'
+   * This node has left its cluster: no daemon runs, and no key of the cluster stays on disk. The OSDs'
    * disks and directories are left as they are. Idempotent.
    */
   async retire(): Promise<void> {

@@ -25,7 +25,7 @@ export type Outcome =
       readonly state: "abandoned";
       readonly reason: string;
       readonly cancelAcknowledged: boolean;
-      /** Its agent has been declared gone for good: it promises nothing any more. */
+      /** Its agent has been declared gone for good: it can no longer promise anything. */
       readonly agentGone?: boolean;
     };
 

@@ -12,7 +12,7 @@ export function because(outcome: string, { reason }: Pick<Entry, "reason">): str
   return reason === "" ? outcome : `${outcome}: ${reason}`;
 }
 
-/** The end of one whose agent promises nothing any more. */
+/** The end of one whose agent can no longer promise anything. */
 export function agentGone(reason: string): Outcome {
   return { state: "abandoned", reason, cancelAcknowledged: false, agentGone: true };
 }

@@ -47,7 +47,7 @@ export interface ExecutorDeps extends Pick<PlannerDeps, "ceph" | "isAway" | "rem
 export interface VoterChange {
   /** Take the etcd member with this id out, if it is still there; never one that has joined since. */
   remove(memberId: string, handle: Handle): Promise<void>;
-  /** Take the voter or learner of this name out; done when it is in etcd no more. */
+  /** Take the voter or learner of this name out; done when it is no longer in etcd. */
   takeOut(handle: Handle, signal: AbortSignal): Promise<void>;
   /** Make the node a learner if it is neither that nor a voter; the members of etcd afterwards. */
   addLearner(handle: Handle): Promise<readonly { handle: Handle; peer: PeerId }[]>;

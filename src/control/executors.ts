@@ -52,7 +52,7 @@ export function cephExecutors(
   const voter: Executor = async (entry, signal) => {
     const { handle, replaces } = voterBody.parse(entry.body);
     if (entry.openedNumber.generation < deps.current(entry.id).number.generation) {
-      // Its learner was one of an etcd that is no more: what its agent did, or does, gives it no vote.
+      // Its learner was one of an etcd that is gone: what its agent did, or does, gives it no vote.
       await deps.voters.takeOut(handle, signal);
       return agentGone("it was begun before the recovery");
     }
@@ -132,7 +132,7 @@ export function cephExecutors(
     return done(because(`removed the monitor ${handle} from the map`, entry), { epoch: after.monMap.epoch });
   };
 
-  /** End an entry that must not be carried out any more: only with its agent's promise, once handed. */
+  /** End an entry that must no longer be carried out: only with its agent's promise, once handed. */
   async function withdraw(entry: Entry, reason: string, signal: AbortSignal): Promise<Outcome> {
     const current = deps.current(entry.id);
     // A learner that is left would keep etcd from taking another.

@@ -93,7 +93,7 @@ export class NodeGateway {
     });
   }
 
-  /** It was taken off this node by that decision. @returns whether it was there */
+  /** It was removed from this node by that decision. @returns whether it was there */
   drop(by: DecisionNumber): Promise<boolean> {
     return this.#here.drop(by, () => removeRgw(this.#deps, this.#handle));
   }

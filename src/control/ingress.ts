@@ -169,7 +169,7 @@ export class NodeIngress {
     });
   }
 
-  /** It was taken off this node by that decision. @returns whether it was there */
+  /** It was removed from this node by that decision. @returns whether it was there */
   drop(by: DecisionNumber): Promise<boolean> {
     return this.#here.drop(by, async () => {
       await removeIngress(this.#deps, this.#handle);

@@ -77,7 +77,7 @@ export class NodeNfs {
       await confirm();
       this.#here.placed(by, before !== null && settingsOf(before.settings) !== settingsOf(settings));
       await prepareNfs(deps, { handle, key, told: { settings, rank, exports: [...exports] } });
-      // No other one has this rank any more: a decision took it off first.
+      // No other one still has this rank: a decision took it off first.
       await this.#untilServed("all", { deadlineMs: servedMs.placed, signal });
       // That may have taken minutes.
       await confirm();
@@ -89,7 +89,7 @@ export class NodeNfs {
 
   /**
    * Restart it, with the program that is installed now; it serves once it listens and its former clients have claimed
-   * their locks again, or ganesha waits for them no more. Throws NOT_FOUND, DEADLINE_EXCEEDED, CANCELLED.
+   * their locks again, or ganesha stops waiting for them. Throws NOT_FOUND, DEADLINE_EXCEEDED, CANCELLED.
    */
   async restart(report: (text: string) => void, signal: AbortSignal): Promise<void> {
     const deps = this.#deps;
@@ -131,7 +131,7 @@ export class NodeNfs {
     return this.#here.inOrder(() => followExports(this.#deps, this.#handle, exports));
   }
 
-  /** It was taken off this node by that decision. @returns whether it was there */
+  /** It was removed from this node by that decision. @returns whether it was there */
   drop(by: DecisionNumber): Promise<boolean> {
     return this.#here.drop(by, async () => {
       const kept = await keptNfs(this.#deps, this.#handle);
@@ -145,7 +145,7 @@ export class NodeNfs {
     });
   }
 
-  /** Adopt it at boot, or start it once it can serve: it may have been taken off until then. */
+  /** Adopt it at boot, or start it once it can serve: it may have been removed until then. */
   async start(signal: AbortSignal): Promise<void> {
     // Another one may have its rank, and this node not know it yet.
     await this.#untilServed("own", { deadlineMs: servedMs.booted, signal });

@@ -18,7 +18,7 @@ export interface RemovalPlannerDeps extends Pick<PlannerDeps, "ceph" | "entries"
   readonly specs: () => Readonly<Record<string, OsdRemoval>>;
   /** The member that has an OSD, by the handle of its host; null when none has, or it is not alive. */
   readonly ownerOf: (uuid: string) => { readonly peer: PeerId; readonly handle: string } | null;
-  /** The request is carried out: nothing is to be done about that OSD any more. */
+  /** The request is carried out: nothing is left to do for that OSD. */
   readonly forget: (uuid: string) => void;
 }
 
@@ -177,7 +177,8 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
   const refill: Executor = async (entry, signal) => {
     const { osd, uuid, weight } = osdDrainBody.parse(entry.body);
     const call = withinLease(deps.callMs, signal);
-    if (deps.specs()[uuid] !== undefined) return deps.withdraw(entry, `osd.${osd} is to go again`, signal);
+    if (deps.specs()[uuid] !== undefined)
+      return deps.withdraw(entry, `the removal of osd.${osd} was requested again`, signal);
     await giveBack(osd, uuid, weight, call);
     return done(`osd.${osd} has its weight back`);
   };
@@ -240,7 +241,7 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
     const mode = deps.specs()[uuid]?.mode;
     if (mode === undefined) return `osd.${osd} is to stay`;
     // A decision carries out the request that it was made from, and no other.
-    if (keepsId(mode) !== keepId) return `osd.${osd} is to go in another way`;
+    if (keepsId(mode) !== keepId) return `another kind of removal was requested for osd.${osd}`;
     if (mode === "now" || mode === "replace-now") return null;
     if (mode === "replace") {
       const spare = await isSpare(ceph(), entry, call);

@@ -53,7 +53,7 @@ interface Told {
   readonly rank?: number | null | undefined;
 }
 
-/** The last word about each daemon, by `type.handle`; null: taken off. */
+/** The last word about each daemon, by `type.handle`; null: removed. */
 function lastWords(
   entries: readonly Entry[],
 ): Map<string, { readonly entry: Entry; readonly placed: PlacedDaemon | null }> {
@@ -94,7 +94,7 @@ export function placedDaemons(entries: readonly Entry[]): PlacedDaemon[] {
 }
 
 /**
- * NFS gateways, by handle, whose ranks nobody else may have yet: placed, being placed, or being taken off. `isHost`:
+ * NFS gateways, by handle, whose ranks nobody else may have yet: placed, being placed, or being removed. `isHost`:
  * whether what was decided of this handle then is still of a member.
  */
 export function nfsIdentities(

@@ -58,12 +58,12 @@ export class PlacedHere {
     return this.#memory.get(this.#key) !== undefined;
   }
 
-  /** Nothing of it is here any more. */
+  /** Nothing of it is left here. */
   forget(): void {
     this.#memory.delete(this.#key);
   }
 
-  /** Carry out that it was taken off, unless a later decision placed it again. @returns whether there was anything */
+  /** Carry out that it was removed, unless a later decision placed it again. @returns whether there was anything */
   drop(by: DecisionNumber, remove: () => Promise<void>): Promise<boolean> {
     return this.inOrder(async () => {
       const placed = decisionNumber.safeParse(this.#memory.get(this.#key)).data;

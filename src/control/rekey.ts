@@ -61,7 +61,7 @@ export function rekeyExecutor(deps: RekeyDeps): Executor {
   };
 }
 
-/** By the present key; where that opens nothing any more an earlier run has come as far, and the new one does. */
+/** By the present key; where that no longer works an earlier run has come as far, and the new one does. */
 async function changeAdminKey(
   deps: RekeyDeps,
   access: CephAccess,

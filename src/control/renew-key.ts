@@ -37,7 +37,7 @@ export async function authKey(ceph: CephCommands, entity: string, call: CallOpti
 }
 
 /**
- * Another key of the kind that the monitors prefer; the former one opens nothing any more. What it opens stays.
+ * Another key of the kind that the monitors prefer; the former one no longer works. What it opens stays.
  * @returns the key
  */
 export async function renewEntity(ceph: CephCommands, entity: string, call: CallOptions): Promise<string> {

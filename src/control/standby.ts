@@ -58,7 +58,7 @@ export class NodeStandby {
     });
   }
 
-  /** It was taken off this node by that decision. @returns whether it was there */
+  /** It was removed from this node by that decision. @returns whether it was there */
   drop(by: DecisionNumber): Promise<boolean> {
     return this.#here.drop(by, () => removeKeyedDaemon(this.#deps, this.#type, this.#handle));
   }

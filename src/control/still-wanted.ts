@@ -21,7 +21,7 @@ export function isStillWanted(
   return spec.count > 0 || host === null || spec.targets.includes(host);
 }
 
-/** Its result, or null as soon as it is not wanted any more: then it is told to stop, and not waited for. */
+/** Its result, or null as soon as it is no longer needed: then it is told to stop, and not waited for. */
 export async function whileWanted<T>(
   isWanted: () => boolean,
   work: (signal: AbortSignal) => Promise<T>,

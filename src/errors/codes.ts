@@ -158,7 +158,7 @@ export const errorCodes = {
   WISH_CONFLICT: {
     http: 409,
     exit: 4,
-    meaning: "An earlier `enable` or `disable` keeps a daemon where it is, or away from where it is to go.",
+    meaning: "An earlier `enable` or `disable` keeps a daemon where it is, or away from its destination.",
     remedy:
       "Take that back first (`microceph enable` or `disable` with `mon`, `mgr` or `mds`), or choose another member.",
   },

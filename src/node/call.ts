@@ -21,7 +21,7 @@ export class Call implements RequestContext {
     this.signal = signal;
   }
 
-  /** What runs on a member. Throws NOT_INITIALIZED on a node that is none. */
+  /** What runs on a member. Throws NOT_INITIALIZED on any other node. */
   get cluster(): MemberContext {
     return runtimeOf(this.daemon);
   }

@@ -56,7 +56,7 @@ export class MemberLife {
     await this.#changing;
   }
 
-  /** No transition begins any more. */
+  /** No further transition begins. */
   close(): void {
     this.#stopped = true;
   }

@@ -45,7 +45,7 @@ export interface NodeContext {
   readonly loop: LoopWatch;
   /** Null outside of a snap. */
   readonly refresh: SnapRefresh | null;
-  /** What runs on a member; null on a node that is none. */
+  /** What runs on a member; null on any other node. */
   readonly cluster: MemberContext | null;
   /** The one of its kind that a feature has registered. */
   resident<One extends Resident>(kind: ResidentKind<One>): One;

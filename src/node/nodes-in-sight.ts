@@ -13,7 +13,7 @@ export function inSight(cluster: MemberContext): readonly InSight[] {
   return admissionInSight(cluster).pending;
 }
 
-/** The node in sight that an operator names; a member needs no approval, and cannot be refused any more. */
+/** The node in sight that an operator names; a member needs no approval, and can no longer be refused. */
 export function candidate(cluster: MemberContext, text: string): InSight {
   try {
     return resolveNode(text, inSight(cluster));

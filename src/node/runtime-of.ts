@@ -5,7 +5,7 @@ import type { JobTools } from "./jobs.ts";
 import type { MemberContext } from "./member/member-context.ts";
 import type { NodeContext } from "./node-context.ts";
 
-/** What runs on a member. Throws NOT_INITIALIZED on a node that is none. */
+/** What runs on a member. Throws NOT_INITIALIZED on any other node. */
 export function runtimeOf(daemon: NodeContext): MemberContext {
   if (daemon.cluster === null) throw notInitialized();
   return daemon.cluster;

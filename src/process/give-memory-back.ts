@@ -14,7 +14,7 @@ const collections = oldAge + 1;
 const pauseMs = 500;
 
 /**
- * Collect what is not used any more and give its memory back, with the compiled code of what ran once. V8 does so by
+ * Collect what is no longer used and give its memory back, with the compiled code of what ran once. V8 does so by
  * itself only when it needs room: after much was done at once it keeps twice of what it will need again. Stops the
  * program for some 100 ms, three times. Ends early when `signal` fires.
  */

@@ -23,7 +23,7 @@ const etcdFaults = [
 ] as const;
 
 /**
- * What speaks against running this version: a known fault, or that nobody mends it any more; undefined when nothing
+ * What speaks against running this version: a known fault, or that it is past its support; undefined when nothing
  * does, or the version is not known. `today` is a date as in 2026-12-31.
  */
 export function supportProblem(

@@ -68,7 +68,7 @@ labSuite("zones and the failure domain of three hosts with a disk each", () => {
     ] as const) {
       // From another member than the one that is placed.
       expect(await cluster.run("n2", "cluster", "zone", "set", node, zone)).toContain(
-        `${node} stands in zone ${zone}`,
+        `${node} is in zone ${zone}`,
       );
     }
     await domainIs("rack");

@@ -54,7 +54,7 @@ export function callOthersOften(paths: AdminSockets, id: string, options: WaitOp
   return onceUp(`mon.${id} listening`, () => set(socket, joiningTimers), options);
 }
 
-/** It has joined, or is not waited for any more: it pauses as usual. False when it does not answer. */
+/** It has joined, or is no longer awaited: it pauses as usual. False when it does not answer. */
 export function callOthersAsUsual(paths: AdminSockets, id: string): Promise<boolean> {
   return unset(paths.adminSocket("mon", id), joiningTimers);
 }
@@ -132,7 +132,7 @@ export interface BuildPaceDeps {
 
 /**
  * Knows when the building is over: no decision for a while. It holds from the daemon's start on, so that what a
- * run hastened that was killed is put back by the next one.
+ * run with build timers that was killed is put back by the next one.
  */
 export class BuildPace {
   readonly #deps: BuildPaceDeps;

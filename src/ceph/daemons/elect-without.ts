@@ -25,7 +25,7 @@ export interface ElectDeps {
 /**
  * Have this node's monitor elect when another one's host is silent. By themselves monitors notice it after ten
  * seconds and elect for five; until then no map changes, and nothing takes over what else died there. Nothing is done
- * when the other monitor answers, or is no part of the quorum any more. True when an election was called.
+ * when the other monitor answers, or has left the quorum. True when an election was called.
  */
 export async function electWithout(failed: string, deps: ElectDeps): Promise<boolean> {
   const { ask, signal, listens = greets, electionMs = 10_000 } = deps;

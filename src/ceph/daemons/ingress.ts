@@ -106,7 +106,7 @@ export async function keepIngressCertificate(
   return path;
 }
 
-/** Certificates that haproxy shows no more, and their keys, go. */
+/** Certificates that haproxy no longer shows, and their keys, go. */
 export async function forgetOtherIngressCertificates(
   deps: Pick<DaemonDeps, "paths">,
   handle: Handle,

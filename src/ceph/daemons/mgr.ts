@@ -39,7 +39,7 @@ export async function startMgr(deps: DaemonDeps, handle: Handle): Promise<void> 
   }
 }
 
-/** Nothing is being built any more: a manager goes beside the others. Idempotent. */
+/** The build has ended: a manager goes beside the others. Idempotent. */
 export async function endMgrStart(deps: DaemonDeps, handle: Handle): Promise<void> {
   const pid = await mgrPid(deps, handle);
   if (pid !== null) await goAsUsual(pid);

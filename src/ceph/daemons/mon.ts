@@ -348,7 +348,7 @@ export async function joinQuorum(
 
 /**
  * Clean up after a monitor that is no longer in the monmap: its process and its store, without which it can
- * join again. Idempotent. It is for the caller to know that the map does not name it any more.
+ * join again. Idempotent. It is for the caller to know that the map no longer names it.
  */
 export async function removeMon(deps: DaemonDeps, handle: Handle): Promise<void> {
   await deps.runner.stop(unitName("mon", handle), { removeAlso: true });

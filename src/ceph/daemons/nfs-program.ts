@@ -32,7 +32,7 @@ export async function nfsVersion(deps: Pick<DaemonDeps, "run">): Promise<string 
   return said === null ? null : (/\bV(\d\S*)/.exec(said.stdout)?.[1] ?? "");
 }
 
-/** Whether a process has loaded a file of ganesha's, or of Ceph's libraries, that is not there any more (proc(5)). */
+/** Whether a process has loaded a file of ganesha's, or of Ceph's libraries, that is gone (proc(5)). */
 export function runsReplacedFiles(maps: string): boolean {
   return /\/(?:ganesha\.nfsd|lib(?:ganesha|fsal|ntirpc|ceph|rados)[^/\n]*) \(deleted\)$/m.test(maps);
 }

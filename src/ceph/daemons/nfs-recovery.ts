@@ -62,7 +62,7 @@ export async function joinGrace(
 }
 
 /**
- * Wait until every client of the former run has claimed its locks again, or ganesha waits for them no more: then it
+ * Wait until every client of the former run has claimed its locks again, or ganesha stops waiting for them: then it
  * takes its mark off the list (`rados_cluster`), or writes down at once who they are now (`rados_ng`), if there was one.
  * `since`: by this host's clock, in milliseconds, a moment when it did not run. Throws DEADLINE_EXCEEDED.
  */

@@ -69,7 +69,7 @@ async function empty(deps: DaemonDeps, path: string, own: OwnStore): Promise<voi
 }
 
 /**
- * The OSDs of this node that are among those purged, and in Ceph's map no more: nothing is emptied on one word
+ * The OSDs of this node that are among those purged, and no longer in Ceph's map: nothing is emptied on one word
  * alone.
  */
 export async function purgedHere(

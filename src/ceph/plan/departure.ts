@@ -20,7 +20,7 @@ export interface DeparturePlan {
 }
 
 /**
- * Who of those that leave carries nothing any more: no vote, no monitor, no OSD. The last member never leaves,
+ * Who of those that leave has nothing left: no vote, no monitor, no OSD. The last member never leaves,
  * and one that was called dead and is alive is left alone.
  */
 export function planDepartures(facts: DepartureFacts): DeparturePlan {

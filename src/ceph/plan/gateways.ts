@@ -10,7 +10,7 @@ export interface ServiceSpec {
   readonly count: number;
   /** Only there are those that nobody named; undefined: anywhere. */
   readonly zone?: string | undefined;
-  /** One is taken off where it is before another may run in its place. */
+  /** One is removed where it is before another may run in its place. */
   readonly offFirst?: boolean;
 }
 
@@ -46,7 +46,7 @@ export interface GatewayPlan {
 
 /**
  * Where gateways are to be. One that runs is left where it is; a new one goes where no zone has one yet. One that is
- * not wanted there any more is taken off once those that are wanted have been placed, and of those that run already
+ * no longer configured there is removed once those that are wanted have been placed, and of those that run already
  * one at a time is changed: there is always one that serves.
  */
 export function planGateways({ spec, hosts, placed }: GatewayFacts): GatewayPlan {
@@ -63,7 +63,7 @@ export function planGateways({ spec, hosts, placed }: GatewayFacts): GatewayPlan
   const others = staying.filter((host) => !targets.includes(host) && isFree(host));
   const free = Math.max(0, spec.count - targets.length);
   const candidates = others.filter((host) => host.alive && !host.lost && !isPlaced(host));
-  // What must be taken off first is left where it is lost, unless somebody can have it.
+  // What must be removed first is left where it is lost, unless somebody can have it.
   const isLeft = spec.offFirst === true && candidates.length === 0;
   const kept = others
     .filter((host) => isPlaced(host) && (isLeft || !host.lost))

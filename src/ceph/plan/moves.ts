@@ -67,7 +67,7 @@ const allMs = 60_000;
 
 /**
  * All monitors at new addresses at once, for when no majority can meet at the old ones any more. Only hosts that
- * say themselves that the old address is theirs no more count as moved, so this never follows from a network that
+ * say themselves that the old address is no longer theirs count as moved, so this never follows from a network that
  * is merely cut, and a majority of the monitors must be there for it.
  */
 export function planRenumbering(facts: RenumberFacts): RenumberPlan {

@@ -4,7 +4,7 @@ export interface RemovalFacts {
   readonly uuid: string;
   /** Null: it is to stay, or to come back. */
   readonly mode: RemovalMode | null;
-  /** Share of data that the CRUSH map gives it; null when it is in no map any more. */
+  /** Share of data that the CRUSH map gives it; null when it has left the map. */
   readonly weight: number | null;
   /** The weight that a drain of ours took away and nothing has given back; null when none did. */
   readonly drainedFrom: number | null;
@@ -45,14 +45,15 @@ export function planRemoval(facts: RemovalFacts): {
     return { step: isDecided ? null : "forget", reason: `osd.${osd} is no longer in Ceph's maps` };
   }
   if (mode === "now" || mode === "replace-now") {
-    return { step: "purge", reason: `osd.${osd} is to go, whatever it holds` };
+    return { step: "purge", reason: `osd.${osd} is purged, whatever it holds` };
   }
   if (mode === "replace") {
     return isSpare === true
       ? { step: "purge", reason: `osd.${osd} is to be replaced, and all other copies of its data are whole` }
       : { step: null, reason: `osd.${osd} is to be replaced once all other copies of its data are whole` };
   }
-  if (weight > 0) return { step: "drain", reason: `osd.${osd} is to go: its data moves to the others first` };
+  if (weight > 0)
+    return { step: "drain", reason: `osd.${osd} is being removed: its data moves to the others first` };
   if (isSafe === true) return { step: "purge", reason: `nothing depends on osd.${osd}` };
   if (mode === "fewer-copies" && mayStop === true) {
     return {

@@ -3,13 +3,13 @@ import { type QuorumMember, quorumSize } from "./quorum.ts";
 import type { CountedSpec } from "./service-daemons.ts";
 
 /**
- * The members with what is to become of their vote and monitor, which go together, by these specs, for the seat
- * planner to follow, which takes no seat before another has it. Their number stays as it is: a member that is
- * named takes the place of one that is not, and where too few others are left a member keeps, or gets, a seat although
- * none is wanted there. What is said of a member's seats already (a migration) comes first. A single seat stays where it
+ * The members with what is to become of their vote and monitor, which go together, by these specs, for the quorum
+ * planner to follow, which takes no vote before another has it. Their number stays as it is: a member that is
+ * named takes the place of one that is not, and where too few others are left a member keeps, or gets, a vote although
+ * none is wanted there. What is said of a member's votes already (a migration) comes first. A single vote stays where it
  * is: on its way there would be two monitors, and both needed.
  *
- * It depends on who has a vote or is named, and on nothing else that changes while seats move: it stays the same until
+ * It depends on who has a vote or is named, and on nothing else that changes while votes move: it stays the same until
  * they have.
  */
 export function desiredQuorum(

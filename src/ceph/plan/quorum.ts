@@ -78,11 +78,11 @@ const mayServe = ({ leaving, seats }: QuorumMember): boolean => leaving === null
  * Candidates in order of preference: who is asked for, zones without one yet, then the longest admitted.
  * Each choice counts for the next.
  */
-function spread(from: Members, seated: Members, count: number): QuorumMember[] {
+function spread(from: Members, incumbents: Members, count: number): QuorumMember[] {
   const chosen: QuorumMember[] = [];
   const left = [...from];
   while (chosen.length < count && left.length > 0) {
-    const taken = [...seated, ...chosen];
+    const taken = [...incumbents, ...chosen];
     const crowding = (member: QuorumMember): number =>
       member.zone === null ? 0 : taken.filter((other) => other.zone === member.zone).length;
     left.sort(
@@ -125,19 +125,19 @@ export function planQuorum(facts: QuorumFacts): QuorumPlan {
   if (buried) return planned(buried);
 
   const entitled = staying.filter(mayServe);
-  const seated = entitled.filter((member) => facts.voters.includes(member.peer));
+  const incumbents = entitled.filter((member) => facts.voters.includes(member.peer));
   const free = entitled.filter((member) => member.alive && !facts.voters.includes(member.peer));
-  if (seated.length < target) {
-    const coming = comingVoters(seated, free, target, reasons);
+  if (incumbents.length < target) {
+    const coming = comingVoters(incumbents, free, target, reasons);
     const [first] = coming;
     if (first) {
       const { peer, handle } = first;
-      const reason = `${staying.length} members need ${target} voters, there are ${seated.length}`;
+      const reason = `${staying.length} members need ${target} voters, there are ${incumbents.length}`;
       const beside = monitorBeside(facts, entitled, staying.length, coming, target);
       return planned({ kind: "voter", peer, handle, reason }, beside);
     }
   } else {
-    const step = takeVoteFromLost(facts, seated, free, reasons);
+    const step = takeVoteFromLost(facts, incumbents, free, reasons);
     if (step) return planned(step);
   }
   if (facts.monitors === null && !facts.votesOnly) {
@@ -160,7 +160,7 @@ export function planQuorum(facts: QuorumFacts): QuorumPlan {
   return planned(voter);
 }
 
-const isMajority = (alive: number, seats: number): boolean => alive * 2 > seats;
+const isMajority = (alive: number, all: number): boolean => alive * 2 > all;
 
 /** Whether those who are left without this one can decide: a majority of them is there. */
 function decideWithout(
@@ -182,11 +182,11 @@ function takeFromDead(facts: QuorumFacts, reasons: string[]): QuorumStep | null 
   for (const member of dead) {
     const { peer, handle } = member;
     const reason = `${handle} is dead and leaves the cluster`;
-    const seats = [
+    const roles = [
       { kind: "monitor", has: facts.monitors?.includes(handle) ?? false },
       { kind: "voter", has: facts.voters.includes(peer) },
     ] as const;
-    for (const { kind, has } of seats) {
+    for (const { kind, has } of roles) {
       if (!has) continue;
       if (decideWithout(facts, kind, member)) return { kind: `${kind}-out`, peer, handle, reason };
       reasons.push(`the ${kind}s left without ${handle} would be no majority`);
@@ -198,11 +198,11 @@ function takeFromDead(facts: QuorumFacts, reasons: string[]): QuorumStep | null 
 /** The vote of one that is lost, once another member can have it. */
 function takeVoteFromLost(
   facts: QuorumFacts,
-  seated: Members,
+  incumbents: Members,
   free: Members,
   reasons: string[],
 ): QuorumStep | null {
-  for (const member of seated.filter(({ lost, alive }) => lost && !alive)) {
+  for (const member of incumbents.filter(({ lost, alive }) => lost && !alive)) {
     const { peer, handle } = member;
     if (!free.some(({ steady }) => steady)) {
       reasons.push(`${handle} is lost, and no other member is there to take its vote`);
@@ -248,9 +248,9 @@ function takeLostMonitor(
 }
 
 /** Those who get a vote next, up to the next odd count; none while there are fewer than that. */
-function comingVoters(seated: Members, free: Members, target: number, reasons: string[]): Members {
-  const needed = missing(seated.length, target);
-  const chosen = spread(free, seated, needed);
+function comingVoters(incumbents: Members, free: Members, target: number, reasons: string[]): Members {
+  const needed = missing(incumbents.length, target);
+  const chosen = spread(free, incumbents, needed);
   if (chosen.length === needed) return chosen;
   reasons.push(`${needed} more voters are needed, ${chosen.length} members without a vote are alive`);
   return [];
@@ -298,9 +298,9 @@ function growMonitors(
       !monitors.includes(member.handle) &&
       member.alive,
   );
-  const seated = entitled.filter((member) => monitors.includes(member.handle));
+  const incumbents = entitled.filter((member) => monitors.includes(member.handle));
   const needed = missing(kept.length, target);
-  const chosen = spread(waiting, seated, needed);
+  const chosen = spread(waiting, incumbents, needed);
   const first = chosen[0];
   if (!first || chosen.length < needed) {
     reasons.push(`${needed} more monitors are needed, ${chosen.length} voters without one are alive`);
@@ -329,8 +329,8 @@ function shrinkMonitors(
   target: number,
   reasons: string[],
 ): QuorumStep | null {
-  const seated = facts.members.filter(({ handle }) => monitors.includes(handle));
-  const strangers = monitors.length - seated.length;
+  const incumbents = facts.members.filter(({ handle }) => monitors.includes(handle));
+  const strangers = monitors.length - incumbents.length;
   const rank = (member: QuorumMember): readonly number[] => [
     Number(facts.monitorsInQuorum.includes(member.handle)),
     Number(!member.maintained),
@@ -338,7 +338,7 @@ function shrinkMonitors(
     Number(member.peer === facts.self),
     -member.admitted,
   ];
-  return tooMany(facts, "monitor", seated, target - strangers, rank, reasons);
+  return tooMany(facts, "monitor", incumbents, target - strangers, rank, reasons);
 }
 
 function voterTooMany(
@@ -347,7 +347,7 @@ function voterTooMany(
   target: number,
   reasons: string[],
 ): QuorumStep | null {
-  const seated = facts.members.filter(({ peer }) => facts.voters.includes(peer));
+  const incumbents = facts.members.filter(({ peer }) => facts.voters.includes(peer));
   const rank = (member: QuorumMember): readonly number[] => [
     Number(monitors.includes(member.handle)),
     Number(member.alive),
@@ -355,7 +355,7 @@ function voterTooMany(
     Number(member.peer === facts.self),
     -member.admitted,
   ];
-  const step = tooMany(facts, "voter", seated, target, rank, reasons);
+  const step = tooMany(facts, "voter", incumbents, target, rank, reasons);
   if (step === null || !monitors.includes(step.handle)) return step;
   reasons.push(`${step.handle} keeps its vote until its monitor is gone`);
   return null;
@@ -368,13 +368,13 @@ function voterTooMany(
 function tooMany(
   facts: QuorumFacts,
   kind: "voter" | "monitor",
-  seated: Members,
+  incumbents: Members,
   target: number,
   rank: (member: QuorumMember) => readonly number[],
   reasons: string[],
 ): QuorumStep | null {
-  const kept = seated.filter(mayServe);
-  const going = seated.filter((member) => !mayServe(member) && member.leaving !== "dead");
+  const kept = incumbents.filter(mayServe);
+  const going = incumbents.filter((member) => !mayServe(member) && member.leaving !== "dead");
   if (going.length > 0 && kept.length < target) {
     reasons.push(`${going.map(({ handle }) => handle).join(", ")} keeps its ${kind} until another has one`);
     return null;

@@ -15,7 +15,7 @@ export interface DaemonFacts {
     readonly peer: PeerId;
     readonly handle: Handle;
     readonly alive: boolean;
-    /** It has been away for longer than the grace time: what it runs counts no more. */
+    /** It has been away for longer than the grace time: what it runs no longer counts. */
     readonly lost: boolean;
     /** What it runs is for others to run, where there are enough of them. */
     readonly away: boolean;

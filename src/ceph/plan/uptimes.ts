@@ -30,7 +30,7 @@ export class Uptimes<Key> {
     if (!present) uptime.awaySince ??= now;
   }
 
-  /** Those who are not spoken of any more. */
+  /** Those that are no longer listed. */
   keepOnly(keys: ReadonlySet<Key>): void {
     for (const key of this.#uptimes.keys()) if (!keys.has(key)) this.#uptimes.delete(key);
   }

@@ -25,8 +25,8 @@ export const makeBackup: Handler<"backup"> = async ({ path, passphrase }, { clus
     throw new MicrocephError("USAGE", `a passphrase has at least ${shortestPassphrase} characters`);
   }
   if (!cluster.voter.votes) {
-    const seated = cluster.voters();
-    const names = namedMembers(cluster).flatMap(({ id, name }) => (seated.includes(id) ? [name] : []));
+    const voting = cluster.voters();
+    const names = namedMembers(cluster).flatMap(({ id, name }) => (voting.includes(id) ? [name] : []));
     throw new MicrocephError(
       "BACKUP_REFUSED",
       `this member has no vote, and so not the keys of the cluster; do it on ${names.join(" or ")}`,

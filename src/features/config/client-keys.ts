@@ -13,7 +13,7 @@ const callMs = 30_000;
 const heedMs = 30_000;
 
 /**
- * Give a client outside the cluster another key: its former one opens nothing any more. Of the older kind on request, which
+ * Give a client outside the cluster another key: its former one no longer works. Of the older kind on request, which
  * the monitors then accept, until nobody has such a key. Throws USAGE, CEPH_REFUSED.
  */
 export const rekeyClient: Handler<"rekeyClient"> = async ({ client, older }, { cluster, signal }) => {

@@ -42,7 +42,7 @@ export const removeDiskJob = defineJob({
       const call: CallOptions = { deadlineMs: callMs, signal: tools.signal };
       const ceph = commandsOf(cluster);
       const { uuid, destroyed } = await entryOf(ceph, asked.osd, call);
-      // One that was destroyed holds nothing any more.
+      // One that was destroyed holds no data.
       const { osd, bypass } = asked;
       const who = { osds: [osd], name: `osd.${osd}`, how: bypassHint };
       const mode = destroyed || bypass ? "now" : await checkSpare(cluster, ceph, who, asked, call);

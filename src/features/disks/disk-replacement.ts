@@ -49,8 +49,8 @@ type Memory = Readonly<z.infer<typeof memorySchema>>;
 /** What a replacement is made of; each part may be done again. */
 export interface ReplacementParts {
   check(): Promise<Memory>;
-  /** Say that the OSD is to go. */
-  wish(uuid: string, mode: Memory["mode"]): void;
+  /** Request the OSD's removal. */
+  requestRemoval(uuid: string, mode: Memory["mode"]): void;
   /** Wait until it is out of Ceph and its disk, where it is this node's, emptied. */
   gone(uuid: string): Promise<void>;
   /** Make the new one, as `disk add` does. */
@@ -66,7 +66,7 @@ export async function replaceInTurn(parts: ReplacementParts, tools: JobTools): P
   }
   const { uuid, mode } = memory;
   if (uuid !== null && !memory.wished) {
-    parts.wish(uuid, mode);
+    parts.requestRemoval(uuid, mode);
     tools.remember({ ...memory, wished: true });
   }
   if (uuid !== null) await parts.gone(uuid);
@@ -151,9 +151,9 @@ export const vacateDiskJob = defineJob({
   },
 });
 
-function leavingParts(osd: number, tools: MemberWork): Pick<ReplacementParts, "wish" | "gone"> {
+function leavingParts(osd: number, tools: MemberWork): Pick<ReplacementParts, "requestRemoval" | "gone"> {
   return {
-    wish: (uuid, mode) => {
+    requestRemoval: (uuid, mode) => {
       const cluster = runtimeOf(tools.daemon);
       cluster.document.setRemoval(uuid, { osd, mode });
       cluster.wake("disk replacement");
@@ -238,7 +238,7 @@ async function gone(daemon: NodeContext, osd: number, uuid: string, tools: JobTo
     } else if (tools.isCancelled?.() && isAsked) {
       await cancelDiskRemoval(cluster, osd);
     } else {
-      wait.report(10, `osd.${osd} goes: waiting until all other copies of its data are whole`);
+      wait.report(10, `waiting until all other copies of the data of osd.${osd} are whole`);
     }
     await wait.next();
   }

@@ -58,7 +58,7 @@ export const commands: CliCommand[] = [
 ];
 
 function zoneText({ name, zone, moved }: ZoneReply): string {
-  return `${name} stands ${zone === null ? "in no zone" : `in zone ${zone}`}. ${movedText(moved)}\n`;
+  return `${name} is ${zone === null ? "in no zone" : `in zone ${zone}`}. ${movedText(moved)}\n`;
 }
 
 function domainText(report: FailureDomainReport): string {

@@ -158,7 +158,7 @@ export function crushPlanner(options: typeof crushOptions, deps: PlannerDeps): P
   };
 
   const chooseTries: Plan = async ({ tree, pools }, _settleMs, call) => {
-    // OSDs that go count no more, so that their data finds a place at once.
+    // OSDs that go no longer count, so that their data finds a place at once.
     const tries = triesNeeded(stayingOsds(tree.osds, deps.removals()), pools);
     if (tries === cephsTries) return [];
     const now = await deps.ceph()?.chooseTries(call);

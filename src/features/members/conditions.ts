@@ -19,7 +19,7 @@ export function memberConditions({ cluster }: NodeContext, mesh: MeshStatus): Co
   const members = cluster === null ? [] : namedMembers(cluster);
   return [
     ...found,
-    ...quorumConditions(mesh, cluster?.monitors.seats?.shortMs ?? 0),
+    ...quorumConditions(mesh, cluster?.monitors.counts?.shortMs ?? 0),
     ...leftOutConditions(members.map(({ id, name }) => ({ name, leftOut: nodes[id]?.leftOut ?? {} }))),
   ];
 }

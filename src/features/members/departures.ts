@@ -31,7 +31,7 @@ export interface DepartureDeps extends Pick<HolderContext, "etcd" | "key" | "exp
   readonly members: () => readonly QuorumMember[];
 }
 
-/** An OSD of a member that leaves, and how it is to go. */
+/** An OSD of a member that leaves, and how it is removed. */
 type GoingOsd = Pick<OsdRemoval, "osd" | "mode"> & { readonly uuid: string };
 
 /** Members that leave are forgotten once they carry nothing more; of those who are gone nothing is kept. */
@@ -48,7 +48,7 @@ export function departuresOf(
     }
     withdrawInvitations(member, (author) => journal.tombstones().has(author));
     if (!deps.members().some(({ leaving }) => leaving !== null)) return [];
-    // Seen from here only while decisions are made: whoever declared it dead may not look any more.
+    // Seen from here only while decisions are made: whoever declared it dead may have stopped looking.
     for (const peer of returnedMembers(member)) callOffRemoval(member, peer);
     const { ready, reasons, osds } = await plan(signal);
     deps.explain("departures", reasons);

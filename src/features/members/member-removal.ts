@@ -97,7 +97,7 @@ function outline(cluster: MemberContext, request: RemovalRequest): RemovalPlan {
       data: { node: name },
     });
   }
-  const seats = quorumSize(staying.length);
+  const votes = quorumSize(staying.length);
   const services = document.view().nodes[id]?.services ?? [];
   const osds = osdsOf(cluster, id).map(({ osd }) => osd);
   const steps = [
@@ -122,7 +122,7 @@ function outline(cluster: MemberContext, request: RemovalRequest): RemovalPlan {
       : []),
   ].filter((step) => step !== false);
   const away = namedMembers(cluster).filter((one) => staying.includes(one.id) && !one.alive);
-  const left = tolerance(staying.length, seats, away.map((one) => one.name).sort());
+  const left = tolerance(staying.length, votes, away.map((one) => one.name).sort());
   return { name, handle, dead, osds, steps, left };
 }
 
@@ -267,8 +267,8 @@ function progressOf(
 }
 
 /** What the cluster survives afterwards, honestly. */
-function tolerance(members: number, seats: number, away: readonly string[]): string {
-  const dies = Math.floor((seats - 1) / 2);
+function tolerance(members: number, votes: number, away: readonly string[]): string {
+  const dies = Math.floor((votes - 1) / 2);
   const survives =
     dies === 0
       ? "no loss of the node with the vote and the monitor"
@@ -277,5 +277,5 @@ function tolerance(members: number, seats: number, away: readonly string[]): str
         : `the loss of ${dies} nodes`;
   const lost =
     away.length === 0 ? "" : `, and ${away.join(", ")} ${away.length === 1 ? "is" : "are"} away now`;
-  return `${members} ${members === 1 ? "member" : "members"} with ${seats} ${seats === 1 ? "vote" : "votes"} will survive ${survives}${lost}`;
+  return `${members} ${members === 1 ? "member" : "members"} with ${votes} ${votes === 1 ? "vote" : "votes"} will survive ${survives}${lost}`;
 }

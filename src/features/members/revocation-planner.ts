@@ -15,7 +15,7 @@ export function revocationPlanner(runtime: MemberContext): Planner {
     const said = Object.entries(document.view().settings).filter(
       ([name]) => name.startsWith(revokePrefix) || name === renewSetting,
     );
-    // Who was expelled may have taken the request back before its word counted no more.
+    // Who was expelled may have taken the request back before its word ceased to count.
     const decided = [...expelledBy(entries).keys()].filter(
       (peer) => !finished.has(peer) && !said.some(([, named]) => named === peer),
     );

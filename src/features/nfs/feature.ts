@@ -4,7 +4,14 @@ import { servicePlanner } from "../services/planner.ts";
 import { serviceJob } from "../services/service-job.ts";
 import { assertPackages } from "../services/service-packages.ts";
 import { nfsEndpoints } from "./contract.ts";
-import { createExport, exportConditions, listExports, removeExport, unwantNfs, wantNfs } from "./nfs.ts";
+import {
+  configureNfsGateways,
+  createExport,
+  disableNfsGateways,
+  exportConditions,
+  listExports,
+  removeExport,
+} from "./nfs.ts";
 import { followExports } from "./upkeep.ts";
 
 /** NFS gateways, and what they show. */
@@ -17,9 +24,9 @@ export const feature: Feature<typeof nfsEndpoints> = {
     nfs: (_, { cluster }) => placedReport(cluster, "nfs"),
     enableNfs: async (request, { cluster, daemon, signal, start }) => {
       await assertPackages(cluster, "nfs", request, signal);
-      return start(serviceJob, wantNfs(daemon, request));
+      return start(serviceJob, configureNfsGateways(daemon, request));
     },
-    disableNfs: (request, { daemon, start }) => start(serviceJob, unwantNfs(daemon, request)),
+    disableNfs: (request, { daemon, start }) => start(serviceJob, disableNfsGateways(daemon, request)),
     exports: (_, { cluster }) => listExports(cluster),
     createExport: (request, { cluster, signal }) => createExport(cluster, request, signal),
     removeExport: ({ pseudo_path }, { cluster }) => removeExport(cluster, pseudo_path),

@@ -24,7 +24,7 @@ import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
 import type { FileSystemRow } from "../file-systems/contract.ts";
 import { listFileSystems } from "../file-systems/file-systems.ts";
 import { type FollowedService, namesOf, specOf } from "../services/placed-report.ts";
-import { putSpec, refusePort, targetsOf, unwant, zoneOf } from "../services/placed-services.ts";
+import { disablePlaced, putSpec, refusePort, targetsOf, zoneOf } from "../services/placed-services.ts";
 import { warning } from "../status/condition.ts";
 import type { Condition } from "../status/contract.ts";
 import type { disableNfsRequest, enableNfsRequest, NfsExportRow, nfsExportRequest } from "./contract.ts";
@@ -34,8 +34,11 @@ import { clustersById, clustersOf, withCluster } from "./nfs-clusters.ts";
 const defaultPort = 2049;
 const defaultMinVersion = 1;
 
-/** Want NFS gateways. Throws NOT_FOUND, AMBIGUOUS_NODE, NAME_TAKEN, USAGE. @returns what the job waits for */
-export function wantNfs(daemon: NodeContext, asked: Shape<typeof enableNfsRequest>): FollowedService {
+/** Configure NFS gateways. Throws NOT_FOUND, AMBIGUOUS_NODE, NAME_TAKEN, USAGE. @returns what the job waits for */
+export function configureNfsGateways(
+  daemon: NodeContext,
+  asked: Shape<typeof enableNfsRequest>,
+): FollowedService {
   const cluster = runtimeOf(daemon);
   const before = specOf(cluster, "nfs");
   const { cluster_id: id } = asked;
@@ -73,23 +76,26 @@ export function wantNfs(daemon: NodeContext, asked: Shape<typeof enableNfsReques
 }
 
 /** Throws NOT_FOUND, NAME_TAKEN. @returns what the job waits for */
-export function unwantNfs(daemon: NodeContext, asked: Shape<typeof disableNfsRequest>): FollowedService {
+export function disableNfsGateways(
+  daemon: NodeContext,
+  asked: Shape<typeof disableNfsRequest>,
+): FollowedService {
   const cluster = runtimeOf(daemon);
   const before = specOf(cluster, "nfs");
   const { cluster_id: id } = asked;
-  if (id === undefined) return unwant(daemon, "nfs", asked);
+  if (id === undefined) return disablePlaced(daemon, "nfs", asked);
   const ids = [...clustersById(before).keys()];
   if (ids.length <= 1) {
     refuseOthers(ids, id, "");
-    return unwant(daemon, "nfs", asked);
+    return disablePlaced(daemon, "nfs", asked);
   }
   const own = [...clustersOf(before)].flatMap(([peer, one]) => (one.cluster === id ? [peer] : []));
   if (own.length === 0) {
     throw new MicrocephError("NOT_FOUND", `there is no NFS cluster ${id}, but ${ids.join(" and ")}`);
   }
-  if (asked.all) return unwant(daemon, "nfs", { all: false, targets: own });
+  if (asked.all) return disablePlaced(daemon, "nfs", { all: false, targets: own });
   refuseTakenHosts(cluster, hostsMeant(cluster, asked.targets), id);
-  return unwant(daemon, "nfs", asked);
+  return disablePlaced(daemon, "nfs", asked);
 }
 
 /** Those that are named; without a name, this node. */

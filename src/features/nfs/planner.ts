@@ -41,7 +41,7 @@ export async function nfsParticulars(facts: NfsFacts): Promise<Particulars> {
     reasons: isFronted && spec !== null ? waiting(spec, members, placed) : [],
     placing: (handle) => {
       const rank = rankOf?.(handle);
-      // All are in use until one that is taken off is gone.
+      // All are in use until one that is removed is gone.
       return rank === undefined ? null : { rank };
     },
     removing: (handle) => {

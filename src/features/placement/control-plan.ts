@@ -33,12 +33,12 @@ export function planControl(
       `keep-one invariant: no living member would keep a ${service}`,
     );
   }
-  const seats = quorumSize(members.length);
+  const monitorCount = quorumSize(members.length);
   const targets = members
     .filter(({ id, control }) => control ?? before.targets.includes(id))
     .filter(({ handle }) => service !== "mds" || isMdsName(handle))
     .sort((a, b) => Number(b.control) - Number(a.control) || Number(b.hasMonitor) - Number(a.hasMonitor))
-    .slice(0, service === "mon" ? seats : undefined);
+    .slice(0, service === "mon" ? monitorCount : undefined);
   const spec = { targets: targets.map(({ id }) => id).sort(), off: off.map(({ id }) => id).sort() };
   const waits = [
     { service, peers: spec.targets, isWanted: true },
@@ -46,6 +46,6 @@ export function planControl(
   ];
   if (service !== "mon") return { spec, waits };
   // A single monitor stays where it is; of several, one goes only where another member can have it.
-  if (seats === 1) return { spec, waits: [] };
-  return { spec, waits: able.length < seats ? waits.slice(0, 1) : waits };
+  if (monitorCount === 1) return { spec, waits: [] };
+  return { spec, waits: able.length < monitorCount ? waits.slice(0, 1) : waits };
 }

@@ -102,7 +102,7 @@ export async function makePools(
   return missing;
 }
 
-/** Take back what was made just now; what cannot be, as when Ceph answers no more, is used by the next try. */
+/** Take back what was made just now; what cannot be, as when Ceph stops answering, is used by the next try. */
 export async function unmakePools(ceph: CephCommands, names: readonly string[]): Promise<void> {
   const signal = AbortSignal.timeout(callMs);
   const undo = async (): Promise<void> => {

@@ -57,14 +57,14 @@ async function survey(cluster: MemberContext, signal: AbortSignal): Promise<Surv
     }),
   );
   members.sort((a, b) => (a.name < b.name ? -1 : 1));
-  const seats = members.filter(({ voter }) => voter);
+  const voting = members.filter(({ voter }) => voter);
   // Who answers is there; presence takes a while to tell, after this daemon's own start too.
-  const there = seats.filter(({ id, last }) => id === self || last !== null);
+  const there = voting.filter(({ id, last }) => id === self || last !== null);
   const own = journal.head()?.revision ?? 0;
   const ahead = there.find(({ id, last }) => id !== self && (last?.revision ?? 0) > own);
   const names = there.map(({ name }) => name).join(", ");
   const refused = ((): string | null => {
-    if (quorum.report().ok || there.length * 2 > seats.length) {
+    if (quorum.report().ok || there.length * 2 > voting.length) {
       return `a majority of the voters is there (${names || "another side"}): nothing has to be recovered`;
     }
     if (!cluster.voter.votes) {

@@ -164,7 +164,7 @@ export const enableFileReplication: Handler<"enableFileReplication"> = async (
 };
 
 /**
- * Mirror a folder no more, or, with none named, the whole file system. What is at the other site stays. Throws NOT_FOUND,
+ * Stop mirroring a folder, or, with none named, the whole file system. What is at the other site stays. Throws NOT_FOUND,
  * REPLICATION_CONFLICT for a file system with folders that are mirrored, without `force`.
  */
 export async function disableFileReplication(
@@ -200,7 +200,7 @@ export async function disableFileReplication(
   return { volume };
 }
 
-/** Mirror a folder no more: the daemon that copies it lets it go first; where none runs, the manager waits for one. */
+/** Stop mirroring a folder: the daemon that copies it lets it go first; where none runs, the manager waits for one. */
 async function release(cluster: MemberContext, name: string, path: string, call: CallOptions): Promise<void> {
   const ceph = commandsOf(cluster);
   const volume = await volumeOf(ceph, name, call);

@@ -199,7 +199,7 @@ export async function listRemotes(cluster: MemberContext, signal: AbortSignal): 
   );
 }
 
-/** Neither side reaches the other any more. Nothing may be mirrored with it: that is for the caller to see. Idempotent. */
+/** Disconnect both sites. Nothing may be mirrored with it: that is for the caller to see. Idempotent. */
 export async function forgetRemote(cluster: MemberContext, name: string, call: CallOptions): Promise<void> {
   const ceph = commandsOf(cluster);
   // What lists the site goes last, so that a removal that was cut short can be asked for again.

@@ -233,7 +233,7 @@ export const configureReplication: Handler<"configureReplication"> = async (aske
 };
 
 /**
- * Mirror a pool, or an image, no more. What copies at the other site removes each copy as soon as it hears of it, unless
+ * Stop mirroring a pool or an image. What copies at the other site removes each copy as soon as it hears of it, unless
  * that was promoted before. Throws NOT_FOUND, REPLICATION_CONFLICT, DATA_LOSS_UNCONFIRMED, what Ceph refuses.
  */
 export const disableReplication: Handler<"disableReplication"> = async (
@@ -274,7 +274,7 @@ export const disableReplication: Handler<"disableReplication"> = async (
     }
     await rbd.run("mirror", "pool", "disable", pool);
   };
-  // The other site's daemon enters itself as a peer until it sees, within half a minute, that it is to copy no more.
+  // The other site's daemon enters itself as a peer until it sees, within half a minute, that mirroring has ended.
   await whileRefused(["EBUSY"], part, { deadlineMs: handOverMs, intervalMs: lookMs, signal: asker.signal });
   return { pool };
 };

@@ -72,7 +72,7 @@ export class S3Users {
     return this.#user(["key", "create"], name, "--key-type=s3", "--gen-access-key", "--gen-secret");
   }
 
-  /** Swift knows a user by a subuser of his, which has one key: the one that was there opens nothing any more. Throws NOT_FOUND. */
+  /** Swift knows a user by a subuser of his, which has one key: the one that was there no longer works. Throws NOT_FOUND. */
   async newSwiftKey(name: string): Promise<S3User> {
     const { subusers } = shownUser.parse(await this.#ask(["user", "info", `--uid=${name}`], name));
     const swift = `${name}:swift`;

@@ -37,10 +37,10 @@ export const followedCounted = z.object({
 export type FollowedCounted = Shape<typeof followedCounted>;
 
 /**
- * Want one on those members; without a word of where, here. Throws NOT_FOUND, AMBIGUOUS_NODE, USAGE where it would not
+ * Configure one on those members; without a word of where, here. Throws NOT_FOUND, AMBIGUOUS_NODE, USAGE where it would not
  * start, and TOO_MANY_MONITORS for more monitors by name than there are to be.
  */
-export function wantCounted(
+export function configureCounted(
   cluster: MemberContext,
   type: NamedDaemon,
   on: readonly string[],
@@ -57,12 +57,12 @@ export function wantCounted(
   const peers = members.map(({ id }) => id);
   const { targets, off } = specOf(cluster, type);
   const wanted = new Set([...targets, ...peers]);
-  const seats = goesWithVote(cluster, type) ? monitorsByName(cluster) : Number.POSITIVE_INFINITY;
-  if (wanted.size > seats) {
+  const monitorCount = goesWithVote(cluster, type) ? monitorsByName(cluster) : Number.POSITIVE_INFINITY;
+  if (wanted.size > monitorCount) {
     throw new MicrocephError(
       "TOO_MANY_MONITORS",
-      `monitors would be configured on ${namesOf(cluster, [...wanted]).join(", ")}; with so many members there are to be ${seats}`,
-      { data: { seats } },
+      `monitors would be configured on ${namesOf(cluster, [...wanted]).join(", ")}; with so many members there are to be ${monitorCount}`,
+      { data: { seats: monitorCount } },
     );
   }
   put(cluster, type, [...wanted], without(off, peers));
@@ -70,10 +70,10 @@ export function wantCounted(
 }
 
 /**
- * Want none there. Throws NOT_FOUND for a member that has none, DAEMON_NEEDED when nobody else runs one, or could have
+ * Configure none there. Throws NOT_FOUND for a member that has none, DAEMON_NEEDED when nobody else runs one, or could have
  * the monitor.
  */
-export function unwantCounted(
+export function disableCounted(
   cluster: MemberContext,
   type: NamedDaemon,
   on: readonly string[],
@@ -118,18 +118,18 @@ function checkMonitorsWithout(cluster: MemberContext, gone: readonly PeerId[], n
     ({ id, alive }) =>
       alive && mayVote(id) && !gone.includes(id) && quorumSpecOf(labels[id]?.seats) !== "away",
   );
-  const seats = monitorsByName(cluster);
-  if (able.length >= seats) return;
+  const monitorCount = monitorsByName(cluster);
+  if (able.length >= monitorCount) return;
   throw needed(
     "mon",
-    `${seats} monitors are needed, and without ${names} only ${able.length} members are there that could have one`,
+    `${monitorCount} monitors are needed, and without ${names} only ${able.length} members are there that could have one`,
   );
 }
 
 /** How many monitors there are to be. Throws DAEMON_NEEDED for one: it is not moved for a spec that stays. */
 function monitorsByName(cluster: MemberContext): number {
-  const seats = quorumSize(stayingMembers(cluster).length);
-  if (seats > 1) return seats;
+  const monitorCount = quorumSize(stayingMembers(cluster).length);
+  if (monitorCount > 1) return monitorCount;
   throw needed(
     "mon",
     "with one or two members there is one monitor, which is needed; it can be moved: microceph cluster migrate",
@@ -162,7 +162,7 @@ function put(cluster: MemberContext, type: NamedDaemon, targets: PeerId[], off: 
   cluster.wake(type);
 }
 
-/** The spec without members that are none any more. */
+/** The spec without removed members. */
 function specOf(cluster: MemberContext, type: NamedDaemon): CountedSpec {
   const { targets, off } = countedSpec(type, cluster.document.view().services);
   const members = cluster.journal.members();
@@ -219,10 +219,10 @@ export async function followCounted(
   const end = performance.now() + placingMs;
   /** A monitor that was named is there, and the one that gives way has not gone yet. */
   const isDoubled = (): boolean => {
-    const seats = quorumSize(stayingMembers(cluster).length);
+    const monitorCount = quorumSize(stayingMembers(cluster).length);
     return (
       goesWithVote(cluster, service) &&
-      Math.max(placedOn(cluster, service).size, cluster.voters().length) > seats
+      Math.max(placedOn(cluster, service).size, cluster.voters().length) > monitorCount
     );
   };
   const left = (): NamedMember[] => {

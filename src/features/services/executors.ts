@@ -72,7 +72,7 @@ export const daemonExecutors: Executors = (deps, { ceph, give, withdraw }) => {
     if (type === "nfs") {
       if (nfs !== undefined) await ceph().authRemove(`client.${nfsUser(nfs)}`, call);
     } else if (type !== "ingress") await ceph().authRemove(entityOf(type, handle), call);
-    return done(because(`${type}.${handle} is taken off`, entry));
+    return done(because(`removed ${type}.${handle}`, entry));
   };
 
   return { [kinds.daemon]: daemon, [kinds.daemonOut]: daemonOut };

@@ -1,9 +1,15 @@
 import type { Feature } from "../../node/feature.ts";
 import { serviceEndpoints } from "./contract.ts";
-import { countedReport, monitorIps, unwantCounted, wantCounted } from "./counted-services.ts";
+import { configureCounted, countedReport, disableCounted, monitorIps } from "./counted-services.ts";
 import { daemonExecutors } from "./executors.ts";
 import { placedReport } from "./placed-report.ts";
-import { setCertificate, unwant, wantGateways, wantIngress, wantMirrors } from "./placed-services.ts";
+import {
+  configureGateways,
+  configureIngress,
+  configureMirrors,
+  disablePlaced,
+  setCertificate,
+} from "./placed-services.ts";
 import { servicePlanner } from "./planner.ts";
 import { serviceJob } from "./service-job.ts";
 import { assertPackages } from "./service-packages.ts";
@@ -27,37 +33,39 @@ export const feature: Feature<typeof serviceEndpoints> = {
     gateways: (_, { cluster }) => placedReport(cluster, "rgw"),
     enableGateway: async (request, { cluster, daemon, signal, start }) => {
       await assertPackages(cluster, "rgw", request, signal);
-      return start(serviceJob, await wantGateways(daemon, request, signal));
+      return start(serviceJob, await configureGateways(daemon, request, signal));
     },
     setGatewayCertificate: async (request, { daemon, signal, start }) =>
       start(serviceJob, await setCertificate(daemon, request, signal)),
-    disableGateway: (request, { daemon, start }) => start(serviceJob, unwant(daemon, "rgw", request)),
+    disableGateway: (request, { daemon, start }) => start(serviceJob, disablePlaced(daemon, "rgw", request)),
     ingress: (_, { cluster }) => placedReport(cluster, "ingress"),
     enableIngress: async (request, { cluster, daemon, signal, start }) => {
       await assertPackages(cluster, "ingress", request, signal);
-      return start(serviceJob, await wantIngress(daemon, request, signal));
+      return start(serviceJob, await configureIngress(daemon, request, signal));
     },
-    disableIngress: (request, { daemon, start }) => start(serviceJob, unwant(daemon, "ingress", request)),
+    disableIngress: (request, { daemon, start }) =>
+      start(serviceJob, disablePlaced(daemon, "ingress", request)),
     mirrors: (_, { cluster }) => placedReport(cluster, "rbd-mirror"),
     enableMirror: async (request, { cluster, daemon, signal, start }) => {
       await assertPackages(cluster, "rbd-mirror", request, signal);
-      return start(serviceJob, wantMirrors(daemon, "rbd-mirror", request));
+      return start(serviceJob, configureMirrors(daemon, "rbd-mirror", request));
     },
-    disableMirror: (request, { daemon, start }) => start(serviceJob, unwant(daemon, "rbd-mirror", request)),
+    disableMirror: (request, { daemon, start }) =>
+      start(serviceJob, disablePlaced(daemon, "rbd-mirror", request)),
     fileMirrors: (_, { cluster }) => placedReport(cluster, "cephfs-mirror"),
     enableFileMirror: async (request, { cluster, daemon, signal, start }) => {
       await assertPackages(cluster, "cephfs-mirror", request, signal);
-      return start(serviceJob, wantMirrors(daemon, "cephfs-mirror", request));
+      return start(serviceJob, configureMirrors(daemon, "cephfs-mirror", request));
     },
     disableFileMirror: (request, { daemon, start }) =>
-      start(serviceJob, unwant(daemon, "cephfs-mirror", request)),
+      start(serviceJob, disablePlaced(daemon, "cephfs-mirror", request)),
     counted: ({ daemon: type }, { cluster }) => ({
       ...countedReport(cluster, type),
       ...(type === "mon" ? { addresses: monitorIps(cluster) } : {}),
     }),
     enableCounted: ({ daemon: type, targets }, { cluster, start }) =>
-      start(serviceJob, wantCounted(cluster, type, targets)),
+      start(serviceJob, configureCounted(cluster, type, targets)),
     disableCounted: ({ daemon: type, targets }, { cluster, start }) =>
-      start(serviceJob, unwantCounted(cluster, type, targets)),
+      start(serviceJob, disableCounted(cluster, type, targets)),
   },
 };

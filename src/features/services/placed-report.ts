@@ -24,7 +24,7 @@ export const defaultNfsPort = 2049;
 /** Milliseconds that a job waits; what is wanted stays so, and is followed later. */
 const placingMs = 300_000;
 
-/** The spec without members that are none any more. */
+/** The spec without removed members. */
 export function specOf<Service extends PlacedService>(
   cluster: MemberContext,
   service: Service,
@@ -153,7 +153,7 @@ function isSettled(cluster: MemberContext, service: PlacedService): boolean {
   return serving >= Math.min(wanted, able.length) && others <= Math.max(0, wanted - targets);
 }
 
-/** What a job follows: all that is wanted of a service, or that these members have it no more. */
+/** What a job follows: all that is wanted of a service, or that these members no longer run it. */
 export const followedService = z.object({
   service: z.enum(["rgw", "nfs", "ingress", "rbd-mirror", "cephfs-mirror"]),
   /** Newest decision before it was asked for. */

@@ -42,10 +42,10 @@ const roomMs = 20_000;
 export const defaultIngress = 2;
 
 /**
- * Want S3 gateways. With a certificate they speak TLS, and, as in MicroCeph, only that unless a port is given. Throws
+ * Configure S3 gateways. With a certificate they speak TLS, and, as in MicroCeph, only that unless a port is given. Throws
  * NOT_FOUND, AMBIGUOUS_NODE, USAGE, OSD_NEEDED. @returns what the job waits for
  */
-export async function wantGateways(
+export async function configureGateways(
   daemon: NodeContext,
   asked: Shape<typeof enableGatewayRequest>,
   signal: AbortSignal,
@@ -159,10 +159,10 @@ export async function setCertificate(
 }
 
 /**
- * Want one address before the gateways. Throws NOT_FOUND, USAGE, ADDRESS_IN_USE, NFS_CLIENTS_HIDDEN. @returns what the
+ * Configure one address before the gateways. Throws NOT_FOUND, USAGE, ADDRESS_IN_USE, NFS_CLIENTS_HIDDEN. @returns what the
  * job waits for
  */
-export async function wantIngress(
+export async function configureIngress(
   daemon: NodeContext,
   asked: Shape<typeof enableIngressRequest>,
   signal: AbortSignal,
@@ -226,8 +226,8 @@ function frontsOf(
   };
 }
 
-/** Want daemons that copy the images of other sites to here, or folders to there. Throws NOT_FOUND, AMBIGUOUS_NODE. */
-export function wantMirrors(
+/** Configure daemons that copy the images of other sites to here, or folders to there. Throws NOT_FOUND, AMBIGUOUS_NODE. */
+export function configureMirrors(
   daemon: NodeContext,
   service: "rbd-mirror" | "cephfs-mirror",
   asked: Shape<typeof enableMirrorRequest>,
@@ -288,7 +288,7 @@ export function refuseOwnPorts(daemon: NodeContext, ...ports: readonly (number |
 }
 
 /** Throws NOT_FOUND for a member, or this one, that was not asked for by name. */
-export function unwant(
+export function disablePlaced(
   daemon: NodeContext,
   service: PlacedService,
   asked: Shape<typeof disableServiceRequest>,

@@ -25,7 +25,7 @@ export function servicePlanner(service: PlacedService, deps: PlannerDeps): Plann
     const spec = specFor(service, deps.services());
     const entries = deps.entries();
     const members = deps.members();
-    // What a former member of this name had is not there any more.
+    // What a former member of this name had is gone.
     const isHost = (handle: Handle, since: DecisionNumber): boolean =>
       members.some((member) => member.handle === handle && member.admitted < since.revision);
     const placed = placedDaemons(entries).filter(

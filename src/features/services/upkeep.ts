@@ -1,7 +1,7 @@
 import { daemonOffBy } from "../../control/placed-daemons.ts";
 import type { Upkeep, UpkeepTask } from "../../node/member/upkeep-task.ts";
 
-/** Daemons that were taken off this node end, and its ingress stands before the gateways that are placed now. */
+/** Daemons that were removed from this node end, and its ingress stands before the gateways that are placed now. */
 export const serviceUpkeep: Upkeep = (member) => {
   const { journal, deps, handle } = member;
   const { cephNode, log } = deps;
@@ -25,7 +25,7 @@ export const serviceUpkeep: Upkeep = (member) => {
         run: async () => {
           const off = daemonOffBy(journal.entries(), service, handle);
           if (off === null || !(await placed.drop(off))) return;
-          log.info({ service }, "a service was taken off this node");
+          log.info({ service }, "a service was removed from this node");
           member.upkeep.publishFacts();
         },
       }),

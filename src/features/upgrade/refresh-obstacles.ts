@@ -1,6 +1,6 @@
 import type { StatusReport } from "../status/contract.ts";
 
-/** Ceph's warnings that say that data is not whole, or that something serves no more. */
+/** Ceph's warnings that say that data is not whole, or that something has stopped serving. */
 const serious: ReadonlySet<string> = new Set([
   ...[
     "MON_DOWN",

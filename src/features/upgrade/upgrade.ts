@@ -223,7 +223,7 @@ async function gather(cluster: MemberContext, signal: AbortSignal): Promise<Gath
       osdsOf(cluster, id).map(({ osd }): [number, string] => [osd, handle]),
     ),
   );
-  // The service map keeps a daemon for a minute after it was taken off (mgr_service_beacon_grace).
+  // The service map keeps a daemon for a minute after it was removed (mgr_service_beacon_grace).
   const isOff = (type: keyof typeof services.services, host: string): boolean =>
     members.some(({ handle }) => handle === host) &&
     daemonOffBy(cluster.journal.entries(), type, host as Handle) !== null;

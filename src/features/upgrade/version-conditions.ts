@@ -9,7 +9,7 @@ export interface MemberPrograms {
   readonly etcd: string;
 }
 
-/** Installed versions that nobody mends any more, or that are known to lose data; each once, with who has it. */
+/** Installed versions that are past their support, or that are known to lose data; each once, with who has it. */
 export function versionConditions(members: readonly MemberPrograms[], nowMs: number): Condition[] {
   const today = new Date(nowMs).toISOString().slice(0, 10);
   const found = new Map<string, string[]>();

@@ -178,7 +178,7 @@ export class MeshHost {
 
   /**
    * Who is linked to whom, after `setMembers`: without it every pair is. Links that this node dialled and that are
-   * not wanted any more are cut; those that others want stay.
+   * no longer needed are cut; those that others want stay.
    * `isUp` is asked for each request that others carry: whether to count on a member for that.
    */
   setOverlay(overlay: Overlay, isUp: (peer: PeerId) => boolean): void {
@@ -213,7 +213,7 @@ export class MeshHost {
   }
 
   /**
-   * Called when a connection was lost and a dial is refused because nothing listens there any more: the daemon of that
+   * Called when a connection was lost and a dial is refused because nothing listens there: the daemon of that
    * member has ended. Once for each connection; a host that is away refuses nothing. @returns stops listening
    */
   onEnded(listener: (peer: PeerId) => void): () => void {

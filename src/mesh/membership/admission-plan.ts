@@ -101,7 +101,7 @@ function whyAbandoned(
   if (node === undefined) {
     return facts.now - openedAt >= unseenMs ? "no member has seen it for 10 minutes" : undefined;
   }
-  // What a node was seen as may be older than the reservation: only what cannot change any more counts here,
+  // What a node was seen as may be older than the reservation: only what can no longer change counts here,
   // for the rest the node's own answer to the claim.
   if (node.report.state === "removed") return "it was removed from a cluster and must be reset";
   const { proven } = node.report;

@@ -31,7 +31,7 @@ export function claimStatus(
   asker: PeerId,
   { cluster, number }: Pick<ClaimStatusRequest, "cluster" | "number">,
 ): StandingAnswer {
-  // A founder that gave up has forgotten the cluster's key, so it cannot be founded any more.
+  // A founder that gave up has forgotten the cluster's key, so it can no longer be founded.
   if (clusterOf(lifecycle) !== cluster) return { status: "unknown" };
   switch (lifecycle.state) {
     case "founding":

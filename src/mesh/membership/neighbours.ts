@@ -20,7 +20,7 @@ export interface Neighbour {
   readonly failures: number;
 }
 
-/** Unanswered askings after which a neighbour is not seen any more. */
+/** Unanswered askings after which a neighbour counts as gone. */
 const lostAfterFailures = 3;
 
 export function isSeen(neighbour: Neighbour, now: number): boolean {

@@ -24,7 +24,7 @@ export const defaultMembershipSettings: MembershipSettings = {
 export const protocolTimes = {
   /** A cluster is proven, and stands in the way of founding another, for so long after a proof. */
   proofMs: 30_000,
-  /** A neighbour that did not answer for so long is not seen any more. */
+  /** A neighbour that did not answer for so long counts as gone. */
   seenMs: 15_000,
   /** A claimed, unconfirmed node releases itself after so long a silence of its founder. */
   founderSilenceMs: 30_000,

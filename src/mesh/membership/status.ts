@@ -37,7 +37,7 @@ export interface ShownNeighbour {
   readonly lastSeen: string;
 }
 
-/** A founding node has taken a first step: it is not free any more, so it shows as claimed. */
+/** A founding node has taken a first step: it is no longer free, so it shows as claimed. */
 export function shownState(state: Lifecycle["state"]): ShownState {
   switch (state) {
     case "fresh":

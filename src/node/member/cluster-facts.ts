@@ -158,7 +158,7 @@ export function votersOf(entries: readonly Entry[]): PeerId[] {
   const founder = foundingOf(entries)?.founder;
   const voters = new Set<PeerId>(founder === undefined ? [] : [founder]);
   for (const { kind, state, body } of voteEntries(entries)) {
-    // One whose new vote was given up is in etcd no more, whatever it had before.
+    // One whose new vote was given up is no longer in etcd, whatever it had before.
     const hasEnded = state === "done" || (state === "abandoned" && kind === kinds.voter);
     const named = hasEnded ? voterNamed.safeParse(body).data : undefined;
     if (named === undefined) continue;

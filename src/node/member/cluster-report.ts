@@ -94,10 +94,12 @@ function monitorsOf(
   members: readonly { readonly name: string; readonly handle: string }[],
 ): MonitorCounts | null {
   const counted = cephView.answers ? cephView.health?.monitors : undefined;
-  const { seats } = monitors;
-  if (counted === undefined || seats === null) return null;
-  const missing = seats.missing.map((handle) => members.find((one) => one.handle === handle)?.name ?? handle);
-  return { wanted: seats.wanted, total: counted.total, inQuorum: counted.inQuorum, missing };
+  const { counts } = monitors;
+  if (counted === undefined || counts === null) return null;
+  const missing = counts.missing.map(
+    (handle) => members.find((one) => one.handle === handle)?.name ?? handle,
+  );
+  return { wanted: counts.wanted, total: counted.total, inQuorum: counted.inQuorum, missing };
 }
 
 /** The nodes in this cluster's lobbies and what is to become of them, denied ones included. */

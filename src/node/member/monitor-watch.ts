@@ -39,7 +39,7 @@ export class MonitorWatch {
   }
 
   /** Null while Ceph does not answer. */
-  get seats(): MonitorCounts | null {
+  get counts(): MonitorCounts | null {
     const quorum = this.#quorum;
     if (quorum === null) return null;
     const wanted = quorumSize(this.#deps.staying());

@@ -137,7 +137,7 @@ export class Voter {
     this.wake();
   }
 
-  /** What only voters have, for a backup. Throws NO_QUORUM on a member that is none. */
+  /** What only voters have, for a backup. Throws NO_QUORUM on any other member. */
   async secrets(signal: AbortSignal): Promise<{ readonly key: ClusterKey; readonly snapshot: Buffer }> {
     if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is no voter");
     const key = await this.#parts.control.keys.read();
@@ -293,7 +293,7 @@ export class Voter {
     }
   }
 
-  /** The etcd ended for good while it ran, or is not wanted any more. */
+  /** The etcd ended for good while it ran, or is no longer needed. */
   #endVoting(reason: string): void {
     this.#ending = this.#ending
       // One that is just beginning to vote has no parts yet, and would run on what is taken away beneath it.

@@ -189,7 +189,7 @@ export class DocumentStore {
     this.#change([{ key, value }]);
   }
 
-  /** Say that there is a token, or that it was used; with null there is none any more. */
+  /** Say that there is a token, or that it was used; with null it is deleted. */
   setToken(id: string, token: Omit<JoinToken, "at" | "by"> | null): void {
     const key = keyOf.token(usage(tokenId, id, "id of a token"));
     const said = { ...token, at: this.#time(), by: this.self };

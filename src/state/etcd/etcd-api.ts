@@ -92,7 +92,7 @@ export interface EtcdApi {
   txn(transaction: Transaction, options?: CallOptions): Promise<TransactionResult>;
   /** @returns the id of a new TTL lease */
   leaseGrant(ttlSeconds: number, options?: CallOptions): Promise<{ readonly id: string }>;
-  /** @returns seconds until it ends; 0: there is no such lease any more */
+  /** @returns seconds until it ends; 0: the lease has ended */
   leaseKeepAlive(id: string, options?: CallOptions): Promise<{ readonly ttlSeconds: number }>;
   /** Ends the lease and deletes its keys. NOT_FOUND when there is no such lease. */
   leaseRevoke(id: string, options?: CallOptions): Promise<void>;

@@ -62,7 +62,7 @@ export async function promoteLearner(etcd: EtcdApi, handle: Handle, options: Cha
   });
 }
 
-/** Take the node out of etcd, learner or voter; done when it is in it no more. */
+/** Take the node out of etcd, learner or voter; done when etcd no longer lists it. */
 export async function removeMember(etcd: EtcdApi, handle: Handle, options: ChangeOptions): Promise<void> {
   await untilDone(`remove ${handle}`, options, async (call) => {
     const member = find(await etcd.memberList(call), handle);

@@ -63,7 +63,7 @@ export class JournalWriter {
     this.#deps = deps;
   }
 
-  /** Throws LEASE_LOST when the lease is not the given one any more, STATE_CORRUPT for another cluster's journal. */
+  /** Throws LEASE_LOST when the lease is no longer the given one, STATE_CORRUPT for another cluster's journal. */
   async read(lease: Lease, id: EntryId | null): Promise<View> {
     const { responses } = await this.#deps.etcd.txn({
       compare: [],

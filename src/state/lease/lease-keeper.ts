@@ -27,7 +27,7 @@ export interface LeaseKeeperDeps {
 export interface LeaseEvents {
   /** We hold it from now on. */
   readonly taken: (lease: Lease) => void;
-  /** We hold it no more: revoked, expired, or given up. */
+  /** We no longer hold it: revoked, expired, or given up. */
   readonly lost: (lease: Lease) => void;
   /** We may still hold it, but what was begun under it must end: see `shaky()`. */
   readonly shaky: (lease: Lease) => void;

@@ -108,7 +108,7 @@ export class CrashWorld {
     return replaceInTurn(
       {
         check: async () => ({ uuid: ceph.osds[0]?.uuid ?? null, wished: false, mode: "replace", add: null }),
-        wish: (uuid, mode) => document.setRemoval(uuid, { osd: 0, mode }),
+        requestRemoval: (uuid, mode) => document.setRemoval(uuid, { osd: 0, mode }),
         gone: async (uuid) => {
           const isLocal = async () => (await listLocalOsds(node.deps)).some((one) => one.uuid === uuid);
           while (!purgedOsds(this.entries()).has(uuid) || (await isLocal())) await delay(2);

@@ -318,7 +318,7 @@ describe("cluster failure-domain and zone", () => {
 
   test("set, unset and list zones", async () => {
     await using api = await runServer();
-    expect((await run(api, "cluster zone set n1 a")).stdout).toContain("n1 stands in zone a.");
+    expect((await run(api, "cluster zone set n1 a")).stdout).toContain("n1 is in zone a.");
     await run(api, "cluster zone unset n1");
     expect(api.operations.inputOf("setZone")).toMatchObject({ node: "n1", zone: null });
     expect((await run(api, "cluster zone list --format csv")).stdout).toBe("n1,a,az.a\n");

@@ -13,17 +13,17 @@ describe("monitors that are wanted", () => {
     let now = 0;
     const entries = [monitor("n1", "done"), monitor("n2", "open"), monitor("n3", "abandoned")];
     const watch = new MonitorWatch({ entries: () => entries, staying: () => 3, now: () => now });
-    expect(watch.seats).toBeNull();
+    expect(watch.counts).toBeNull();
     watch.note(["n1"]);
     now = 5_000;
     // An election in between is no start.
     watch.note(null);
-    expect(watch.seats).toBeNull();
+    expect(watch.counts).toBeNull();
     watch.note(["n1"]);
     now = 70_000;
-    expect(watch.seats).toEqual({ wanted: 3, missing: ["n2"], shortMs: 70_000 });
+    expect(watch.counts).toEqual({ wanted: 3, missing: ["n2"], shortMs: 70_000 });
     watch.note(["n1", "n2", "n3"]);
-    expect(watch.seats).toEqual({ wanted: 3, missing: [], shortMs: 0 });
+    expect(watch.counts).toEqual({ wanted: 3, missing: [], shortMs: 0 });
   });
 });
 

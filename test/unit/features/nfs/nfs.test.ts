@@ -5,13 +5,13 @@ import { exportKey, shownExports } from "../../../../src/control/nfs-exports.ts"
 import { type Spec, specFor, specOn } from "../../../../src/control/placed-spec.ts";
 import { isStillWanted } from "../../../../src/control/still-wanted.ts";
 import {
+  configureNfsGateways,
   createExport,
+  disableNfsGateways,
   exportConditions,
   listExports,
   refuseExported,
   removeExport,
-  unwantNfs,
-  wantNfs,
 } from "../../../../src/features/nfs/nfs.ts";
 import { peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
@@ -152,25 +152,27 @@ describe("NFS gateways", () => {
   const nothing = { targets: [], cluster_id: "share" };
 
   it("are wanted under one name, here when nobody says where; what was said before stays", () => {
-    wantNfs(daemon, { ...nothing, bind_port: 2050, v4_min_version: 0 });
+    configureNfsGateways(daemon, { ...nothing, bind_port: 2050, v4_min_version: 0 });
     const first = { cluster: "share", port: 2050, bind: null, minVersion: 0, targets: [self], count: 0 };
     expect(services.nfs).toEqual(first);
-    wantNfs(daemon, { ...nothing, count: 2, bind_address: "10.0.0.1" });
+    configureNfsGateways(daemon, { ...nothing, count: 2, bind_address: "10.0.0.1" });
     expect(services.nfs).toEqual({ ...first, binds: { [self]: "10.0.0.1" }, count: 2 });
-    wantNfs(daemon, { ...nothing, bind_address: "0.0.0.0" });
+    configureNfsGateways(daemon, { ...nothing, bind_address: "0.0.0.0" });
     expect(services.nfs).toEqual({ ...first, count: 2 });
     expect(woken).toEqual(["nfs", "nfs", "nfs"]);
-    expect(() => wantNfs(daemon, { ...nothing, cluster_id: "second" })).toThrow("there is one only");
+    expect(() => configureNfsGateways(daemon, { ...nothing, cluster_id: "second" })).toThrow(
+      "there is one only",
+    );
   });
 
   it("are wanted no more by their name only", () => {
-    wantNfs(daemon, nothing);
+    configureNfsGateways(daemon, nothing);
     const all = { targets: [], all: true };
-    expect(() => unwantNfs(daemon, { ...all, cluster_id: "second" })).toThrow("there is one only");
+    expect(() => disableNfsGateways(daemon, { ...all, cluster_id: "second" })).toThrow("there is one only");
     expect(services.nfs).toBeDefined();
-    unwantNfs(daemon, { ...all, cluster_id: "share" });
+    disableNfsGateways(daemon, { ...all, cluster_id: "share" });
     expect(services.nfs).toBeUndefined();
-    expect(() => unwantNfs(daemon, all)).toThrow("no nfs is configured");
+    expect(() => disableNfsGateways(daemon, all)).toThrow("no nfs is configured");
   });
 });
 
@@ -192,13 +194,13 @@ describe("two NFS clusters", () => {
     ]);
     Object.assign(cluster.journal, { members: () => members });
     Object.assign(cluster, { presence: { stateOf: () => undefined } });
-    wantNfs(daemon, { cluster_id: "one", targets: ["n1"], bind_port: 2050 });
-    wantNfs(daemon, { cluster_id: "two", targets: ["n2"] });
+    configureNfsGateways(daemon, { cluster_id: "one", targets: ["n1"], bind_port: 2050 });
+    configureNfsGateways(daemon, { cluster_id: "two", targets: ["n2"] });
   });
 
   it("have settings of their own", () => {
     expect(told()).toEqual(["one 2050", "two 2049"]);
-    wantNfs(daemon, { cluster_id: "two", targets: ["n2"], bind_port: 2051 });
+    configureNfsGateways(daemon, { cluster_id: "two", targets: ["n2"], bind_port: 2051 });
     expect(told()).toEqual(["one 2050", "two 2051"]);
   });
 
@@ -216,19 +218,25 @@ describe("two NFS clusters", () => {
   });
 
   it("take no host from each other", () => {
-    expect(() => wantNfs(daemon, { cluster_id: "one", targets: ["n2"] })).toThrow("one only on n2");
-    expect(() => wantNfs(daemon, { cluster_id: "one", targets: [], count: 1 })).toThrow("--count");
-    expect(() => unwantNfs(daemon, { cluster_id: "one", targets: ["n2"], all: false })).toThrow("is two");
-    expect(() => unwantNfs(daemon, { cluster_id: "six", targets: [], all: true })).toThrow(
+    expect(() => configureNfsGateways(daemon, { cluster_id: "one", targets: ["n2"] })).toThrow(
+      "one only on n2",
+    );
+    expect(() => configureNfsGateways(daemon, { cluster_id: "one", targets: [], count: 1 })).toThrow(
+      "--count",
+    );
+    expect(() => disableNfsGateways(daemon, { cluster_id: "one", targets: ["n2"], all: false })).toThrow(
+      "is two",
+    );
+    expect(() => disableNfsGateways(daemon, { cluster_id: "six", targets: [], all: true })).toThrow(
       "no NFS cluster six",
     );
     expect(told()).toEqual(["one 2050", "two 2049"]);
   });
 
   it("end one by one; the last is stored as a single one is", () => {
-    unwantNfs(daemon, { cluster_id: "one", targets: [], all: true });
+    disableNfsGateways(daemon, { cluster_id: "one", targets: [], all: true });
     expect(told()).toEqual(["two 2049"]);
-    wantNfs(daemon, { cluster_id: "two", targets: [], count: 2 });
+    configureNfsGateways(daemon, { cluster_id: "two", targets: [], count: 2 });
     expect(services.nfs).toEqual({
       cluster: "two",
       port: 2049,

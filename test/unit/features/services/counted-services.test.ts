@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import {
+  configureCounted,
   countedReport,
+  disableCounted,
   type FollowedCounted,
-  unwantCounted,
-  wantCounted,
 } from "../../../../src/features/services/counted-services.ts";
 import { serviceJob } from "../../../../src/features/services/service-job.ts";
 import type { Json } from "../../../../src/ids/json.ts";
@@ -77,25 +77,25 @@ const follow = (asked: FollowedCounted): Promise<Json> =>
 
 describe("managers and metadata servers by name", () => {
   it("are wanted here when nobody says where, and a wish takes the contrary back", () => {
-    wantCounted(cluster, "mds", []);
+    configureCounted(cluster, "mds", []);
     expect(services.mds).toEqual({ targets: [one], off: [] });
-    unwantCounted(cluster, "mgr", ["n1"]);
+    disableCounted(cluster, "mgr", ["n1"]);
     expect(services.mgr).toEqual({ targets: [], off: [one] });
-    wantCounted(cluster, "mgr", ["n1"]);
+    configureCounted(cluster, "mgr", ["n1"]);
     expect(services.mgr).toEqual({ targets: [one], off: [] });
-    expect(() => wantCounted(cluster, "mgr", ["n9"])).toThrow("n9");
+    expect(() => configureCounted(cluster, "mgr", ["n9"])).toThrow("n9");
   });
 
   it("are not taken from where there is none, nor the last one that is there", () => {
-    expect(() => unwantCounted(cluster, "mgr", ["n3"])).toThrow("n3 has no manager");
-    expect(() => unwantCounted(cluster, "mgr", ["n1", "n2"])).toThrow("that of n1, n2");
+    expect(() => disableCounted(cluster, "mgr", ["n3"])).toThrow("n3 has no manager");
+    expect(() => disableCounted(cluster, "mgr", ["n1", "n2"])).toThrow("that of n1, n2");
     dead = [two ?? ""];
-    expect(() => unwantCounted(cluster, "mgr", ["n1"])).toThrow("would be left");
+    expect(() => disableCounted(cluster, "mgr", ["n1"])).toThrow("would be left");
     expect(services).toEqual({});
   });
 
   it("are waited for, on members that are there", async () => {
-    const asked = wantCounted(cluster, "mgr", ["n3"]);
+    const asked = configureCounted(cluster, "mgr", ["n3"]);
     expect(countedReport(cluster, "mgr").nodes.map(({ node, state }) => [node, state])).toEqual([
       ["n1", "placed"],
       ["n2", "placed"],
@@ -108,11 +108,11 @@ describe("managers and metadata servers by name", () => {
     const report = await follow(asked);
     expect(report).toMatchObject({ wanted: { targets: ["n3"] }, nodes: [{}, {}, { state: "placed" }] });
     expect(ticks).toEqual([]);
-    const off = unwantCounted(cluster, "mgr", ["n3"]);
+    const off = disableCounted(cluster, "mgr", ["n3"]);
     ticks = [() => entries.push(decided(4, "ceph.daemon-out", "mgr", "n3"))];
     await follow(off);
     expect(countedReport(cluster, "mgr").nodes.map(({ node }) => node)).toEqual(["n1", "n2"]);
-    const away = wantCounted(cluster, "mgr", ["n3"]);
+    const away = configureCounted(cluster, "mgr", ["n3"]);
     dead = [three ?? ""];
     await follow(away);
   });
@@ -135,7 +135,7 @@ describe("monitors by name", () => {
       return (error as { code: string }).code;
     }
   };
-  const off = (...targets: string[]): string => code(() => unwantCounted(cluster, "mon", targets));
+  const off = (...targets: string[]): string => code(() => disableCounted(cluster, "mon", targets));
 
   it("are taken from a host only where another could have one", () => {
     expect(off("n4")).toBe("NOT_FOUND");
@@ -156,11 +156,11 @@ describe("monitors by name", () => {
     // The only one of two is not moved.
     labels = { [one ?? ""]: { leaving: "moving" }, [four ?? ""]: { leaving: "moving" } };
     expect(off("n2")).toBe("DAEMON_NEEDED");
-    expect(code(() => wantCounted(cluster, "mon", ["n3"]))).toBe("DAEMON_NEEDED");
+    expect(code(() => configureCounted(cluster, "mon", ["n3"]))).toBe("DAEMON_NEEDED");
   });
 
   it("are wanted by name on as many as there are to be", () => {
-    const on = (...targets: string[]): string => code(() => wantCounted(cluster, "mon", targets));
+    const on = (...targets: string[]): string => code(() => configureCounted(cluster, "mon", targets));
     on("n1", "n2", "n4");
     expect(services.mon).toMatchObject({ targets: expect.arrayContaining([one, two, four]) });
     expect(on("n3")).toBe("TOO_MANY_MONITORS");
@@ -171,7 +171,7 @@ describe("monitors by name", () => {
   });
 
   it("are waited for with their votes", async () => {
-    const on = wantCounted(cluster, "mon", ["n4"]);
+    const on = configureCounted(cluster, "mon", ["n4"]);
     const out = (revision: number, peer: string | undefined, n: number): Entry => {
       const body = { handle: `n${n}`, peer, monmapEpoch: revision };
       return { ...decided(revision, "ceph.mon-out", "", ""), body } as unknown as Entry;
@@ -189,7 +189,7 @@ describe("monitors by name", () => {
       ...{ nodes: [{ node: "n1" }, { node: "n2" }, { node: "n4", state: "placed" }] },
     });
     expect(ticks).toEqual([]);
-    const asked = unwantCounted(cluster, "mon", ["n1"]);
+    const asked = disableCounted(cluster, "mon", ["n1"]);
     ticks = [
       () => voters.push(three ?? ""),
       () => entries.push(monitor(6, 3)),

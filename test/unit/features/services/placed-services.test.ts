@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { exportKey } from "../../../../src/control/nfs-exports.ts";
-import { targetsOf, wantIngress } from "../../../../src/features/services/placed-services.ts";
+import { configureIngress, targetsOf } from "../../../../src/features/services/placed-services.ts";
 import type { PeerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { Daemon } from "../../../../src/node/daemon.ts";
@@ -38,9 +38,9 @@ beforeEach(() => {
   daemon = { cluster, settings: { name: "n1", meshPort: 7443 } } as unknown as Daemon;
 });
 
-type Asked = Partial<Parameters<typeof wantIngress>[1]>;
+type Asked = Partial<Parameters<typeof configureIngress>[1]>;
 const want = (asked: Asked = {}): Promise<unknown> =>
-  wantIngress(daemon, { vip, targets: [], ...asked }, signal);
+  configureIngress(daemon, { vip, targets: [], ...asked }, signal);
 const shown = (pseudo: string, clients: string[]): void => {
   const one = { id: 7, pseudo, fs: "home", path: "/", readOnly: false, squash: "none", clients };
   services = { ...services, [exportKey(pseudo)]: one };
