@@ -1,0 +1,74 @@
+// The first release (scripts/lab/first-release.sh) is killed in the middle of its work; this one finishes it. Real Ceph.
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { checkout } from "../../scripts/lab/layout.ts";
+import { run } from "../../scripts/lab/run.ts";
+import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
+
+const first = join(checkout, "dist/first-release/bin");
+
+labSuite("a host of the first release", () => {
+  let lab: Lab;
+  let cluster: LabCluster;
+  /** The first release's CLI: a program that was written against its API. */
+  const old = (line: string): Promise<string> =>
+    lab.run("n1", [join(first, "microceph"), ...line.split(" ")], minutes(3));
+  const soon = <T>(look: () => Promise<T>) => expect.poll(look, { timeout: 120_000, interval: 50 });
+  const gateway = async (): Promise<string[]> =>
+    (await cluster.journal("n1"))
+      .filter(({ kind, reason }) => kind === "ceph.daemon" && /rgw|gateway/.test(reason))
+      .map(({ state }) => state);
+
+  beforeAll(async () => {
+    await run("sh", [join(checkout, "scripts/lab/tree.sh"), "16"], { deadlineMs: 400_000 });
+    process.env.MICROCEPH_LAB_DAEMON = join(first, "microcephd");
+    lab = await Lab.up("take-over", { nodes: 1, ceph: "16" });
+    cluster = new LabCluster(lab);
+    await old("cluster bootstrap");
+    await old("disk add loop,1G,3");
+  });
+  afterAll(async () => {
+    await lab?.down();
+    delete process.env.MICROCEPH_LAB_DAEMON;
+  });
+
+  it("has its open decision and its jobs finished by this one, each once", async () => {
+    const jobs = async () => (await lab.get("n1", "/1.0/jobs")) as { kind: string; state: string }[];
+    const running = async () => (await jobs()).filter(({ state }) => state === "running");
+    await lab.api("n1", "PUT", "/1.0/services/rgw", {});
+    await soon(gateway).toEqual(["open"]);
+    await lab.api("n1", "POST", "/1.0/disks", { path: ["loop,1G,1"] });
+    await soon(async () => JSON.stringify(await running())).toMatch(/registering|formatting/);
+    // Without the monitor neither comes to its end.
+    const monitor = cluster.daemons("n1").get("mon.n1") ?? expect.unreachable("no monitor runs");
+    process.kill(monitor, "SIGSTOP");
+    expect([await gateway(), (await running()).length]).toEqual([["open"], 2]);
+
+    await lab.kill("n1", "daemon");
+    process.kill(monitor, "SIGCONT");
+    delete process.env.MICROCEPH_LAB_DAEMON;
+    await lab.start("n1");
+    await soon(running).toEqual([]);
+    expect((await jobs()).filter(({ state }) => state !== "success")).toEqual([]);
+    expect(await gateway()).toEqual(["done"]);
+    expect(await cluster.cephJson("n1", "osd", "stat")).toMatchObject({ num_osds: 4, num_up_osds: 4 });
+  });
+
+  it("still answers the first release's CLI", async () => {
+    for (const [line, printed] of [
+      ["status", "rgw"],
+      ["mesh status", "n1"],
+      ["disk add loop,1G,1", "Success"],
+      ["disk list", "n1"],
+      ["pool create data", "data"],
+      ["pool set-rf --size 2 data", "data"],
+      ["s3 user create alice", "alice"],
+      ["cluster failure-domain show", "osd"],
+      ["disable rgw", ""],
+    ] as const) {
+      expect(await old(line), line).toContain(printed);
+    }
+  });
+});
