@@ -117,6 +117,13 @@ export const errorCodes = {
     remedy:
       "The message says how much. Run the command again with --yes to let it move; nothing was changed.",
   },
+  MDS_NEEDED: {
+    http: 409,
+    exit: 4,
+    meaning: "Each file system needs a metadata server of its own, and each member runs at most one.",
+    remedy:
+      "Use a folder of an existing file system, or a further member: `microceph enable mds --target NODE`.",
+  },
   OSD_NEEDED: {
     http: 409,
     exit: 4,

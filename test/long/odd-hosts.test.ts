@@ -103,6 +103,12 @@ labSuite("odd hosts", () => {
     expect.soft(await type("n4", "ceph health detail")).not.toContain("OSD_UNREACHABLE");
   });
 
+  it("one host refuses a second file system, which would stay offline", async () => {
+    await type("n4", "microceph fs create one");
+    await soon(() => type("n4", "ceph mds stat")).toContain("=up:");
+    await refused("n4", "microceph fs create two", "MDS_NEEDED");
+  });
+
   it("a /16 and a /24 host with 70 more addresses each form a cluster, while waitready waits", async () => {
     await lab.kill("n4", "all");
     await lab.start("n1");

@@ -5,6 +5,7 @@ import { runConfirmed } from "../../ceph/command/confirmed.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { defineJob } from "../../node/define-job.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import { daemonLimit } from "../../node/member/voter-control.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { checkSize, deletePools, makePools, unmakePools, usageOf } from "../pools/pools.ts";
 import type { FileSystemRow, fileSystemRequest } from "./contract.ts";
@@ -80,7 +81,7 @@ const poolsFor = (name: string): readonly [string, string] => [`cephfs.${name}.m
 
 /**
  * Make both pools and the file system on them; cut off at any point, it completes when it is asked for again. Throws
- * NAME_TAKEN, DATA_LOSS_UNCONFIRMED, OSD_NEEDED, what Ceph refuses.
+ * NAME_TAKEN, MDS_NEEDED, DATA_LOSS_UNCONFIRMED, OSD_NEEDED, what Ceph refuses.
  */
 export async function createFileSystem(
   cluster: MemberContext,
@@ -89,9 +90,14 @@ export async function createFileSystem(
 ): Promise<FileSystemRow> {
   const ceph = commandsOf(cluster);
   const call = { deadlineMs: callMs, signal };
-  const { all } = await present(ceph, call);
+  const { all, standby } = await present(ceph, call);
   if (all.some((one) => one.name === name)) {
     throw new MicrocephError("NAME_TAKEN", `there is a file system ${name} already`, { data: { name } });
+  }
+  // In a new cluster the standby daemons may be still to come.
+  if (standby === 0 && all.length >= Math.min(daemonLimit, cluster.journal.members().size)) {
+    const names = all.map((one) => one.name).join(", ");
+    throw new MicrocephError("MDS_NEEDED", `${name} would stay offline: all metadata servers serve ${names}`);
   }
   checkSize(size, confirmed, `the file system ${name} would have`);
   const [metadata, data] = poolsFor(name);

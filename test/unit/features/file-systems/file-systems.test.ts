@@ -29,6 +29,7 @@ class FakeCeph {
   pools: FakePool[] = [];
   fileSystems: { id: number; name: string; metadata: number; data: number; failed: boolean }[] = [];
   readonly settings = new Map<string, string>();
+  standbys = [{ name: "n2" }];
   endAt = never;
   hosts = ["n1", "n2", "n3"];
   /** Ceph refuses this pool or file system. */
@@ -100,7 +101,7 @@ class FakeCeph {
     switch (`${group} ${verb}`) {
       case "fs dump":
         return {
-          standbys: [{ name: "n2" }],
+          standbys: this.standbys,
           filesystems: this.fileSystems.map((one) => ({
             id: one.id,
             mdsmap: {
@@ -137,6 +138,7 @@ const clusterOf = (ceph: FakeCeph): ClusterRuntime => {
   const commands = ceph.commands();
   return {
     deps: { cephNode: { commands } },
+    journal: { members: () => new Set(ceph.hosts) },
     whenCephAnswers: async () => "fsid",
   } as unknown as ClusterRuntime;
 };
@@ -168,6 +170,14 @@ describe("a file system", () => {
       code: "NAME_TAKEN",
     });
     expect(ceph.pools.map(({ applications }) => applications)).toEqual([["cephfs"], ["cephfs"]]);
+  });
+
+  it("is refused, with nothing made, where no metadata server is left or to come for it", async () => {
+    const ceph = Object.assign(new FakeCeph(), { standbys: [] });
+    const create = (name: string) => createFileSystem(clusterOf(ceph), { ...asked, name }, signal);
+    for (const name of ["a", "b", "c"]) await create(name);
+    await expect(create("d")).rejects.toMatchObject({ code: "MDS_NEEDED" });
+    expect(ceph.pools).toHaveLength(6);
   });
 
   it.each([false, true])("is made whole when the daemon ends at any change (after it: %s)", async (after) => {
