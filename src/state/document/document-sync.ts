@@ -21,6 +21,11 @@ export const syncDefaults = {
 
 /** A gossip message holds 64 KiB; some of the heads are a hint as good as all. */
 const headsInHint = 512;
+/**
+ * When a member without a link to a hint's sender asks one neighbour after another, in `spreadMs`, until it has the
+ * news: the first may not have them yet, and no neighbour may have chosen this member to tell.
+ */
+const askSpreads = [2, 4, 5, 7, 14];
 
 export interface DocumentSyncDeps {
   readonly document: DocumentStore;
@@ -109,7 +114,7 @@ export class DocumentSync {
     return this.#responder.handle(from, body) as Json;
   }
 
-  /** A hint: the body that `publishHeads` was given there. Whatever it is, it costs at most one exchange. */
+  /** A hint: the body that `publishHeads` was given there. Whatever it is, it costs a few exchanges at most. */
   onHeads(from: PeerId, body: Json): void {
     if (!this.#started) return;
     const parsed = headsSchema.safeParse(body);
@@ -127,8 +132,12 @@ export class DocumentSync {
     const chosen = this.#chosen.filter((peer) => connected.includes(peer));
     if (chosen.includes(from)) this.#want(from, this.#spread(1), heads);
     else {
-      const neighbour = chosen[Math.floor(this.#deps.random() * chosen.length)];
-      if (neighbour !== undefined) this.#want(neighbour, this.#spread(2), heads);
+      const first = Math.floor(this.#deps.random() * chosen.length);
+      const spreads = connected.includes(from) ? askSpreads.slice(0, 1) : askSpreads;
+      for (const [turn, factor] of spreads.entries()) {
+        const neighbour = chosen[(first + turn) % chosen.length];
+        if (neighbour !== undefined) this.#want(neighbour, this.#spread(factor), heads);
+      }
       if (connected.includes(from)) this.#want(from, this.#spread(10), heads);
     }
   }

@@ -180,6 +180,24 @@ describe("hints", () => {
     expect(b.node.document.view().settings).toEqual({ x: "1" });
   });
 
+  test("of a member without a link: where the first neighbour lacks the news, the next is asked", async () => {
+    const [a, b, c] = [nodes.add(), nodes.add(), nodes.add()];
+    const neighbours = new Map([b, c].map((node) => [node.self, syncOf(node)]));
+    const asked = new Set<PeerId>();
+    const request = async (id: PeerId, body: Json): Promise<Json> => {
+      asked.add(id);
+      return (await neighbours.get(id)?.handle(a.self, body)) ?? null;
+    };
+    const sync = syncOf(a, request, () => [...neighbours.keys()]);
+    sync.start();
+    await vi.advanceTimersByTimeAsync(5_000);
+    asked.clear();
+    sync.onHeads(peer(30), [hash("news")]);
+    await vi.advanceTimersByTimeAsync(1_000);
+    expect(asked).toEqual(new Set(neighbours.keys()));
+    await sync.stop();
+  });
+
   test.each<[string, Json]>([
     ["no list", { heads: [] }],
     ["no hashes", ["x"]],
