@@ -258,7 +258,8 @@ print(len(ask("quorum_status")["quorum_names"]), user[0]["entity"])`;
     for (const node of ["n1", "n2"]) await type(node, enable);
     expect(await shown()).toBe("n1\nn2");
     await type("n1", `${enable} --target n3; microceph disable rgw --target n3`);
-    expect(await shown(), "after a third brought a renewal of the first").toBe("n1\nn2");
+    await type("n2", enable.replace("enable rgw", "certificate set rgw"));
+    expect(await shown(), "after each was renewed").toBe("n1\nn2");
     await type("n2", "microceph disable rgw; microceph enable rgw");
     expect(await shown()).toBe("n1\nn1");
     // With the other's name, too, it is a renewal.

@@ -1,23 +1,41 @@
 import { X509Certificate } from "node:crypto";
 import type { Spec } from "../../control/placed-spec.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 
 /** The common certificate, which the ingress shows, too, and those of single gateways. */
 type Certificates = Pick<Spec<"rgw">, "tls" | "certificates">;
 
+export interface GivenCertificate {
+  readonly digest: string;
+  /** Digests of those that it replaces wherever they are shown. */
+  readonly renewed: readonly string[];
+  /** The gateways that get it in any case; null when nobody named any. */
+  readonly to: readonly PeerId[] | null;
+  readonly port: number;
+}
+
 /**
- * Who shows what once the gateways on `to` have been given a certificate. One that all `hosts` show is the common one,
- * also when it reached them host by host.
+ * Who shows what afterwards. One that all `hosts` show is the common one, also when it reached them host by host. Throws
+ * USAGE when it is unclear whose it is.
  */
 export function withCertificate(
-  before: Certificates,
+  { tls, certificates = {} }: Certificates,
   hosts: readonly PeerId[],
-  { digest, to, port }: { readonly digest: string; readonly to: readonly PeerId[]; readonly port: number },
+  { digest, renewed, to, port }: GivenCertificate,
 ): Certificates {
-  const earlier = before.tls?.certificate ?? digest;
+  const differ = hosts.some((peer) => peer in certificates);
+  if (to === null && differ && renewed.length === 0) {
+    throw new MicrocephError(
+      "USAGE",
+      "the gateways have different certificates, and this one renews none: microceph certificate set rgw --target NODE",
+    );
+  }
+  const named = to ?? (differ ? [] : hosts);
+  const after = (earlier = digest): string => (renewed.includes(earlier) ? digest : earlier);
   const shown = (peer: PeerId): string =>
-    to.includes(peer) ? digest : (before.certificates?.[peer] ?? earlier);
-  const certificate = hosts.every((peer) => shown(peer) === digest) ? digest : earlier;
+    named.includes(peer) ? digest : after(certificates[peer] ?? tls?.certificate);
+  const certificate = hosts.every((peer) => shown(peer) === digest) ? digest : after(tls?.certificate);
   const own = hosts.filter((peer) => shown(peer) !== certificate).map((peer) => [peer, shown(peer)] as const);
   return {
     tls: { port, certificate },

@@ -26,7 +26,7 @@ import type {
   enableIngressRequest,
   enableMirrorRequest,
 } from "./contract.ts";
-import { renews, withCertificate } from "./gateway-certificates.ts";
+import { type GivenCertificate, renews, withCertificate } from "./gateway-certificates.ts";
 import {
   defaultNfsPort,
   defaultPort,
@@ -85,17 +85,15 @@ async function gatewaysOn(
   const running = hostsOf(cluster, "rgw");
   const added = targets.filter((peer) => !running.includes(peer));
   const hosts = [...running, ...added];
-  const digest = given?.digest ?? before.tls?.certificate;
-  // As in MicroCeph, a new gateway may bring a certificate of its own; given to those that run, it is everyone's.
-  const to = !given || added.length >= Math.max(1, asked.targets.length) ? added : hosts;
-  // A renewal also reaches the ingress, and the gateways that have none of their own.
-  const base = given?.isRenewal ? { ...before, tls: { port: tlsPort, certificate: given.digest } } : before;
+  const certificate = given ?? (before.tls && { digest: before.tls.certificate, renewed: [] });
+  // As in MicroCeph, a new gateway may bring a certificate of its own.
+  const to = !given || added.length >= Math.max(1, asked.targets.length) ? added : null;
   return putSpec(cluster, "rgw", {
     port,
     targets: [...targets],
     count: asked.count ?? before.count,
     ...zoneOf(asked.zone, before.zone),
-    ...(digest === undefined ? {} : withCertificate(base, hosts, { digest, to, port: tlsPort })),
+    ...(certificate && withCertificate(before, hosts, { ...certificate, to, port: tlsPort })),
   });
 }
 
@@ -104,16 +102,17 @@ async function keep(
   daemon: NodeContext,
   given: CertificatePair,
   signal: AbortSignal,
-): Promise<{ readonly digest: string; readonly isRenewal: boolean }> {
+): Promise<Pick<GivenCertificate, "digest" | "renewed">> {
   const cluster = runtimeOf(daemon);
   const [ceph, call] = [commandsOf(cluster), { deadlineMs: secretMs, signal }];
   const pair = parseCertificate(given, daemon.now());
-  const tls = specOf(cluster, "rgw")?.tls;
-  const common = tls && (await readCertificate(ceph, tls.certificate, call));
-  return {
-    digest: await keepCertificate(ceph, pair, call),
-    isRenewal: !common || renews(pair.certificate, common.certificate),
-  };
+  const { tls, certificates = {} } = specOf(cluster, "rgw") ?? {};
+  const renewed: string[] = [];
+  for (const digest of new Set(tls && [tls.certificate, ...Object.values(certificates)])) {
+    const earlier = await readCertificate(ceph, digest, call);
+    if (!earlier || renews(pair.certificate, earlier.certificate)) renewed.push(digest);
+  }
+  return { digest: await keepCertificate(ceph, pair, call), renewed };
 }
 
 /** A certificate and its key as they were given, unread; null where none was. Throws USAGE for one alone. */
@@ -154,7 +153,12 @@ export async function setCertificate(
   const { certificates, ...spec } = current();
   return putSpec(cluster, "rgw", {
     ...spec,
-    ...withCertificate({ ...spec, certificates }, hosts, { digest, to: [host.id], port: tls.port }),
+    ...withCertificate({ ...spec, certificates }, hosts, {
+      digest,
+      renewed: [],
+      to: [host.id],
+      port: tls.port,
+    }),
   });
 }
 

@@ -9,14 +9,25 @@ const port = 443;
 const common = (certificate: string) => ({ tls: { port, certificate } });
 
 it("a certificate that reaches the gateways one by one becomes the common one with the last", () => {
-  const half = withCertificate(common("old"), [a, b], { digest: "new", to: [a], port });
+  const half = withCertificate(common("old"), [a, b], { digest: "new", to: [a], port, renewed: [] });
   expect(half).toEqual({ ...common("old"), certificates: { [a]: "new" } });
-  expect(withCertificate(half, [a, b], { digest: "new", to: [b], port })).toEqual(common("new"));
+  expect(withCertificate(half, [a, b], { digest: "new", to: [b], port, renewed: [] })).toEqual(common("new"));
 });
 
 it("a host without a gateway keeps no certificate", () => {
   const before = { ...common("old"), certificates: { [b]: "left" } };
-  expect(withCertificate(before, [a], { digest: "old", to: [], port })).toEqual(common("old"));
+  expect(withCertificate(before, [a], { digest: "old", to: [], port, renewed: [] })).toEqual(common("old"));
+});
+
+it("without a target it is everyone's; where gateways differ, it replaces only what it renews", () => {
+  const given = { digest: "new", to: null, port, renewed: [] };
+  expect(withCertificate(common("old"), [a, b], given)).toEqual(common("new"));
+  const before = { ...common("old"), certificates: { [b]: "own" } };
+  const renewing = (...renewed: string[]) => withCertificate(before, [a, b], { ...given, renewed });
+  expect(renewing("old")).toEqual({ ...before, ...common("new") });
+  expect(renewing("own")).toEqual({ ...before, certificates: { [b]: "new" } });
+  expect(renewing("old", "own")).toEqual(common("new"));
+  expect(renewing).toThrow("--target NODE");
 });
 
 function certificate(names: string): string {
