@@ -100,6 +100,7 @@ function outline(cluster: MemberContext, request: RemovalRequest): RemovalPlan {
   const votes = quorumSize(staying.length);
   const services = document.view().nodes[id]?.services ?? [];
   const osds = osdsOf(cluster, id).map(({ osd }) => osd);
+  const disks = osds.map((osd) => `osd.${osd}`).join(", ");
   const steps = [
     !cluster.quorum.report().ok &&
       "nothing of this is done before most voters are there again: `microceph cluster recover` goes on without those that are lost",
@@ -107,7 +108,9 @@ function outline(cluster: MemberContext, request: RemovalRequest): RemovalPlan {
       "its monitor leaves the monitor map, another host's takes its place if one is needed",
     cluster.voters().includes(id) && "its vote is taken away, another member gets one if one is needed",
     osds.length > 0 &&
-      `the data of ${osds.map((osd) => `osd.${osd}`).join(", ")} moves to other disks, then the disks are emptied`,
+      (dead
+        ? `Ceph copies the data of ${disks} anew where the failure domain, which stays, has a place; its disks are not erased`
+        : `the data of ${disks} moves to other disks, then the disks are emptied`),
     ...["mgr", "mds"]
       .filter((type) => services.includes(type))
       .map((type) => `its ${type} is replaced by another host's`),
