@@ -213,4 +213,20 @@ labSuite("odd hosts", () => {
   });
 
   it("Ceph ends healthy", () => cluster.healthy("n1", minutes(1)));
+
+  it("a dead host goes with a confirmed step down, and all data has three copies again (report 350)", async () => {
+    await type("n1", "microceph disk add loop,4G,1; microceph pool create data");
+    await cluster.put("n1", "data", "kept", "whole");
+    const domain = async (): Promise<string> => (await cluster.defaultRule("n1")).domain;
+    await lab.waitFor("copies on three hosts", async () => (await domain()) === "host", minutes(2));
+    await cluster.healthy("n1");
+    await lab.kill("n2", "all");
+    await soon(async () => (await lab.mesh("n1")).members.map(({ presence }) => presence)).toContain(
+      "failed",
+    );
+    await cluster.run("n1", "cluster", "remove", "n2", "--force", "--confirm-failure-domain-downgrade");
+    expect(await domain()).toBe("osd");
+    await cluster.healthy("n1", minutes(2));
+    expect(await cluster.object("n3", "data", "kept")).toBe("whole");
+  });
 });

@@ -1,9 +1,10 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
+import { isUnanswered } from "../../ceph/command/words.ts";
 import { crushSettings, requestToGiveWay } from "../../ceph/plan/crush-spec.ts";
 import { domainOfRule, placesToStay } from "../../ceph/plan/failure-domain.ts";
 import { isCephsOwn, readCrush } from "../../control/crush-facts.ts";
-import { MicrocephError } from "../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 
 /** MicroCeph's options, for what would leave fewer hosts or racks with OSDs than there are copies. */
@@ -38,6 +39,21 @@ export async function checkSpare(
     cluster.document.setSetting(crushSettings.spec, JSON.stringify(requestToGiveWay(giveWayTo)));
   }
   return mode;
+}
+
+/**
+ * As `checkSpare` for OSDs that are lost, whose removal nothing refuses: `drain` only where the failure domain gives
+ * way, which it does for as long as they are being removed.
+ */
+export async function giveWayToLost(...asked: Parameters<typeof checkSpare>): ReturnType<typeof checkSpare> {
+  try {
+    return (await planSpare(...asked)).giveWayTo === null ? "fewer-copies" : await checkSpare(...asked);
+  } catch (error) {
+    const isRefused =
+      isMicrocephError(error, "OSD_NEEDED") || isMicrocephError(error, "DOWNGRADE_UNCONFIRMED");
+    if (isRefused || isUnanswered(error)) return "fewer-copies";
+    throw error;
+  }
 }
 
 /** As `checkSpare`, and nothing is changed. `giveWayTo`: OSDs, by uuid, for which the failure domain gives way. */

@@ -17,7 +17,7 @@ import { refusalOf } from "../../node/refusal.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
 import { osdUuid } from "../../state/document/entry-schemas.ts";
-import { checkSpare, planSpare, spareConsent } from "../disks/removal-check.ts";
+import { checkSpare, giveWayToLost, planSpare, spareConsent } from "../disks/removal-check.ts";
 import { specOf } from "../services/placed-report.ts";
 import type { RemovalPlan, RemovalReply } from "./contract.ts";
 import { revoke, revokeSetting } from "./revocation.ts";
@@ -109,7 +109,7 @@ function outline(cluster: MemberContext, request: RemovalRequest): RemovalPlan {
     cluster.voters().includes(id) && "its vote is taken away, another member gets one if one is needed",
     osds.length > 0 &&
       (dead
-        ? `Ceph copies the data of ${disks} anew where the failure domain, which stays, has a place; its disks are not erased`
+        ? `Ceph copies the data of ${disks} anew where the failure domain has a place; its disks are not erased`
         : `the data of ${disks} moves to other disks, then the disks are emptied`),
     ...["mgr", "mds"]
       .filter((type) => services.includes(type))
@@ -157,10 +157,11 @@ export const removeMemberJob = defineJob({
       const { id, name, handle } = memberNamed(cluster, asked.node, asked.dead || asked.force);
       // Of one that is dead the copies are lost already: what is asked of the others is only that they serve all.
       let mode: "drain" | "fewer-copies" = dead ? "fewer-copies" : "drain";
-      if (!dead && osds.length > 0) {
+      if (osds.length > 0 && (!dead || asked.confirmDowngrade)) {
         tools.report(1, "checking that the others can do without its disks");
         const call = { deadlineMs: callMs, signal: tools.signal };
-        mode = await checkSpare(cluster, commandsOf(cluster), { osds, name, how: lowerHint }, asked, call);
+        const check = dead ? giveWayToLost : checkSpare;
+        mode = await check(cluster, commandsOf(cluster), { osds, name, how: lowerHint }, asked, call);
       }
       target = {
         ...{ peer: id, name, leaving: dead ? "dead" : "moving", osds: mode, wished: false },
