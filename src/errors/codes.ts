@@ -383,7 +383,8 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning: "A cluster may count on this node, or it has OSDs.",
-    remedy: "Leave the cluster first (`microceph cluster leave`), or give --keep-disks.",
+    remedy:
+      "Leave the cluster first (`microceph cluster leave`), or run `microceph cluster reset --keep-disks`.",
   },
   RECOVERY_REFUSED: {
     http: 409,
