@@ -37,7 +37,7 @@ export const bench: Bench = {
           title: "one node, three OSDs, to HEALTH_OK",
           unit: "s",
           reference: "the tuned script",
-          aim: 1.25,
+          aim: 0.95,
           ours,
           theirs: () => byHand("one-node-tuned.sh", [sharedConf, tunedConf]),
         },

@@ -45,7 +45,7 @@ export const bench: Bench = {
           title,
           unit: "s",
           reference: "the parallel script",
-          aim: 1.15,
+          aim: 1.05,
           ours,
           theirs: () => byHand("parallel"),
         },
