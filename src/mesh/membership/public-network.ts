@@ -78,12 +78,12 @@ export function choosePublicNetwork(
 function isOn({ address, networks }: ReachedNode, subnet: Subnet): boolean {
   if (networks.includes(subnet.text)) return true;
   if (!subnetContains(subnet, address)) return false;
+  const around = networks
+    .flatMap((text) => subnetOf(text) ?? [])
+    .filter((one) => subnetContains(one, address));
   // A full list may have been cut.
-  if (networks.length === 0 || networks.length >= maxListedNetworks) return true;
-  return networks.some((text) => {
-    const wider = subnetOf(text);
-    return wider !== undefined && subnetCovers(wider, subnet);
-  });
+  if (around.length === 0) return networks.length === 0 || networks.length >= maxListedNetworks;
+  return around.some((wider) => subnetCovers(wider, subnet));
 }
 
 /** Subnets of others inside own ones, with this node's address in them. */

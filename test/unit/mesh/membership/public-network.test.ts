@@ -110,6 +110,9 @@ describe("choosePublicNetwork", () => {
       choosePublicNetwork([face("eth0", cidr)], nodes);
     expect(found("10.1.2.6/24", [wide, other])).toEqual({ network: "10.1.2.0/24", nodes: [a, c] });
     expect(found("10.1.2.5/16", [narrow, other])).toEqual({ network: "10.1.2.0/24", nodes: [b, c] });
+    const singles = Array.from({ length: 70 }, (_, n) => `10.9.0.${n}/32`);
+    const crowded = { ...narrow, networks: [...narrow.networks, ...singles] };
+    expect(found("10.1.2.5/16", [crowded])).toEqual({ network: "10.1.2.0/24", nodes: [b] });
   });
 
   it("finds no common subnet where one host's prefix does not reach the other", () => {
