@@ -18,7 +18,7 @@ labSuite("a host of the first release", () => {
   const soon = <T>(look: () => Promise<T>) => expect.poll(look, { timeout: 120_000, interval: 50 });
   const gateway = async (): Promise<string[]> =>
     (await cluster.journal("n1"))
-      .filter(({ kind, reason }) => kind === "ceph.daemon" && /rgw|gateway/.test(reason))
+      .filter(({ kind, reason }) => kind === "ceph.daemon" && !/mgr|mds/.test(reason))
       .map(({ state }) => state);
 
   beforeAll(async () => {
