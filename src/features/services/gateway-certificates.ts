@@ -12,6 +12,8 @@ export interface GivenCertificate {
   readonly renewed: readonly string[];
   /** The gateways that get it in any case; null when nobody named any. */
   readonly to: readonly PeerId[] | null;
+  /** Other gateways keep theirs, also one that it renews. */
+  readonly alone?: boolean;
   readonly port: number;
 }
 
@@ -22,7 +24,7 @@ export interface GivenCertificate {
 export function withCertificate(
   { tls, certificates = {} }: Certificates,
   hosts: readonly PeerId[],
-  { digest, renewed, to, port }: GivenCertificate,
+  { digest, renewed, to, alone, port }: GivenCertificate,
 ): Certificates {
   const differ = hosts.some((peer) => peer in certificates);
   if (to === null && differ && renewed.length === 0) {
@@ -32,9 +34,11 @@ export function withCertificate(
     );
   }
   const named = to ?? (differ ? [] : hosts);
-  const after = (earlier = digest): string => (renewed.includes(earlier) ? digest : earlier);
-  const shown = (peer: PeerId): string =>
-    named.includes(peer) ? digest : after(certificates[peer] ?? tls?.certificate);
+  const before = (peer: PeerId): string | undefined => certificates[peer] ?? tls?.certificate;
+  const kept = alone ? hosts.filter((peer) => !named.includes(peer)).map(before) : [];
+  const after = (earlier = digest): string =>
+    renewed.includes(earlier) && !kept.includes(earlier) ? digest : earlier;
+  const shown = (peer: PeerId): string => (named.includes(peer) ? digest : after(before(peer)));
   const certificate = hosts.every((peer) => shown(peer) === digest) ? digest : after(tls?.certificate);
   const own = hosts.filter((peer) => shown(peer) !== certificate).map((peer) => [peer, shown(peer)] as const);
   return {

@@ -149,13 +149,13 @@ export async function setCertificate(
     return gatewaysOn(daemon, targets, { targets: [], ...(port === null ? {} : { port }), ...pair }, signal);
   }
   const given = { certificate: pair.ssl_certificate, key: pair.ssl_private_key };
-  const { digest } = await keep(daemon, given, signal);
+  const kept = await keep(daemon, given, signal);
   const { certificates, ...spec } = current();
   return putSpec(cluster, "rgw", {
     ...spec,
     ...withCertificate({ ...spec, certificates }, hosts, {
-      digest,
-      renewed: [],
+      ...kept,
+      alone: true,
       to: [host.id],
       port: tls.port,
     }),

@@ -30,6 +30,16 @@ it("without a target it is everyone's; where gateways differ, it replaces only w
   expect(renewing).toThrow("--target NODE");
 });
 
+it("a renewal for one gateway reaches the ingress once no other gateway shows the old one", () => {
+  const given = { digest: "new", renewed: ["old"], to: [a], alone: true, port };
+  expect(withCertificate(common("old"), [a, b], given)).toEqual({
+    ...common("old"),
+    certificates: { [a]: "new" },
+  });
+  const before = { ...common("old"), certificates: { [b]: "own" } };
+  expect(withCertificate(before, [a, b], given)).toEqual({ ...before, ...common("new") });
+});
+
 function certificate(names: string): string {
   const request = "req -x509 -newkey ed25519 -nodes -keyout - -subj /CN=s3".split(" ");
   const extension = names === "" ? [] : ["-addext", `subjectAltName=${names}`];
