@@ -20,6 +20,11 @@ cp -r "$work/dist" dist
 installed=${npm_config_global_prefix:-}/lib/node_modules/microceph-mesh
 if [ -h "$installed" ] && [ "$(readlink -f "$installed")" = "$(pwd -P)" ]; then
   rm "$installed"
-  mkdir -p "$installed/node_modules"
-  cp -r "$work"/node_modules/node-linux-* "$installed/node_modules/"
+  cd "$work"
+  # npm may still be unpacking Node's headers there: only steps that succeed whoever comes first.
+  for file in node_modules/node-linux-*/bin/node node_modules/node-linux-*/package.json node_modules/node-linux-*/LICENSE; do
+    mkdir -p "$installed/${file%/*}"
+    cp "$file" "$installed/$file.new"
+    mv -f "$installed/$file.new" "$installed/$file"
+  done
 fi
