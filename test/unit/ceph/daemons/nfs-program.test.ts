@@ -50,9 +50,11 @@ describe("what an NFS gateway runs", () => {
     const folder = await mkdtemp(join(tmpdir(), "ganesha-"));
     clean.push(() => rm(folder, { recursive: true, force: true }));
     const program = join(folder, "ganesha.nfsd");
-    await copyFile("/bin/sleep", program);
-    const child = spawn(program, ["60"]);
-    await once(child, "spawn");
+    await copyFile("/bin/cat", program);
+    const child = spawn(program);
+    // "spawn" comes before the kernel has mapped the program; its answer comes after.
+    child.stdin.write("\n");
+    await once(child.stdout, "data");
     clean.push(async () => {
       const ended = once(child, "exit");
       child.kill();
