@@ -145,8 +145,9 @@ labSuite("Ceph's orchestrator", () => {
     await using browser = await browserOn(lab, "n3", folder);
     const page = await visit(browser, /https:\S+/.exec(await cluster.run("n1", "ui"))?.[0] ?? "");
     await page.getByRole("article", { name: "n2" }).getByRole("button", { name: "monitor" }).click();
-    expect(await page.getByRole("dialog").getByRole("list").innerText()).toContain(
-      "3 members need 3 monitors",
+    // Any of the three may have founded the cluster.
+    expect(await page.getByRole("dialog").getByRole("list").innerText()).toMatch(
+      /3 members need 3 monitors|has its first monitor/,
     );
   });
 });
