@@ -1,7 +1,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { isMicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
-import { parseMonStatus } from "../command/schemas.ts";
+import { type MonStatus, parseMonStatus } from "../command/schemas.ts";
 import { answersAt, greets, type Listens } from "./listens.ts";
 
 /** Seconds, until others have taken over. Both are build timers, too: a daemon that was killed takes them back. */
@@ -18,36 +18,50 @@ export interface ElectDeps {
   /** Whether a daemon answers there; default by trying. */
   readonly listens?: Listens;
   /** Milliseconds after which later elections take as long as usual. */
-  readonly electionMs?: number;
+  readonly takeOverMs?: number;
   readonly signal: AbortSignal;
 }
 
 /**
  * Have this node's monitor elect when another one's host is silent. By themselves monitors notice it after ten
  * seconds and elect for five; until then no map changes, and nothing takes over what else died there. Nothing is done
- * when the other monitor answers, or has left the quorum. True when an election was called.
+ * when the other monitor answers, or has left the quorum. True when there is a quorum without it in the end.
  */
 export async function electWithout(failed: string, deps: ElectDeps): Promise<boolean> {
-  const { ask, signal, listens = greets, electionMs = 10_000 } = deps;
-  const status = async () => parseMonStatus(await ask({ prefix: "mon_status" }));
-  const { monMap, quorum } = await status();
-  const other = monMap.monitors.find(({ name }) => name === failed);
-  if (other === undefined || !quorum.includes(failed)) return false;
+  const { ask, signal, listens = greets, takeOverMs = 10_000 } = deps;
+  const status = async (): Promise<MonStatus> => parseMonStatus(await ask({ prefix: "mon_status" }));
+  const before = await status();
+  const other = before.monMap.monitors.find(({ name }) => name === failed);
+  if (other === undefined || isWithout(before, failed)) return false;
+  // A peon with a shorter timer than its leader gives up on each election before the leader ends it.
+  const leads = nextLeader(before, failed) === before.name;
+  const shortened = leads ? Object.entries(timers) : [];
   try {
-    // Before anybody calls: the monitor that is to lead goes by its own timers.
-    for (const [name, value] of Object.entries(timers))
-      await ask({ prefix: "config set", var: name, val: [value] });
+    for (const [name, value] of shortened) await ask({ prefix: "config set", var: name, val: [value] });
     if (await answersAt(other.addresses[0]?.address ?? "", listens)) return false;
-    // Another monitor may have called it meanwhile.
-    if ((await status()).quorum.includes(failed)) {
+    const now = await status();
+    // An election that began before the timer was shortened is called again.
+    const isSlow = leads && before.state === "electing" && now.state === "electing";
+    if (now.quorum.includes(failed) || isSlow) {
       await ask({ prefix: "quorum enter" }).catch((error: unknown) => {
         // It says so in a sentence, not in JSON.
         if (!isMicrocephError(error, "CEPH_REFUSED")) throw error;
       });
     }
-    await pause(electionMs, undefined, { signal, ref: false }).catch(() => undefined);
-    return true;
+    await pause(takeOverMs, undefined, { signal, ref: false }).catch(() => undefined);
+    return isWithout(await status(), failed);
   } finally {
-    for (const name of Object.keys(timers)) await ask({ prefix: "config unset", var: name });
+    for (const [name] of shortened) await ask({ prefix: "config unset", var: name });
   }
+}
+
+function isWithout({ quorum }: MonStatus, failed: string): boolean {
+  return quorum.length > 0 && !quorum.includes(failed);
+}
+
+/** The lowest rank wins (Ceph: ElectionLogic.cc). During an election nobody is in the quorum, and all may stand. */
+function nextLeader({ monMap, quorum }: MonStatus, failed: string): string | undefined {
+  return monMap.monitors
+    .toSorted((one, other) => one.rank - other.rank)
+    .find(({ name }) => name !== failed && (quorum.length === 0 || quorum.includes(name)))?.name;
 }

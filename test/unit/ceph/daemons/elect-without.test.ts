@@ -14,20 +14,24 @@ let listening: boolean[];
 const timers = (verb: string): string[] =>
   ["mon_election_timeout", "paxos_propose_interval"].map((name) => `config ${verb} ${name}`);
 
-const elect = () =>
+const elect = (self = "n1", elected = [0, 1]) =>
   electWithout("n3", {
     ask: async ({ prefix, var: name = "" }) => {
       if (prefix !== "mon_status") asked.push(`${prefix} ${name}`.trim());
-      if (prefix === "quorum enter") throw new MicrocephError("CEPH_REFUSED", "answered with no JSON");
+      if (prefix === "quorum enter") {
+        quorum = elected;
+        throw new MicrocephError("CEPH_REFUSED", "answered with no JSON");
+      }
+      const state = quorum.length === 0 ? "electing" : "leader";
       const fsid = "00000000-0000-4000-8000-000000000000";
       const monmap = { epoch: 3, fsid, created: "", mons };
-      return { name: "n1", rank: 0, state: "leader", election_epoch: 4, quorum, monmap };
+      return { name: self, rank: 0, state, election_epoch: 4, quorum, monmap };
     },
     listens: async ({ host, port }) => {
       tried.push(`${host}:${port}`);
       return listening.shift() ?? false;
     },
-    electionMs: 0,
+    takeOverMs: 0,
     signal: new AbortController().signal,
   });
 
@@ -54,4 +58,22 @@ it("does nothing about one that the others have gone on without", async () => {
   quorum = [0, 1];
   expect(await elect()).toBe(false);
   expect([asked, tried]).toEqual([[], []]);
+});
+
+it("leaves a peon its timer, which must not fire before the leader's", async () => {
+  expect(await elect("n2")).toBe(true);
+  expect(asked).toEqual(["quorum enter"]);
+});
+
+it.each([
+  ["n1", [...timers("set"), "quorum enter", ...timers("unset")]],
+  ["n2", []],
+])("lets only the next leader hurry an election that another has called: %s", async (self, expected) => {
+  quorum = [];
+  await elect(self);
+  expect(asked).toEqual(expected);
+});
+
+it("reports no success without a quorum", async () => {
+  expect(await elect("n1", [])).toBe(false);
 });
