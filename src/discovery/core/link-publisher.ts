@@ -140,13 +140,15 @@ export class LinkPublisher {
   }
 
   #multicast(set: RecordSet, now: number): Message[] {
-    const current = new Map(set.all.map((record) => [identityOf(record), record]));
     for (const round of this.#rounds.filter(({ at }) => at <= now)) {
       for (const record of round.records) this.#queue.add(record, now, null);
     }
     this.#rounds = this.#rounds.filter(({ at }) => at > now);
+    const due = this.#queue.take(now);
+    if (due.length === 0) return [];
     // What was queued before a change of data may be out of date.
-    const answers = this.#queue.take(now).filter((record) => current.has(identityOf(record)));
+    const current = new Set(set.all.map(identityOf));
+    const answers = due.filter((record) => current.has(identityOf(record)));
     if (answers.length === 0) return [];
     const additionals = additionalsFor(set, answers).filter(
       (record) => !this.#queue.saidWithin(identityOf(record), now, repeatMs),

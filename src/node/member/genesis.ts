@@ -87,14 +87,14 @@ export function genesisPlanner(
     const own = runtime.journal.members().get(runtime.self);
     if (own === undefined) return [];
     const { membership } = runtime.deps;
-    const isNews = membership.lifecycle.state !== "member";
+    if (membership.lifecycle.state === "member") return [];
     membership.admitted({
       certificate: own.certificate,
       clusterName: cluster.name,
       contacts: contactsOf(runtime),
     });
     // Ceph's bootstrap and the others' admission wait for it, and may have been planned a moment before.
-    if (isNews) runtime.wake("admitted");
+    runtime.wake("admitted");
     return [];
   };
 }

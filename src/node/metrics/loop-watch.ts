@@ -2,7 +2,7 @@ import { monitorEventLoopDelay } from "node:perf_hooks";
 import { type LoopDelay, type LoopState, loopAtEase, nextLoopState } from "./loop-slow.ts";
 
 /** Milliseconds between the timer's turns, of which the histogram tells how late each was. */
-const resolutionMs = 100;
+const resolutionMs = 250;
 /** Milliseconds of a window. No event tells that time went by. */
 const windowMs = 10_000;
 

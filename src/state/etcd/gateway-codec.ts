@@ -220,5 +220,7 @@ export function decodeWatchLine(line: unknown): WatchLine {
 
 /** etcd's own words when the reply, or a line of a stream, is an error; else undefined. */
 export function decodeError(reply: unknown): string | undefined {
-  return errorReply.safeParse(reply).data;
+  // A schema that fails costs more than the rest of a call.
+  const mayBe = typeof reply === "object" && reply !== null && ("error" in reply || "code" in reply);
+  return mayBe ? errorReply.safeParse(reply).data : undefined;
 }
