@@ -1,14 +1,13 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "../ceph/command/commands.ts";
-import { tolerate } from "../ceph/command/words.ts";
 import { answersAt, greets, type Listens } from "../ceph/daemons/listens.ts";
 import { hostOf } from "../ceph/plan/moves.ts";
 import type { CountedDaemon } from "../ceph/plan/service-daemons.ts";
 import type { Handle } from "../ids/ids.ts";
-import type { Json } from "../ids/json.ts";
 import { nfsUser } from "../ids/nfs.ts";
 import type { Planner } from "./controller.ts";
 import { failOver } from "./fail-over.ts";
+import { evictManager, reconnectMs } from "./manager-mounts.ts";
 import { evict } from "./nfs-sessions.ts";
 import { placedDaemons } from "./placed-daemons.ts";
 import type { PlannedMember, PlannerDeps } from "./planner-deps.ts";
@@ -21,8 +20,6 @@ const pauseMs = 300_000;
 const markdownMs = 600_000;
 /** Of those five; the others are left to Ceph. */
 const mostMarkdowns = 3;
-/** A metadata server that takes over waits 45 s for each client (mds_reconnect_timeout), and needs some to get there. */
-const reconnectMs = 60_000;
 
 const addresses = z
   .object({ addrvec: z.array(z.object({ addr: z.string().max(64) })).max(8) })
@@ -39,24 +36,6 @@ const serversSchema = z.object({
   }),
 });
 const managerSchema = z.object({ active_name: name, active_addrs: addresses });
-
-/**
- * Ask the long-lived `ceph` and one of its own at once: the first may wait for an answer that only the dead host could
- * give, and the second takes its time to start.
- */
-async function soonest(ceph: CephCommands, words: readonly string[], call: CallOptions): Promise<Json> {
-  const slower = new AbortController();
-  const signal = AbortSignal.any([slower.signal, ...(call.signal ? [call.signal] : [])]);
-  const asked = [false, true].map((apart) => ceph.run(words, { ...call, signal, apart }));
-  try {
-    return await Promise.any(asked);
-  } catch {
-    // Both have failed: the one of its own says why.
-    return asked[1] as Promise<Json>;
-  } finally {
-    slower.abort();
-  }
-}
 
 export interface FailedHostsDeps
   extends Pick<PlannerDeps, "ceph" | "entries" | "members" | "isAway" | "later" | "explain" | "now"> {
@@ -89,7 +68,7 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
 
   /** OSDs that Ceph counts on still. Where one lives, the host does, and all of them are left to Ceph. */
   async function lostOsds(host: PlannedMember, ceph: CephCommands, call: CallOptions): Promise<number[]> {
-    const { osds } = osdPlaces.parse(await soonest(ceph, ["osd", "dump"], call));
+    const { osds } = osdPlaces.parse(await ceph.run(["osd", "dump"], call));
     const isOn = (address: string): boolean => host.addresses.includes(hostOf(address));
     const up = osds.filter((osd) => osd.up === 1 && isOn(osd.public_addrs));
     return (await isGone(up.map((osd) => osd.public_addrs))) ? up.map(({ osd }) => osd) : [];
@@ -115,20 +94,19 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
   async function tell(host: PlannedMember, ceph: CephCommands, call: CallOptions): Promise<void> {
     const { handle } = host;
     if (deps.now() < (next.get(handle) ?? 0)) return;
-    const apart = { ...call, apart: true };
     // Looked for meanwhile, and told after the OSDs, which all writes wait for.
-    const looking = lostServers(host, ceph, apart);
+    const looking = lostServers(host, ceph, call);
     looking.catch(() => undefined);
     const lately = (marked.get(handle) ?? []).filter((at) => deps.now() - at < markdownMs);
     const osds = lately.length < mostMarkdowns ? await lostOsds(host, ceph, call) : [];
     if (osds.length > 0) {
-      await soonest(ceph, ["osd", "down", ...osds.map(String)], call);
+      await ceph.run(["osd", "down", ...osds.map(String)], call);
       marked.set(handle, [...lately, deps.now()]);
     }
     const servers = await looking;
     // Ceph shuts out only those mounts that the manager had reported.
     if (servers.includes("mgr")) awaited.set(handle, deps.now() + reconnectMs);
-    for (const type of servers) await failOver(ceph, type, handle, apart);
+    for (const type of servers) await failOver(ceph, type, handle, call);
     const lost = [...osds.map((osd) => `osd.${osd}`), ...servers.map((type) => `${type}.${handle}`)];
     next.set(handle, deps.now() + pauseMs);
     if (lost.length === 0) return;
@@ -146,7 +124,7 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
       if (told.delete(host)) deps.explain("hosts", [...told.values()]);
     }
     if (away.length === 0 || ceph === null) return [];
-    const call = { deadlineMs: callMs, signal };
+    const call = { deadlineMs: callMs, signal, urgent: true };
     for (const host of away) await tell(host, ceph, call);
     const gateways = placedDaemons(deps.entries()).flatMap(({ nfs, handle }) =>
       nfs !== null && away.some((one) => one.handle === handle) ? [nfsUser(nfs)] : [],
@@ -154,15 +132,11 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
     const managers = [...awaited].filter(([, until]) => deps.now() < until).map(([host]) => host);
     if (gateways.length + managers.length === 0) return [];
     // Who had locked something there claims it from the gateway's next run.
-    const { waiting, unserved } = await ceph.mdsStat(call);
+    const { waiting, unserved } = await ceph.mdsStat({ ...call, urgent: managers.length > 0 });
     for (const server of waiting) {
       for (const user of gateways) await evict(ceph, server, user, () => true);
-      for (const host of managers) {
-        // Sessions do not tell mgr.NAME from client.NAME.
-        const namesake = await ceph.run(["auth", "get", `client.${host}`], call).catch(tolerate("ENOENT"));
-        if (namesake === undefined) await evict(ceph, server, host, () => true);
-      }
     }
+    for (const handle of managers) await evictManager(ceph, waiting, { handle }, call);
     if (unserved.length > 0) deps.later(lookMs);
     return [];
   };

@@ -9,7 +9,7 @@ const sessionsSchema = z.array(
     id: z.int(),
     /** `client.4305 v1:192.0.2.1:0/3398239` */
     inst: z.string().default(""),
-    client_metadata: z.object({ entity_id: z.string().optional() }).optional(),
+    client_metadata: z.object({ entity_id: z.string().optional(), pid: z.string().optional() }).optional(),
   }),
 );
 
@@ -82,12 +82,12 @@ export async function evict(
   ceph: CephCommands,
   name: string,
   user: string,
-  isMeant: (inst: string) => boolean,
+  isMeant: (inst: string, pid?: string) => boolean,
 ): Promise<void> {
   const server = ["tell", `mds.${name}`, "client"];
   const sessions = sessionsSchema.parse(await ceph.run([...server, "ls"], call));
   for (const { id, inst, client_metadata } of sessions) {
-    if (client_metadata?.entity_id === user && isMeant(inst))
+    if (client_metadata?.entity_id === user && isMeant(inst, client_metadata.pid))
       await ceph.run([...server, "evict", `id=${id}`], call);
   }
 }

@@ -8,6 +8,7 @@ import type { CephPaths } from "../config/ceph-paths.ts";
 import type { CephAhead } from "./ceph-ahead.ts";
 import { CephChild, mostBytes } from "./ceph-child.ts";
 import type { CallOptions } from "./commands.ts";
+import { UrgentChild } from "./urgent-child.ts";
 import { checkWords, needsOwnProcess, parseOutput, refusalIn, refusedError } from "./words.ts";
 
 export interface CephClientOptions {
@@ -34,36 +35,43 @@ export class CephRunner {
   readonly #arguments: readonly string[];
   readonly #run: typeof runProgram;
   readonly #child: CephChild;
+  readonly #urgent: UrgentChild;
 
   constructor(options: CephClientOptions, deps: CephClientDeps) {
     this.#paths = options.paths;
     this.#run = deps.run;
     this.#arguments = cephArguments(options);
     const { log, ahead } = deps;
-    this.#child = new CephChild(
-      { argv: childArgv(this.#arguments), ...(ahead === undefined ? {} : { ahead }) },
-      { log },
-    );
+    const argv = childArgv(this.#arguments);
+    this.#child = new CephChild({ argv, ...(ahead === undefined ? {} : { ahead }) }, { log });
+    this.#urgent = new UrgentChild({ usual: this.#child, spare: new CephChild({ argv }, { log }) });
   }
 
   async stop(): Promise<void> {
-    await this.#child.stop();
+    await Promise.all([this.#child.stop(), this.#urgent.stop()]);
   }
 
   reconnect(): void {
     this.#child.reconnect();
+    this.#urgent.reconnect();
   }
 
   /** A command that always answers in JSON. */
   read(words: readonly string[], options: CallOptions = {}): Promise<Json> {
-    if (options.apart === true) return this.once(words, options);
     const deadlineMs = options.deadlineMs ?? defaultDeadlineMs;
-    return this.#child.run(words, { ...options, deadlineMs, answers: true });
+    return this.#childFor(options).run(words, { ...options, deadlineMs, answers: true });
   }
 
   run(words: readonly string[], options: CallOptions = {}): Promise<Json> {
-    if (options.apart === true || needsOwnProcess(words)) return this.once(words, options);
-    return this.#child.run(words, { ...options, deadlineMs: options.deadlineMs ?? defaultDeadlineMs });
+    if (needsOwnProcess(words)) return this.once(words, options);
+    return this.#childFor(options).run(words, {
+      ...options,
+      deadlineMs: options.deadlineMs ?? defaultDeadlineMs,
+    });
+  }
+
+  #childFor({ urgent = false }: CallOptions): Pick<CephChild, "run"> {
+    return urgent ? this.#urgent : this.#child;
   }
 
   /** What a command writes into a file. */

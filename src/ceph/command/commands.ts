@@ -6,8 +6,8 @@ export interface CallOptions {
   /** Milliseconds; default 10 s. */
   readonly deadlineMs?: number;
   readonly signal?: AbortSignal;
-  /** In a process of its own, so that no question waits before it that only a dead host could answer. */
-  readonly apart?: boolean;
+  /** For commands to the monitors: no question waits before it that only a dead host could answer. */
+  readonly urgent?: boolean;
 }
 
 export interface MonitorAddress {

@@ -1,7 +1,8 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { isMicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
-import { type MonStatus, parseMonStatus } from "../command/schemas.ts";
+import type { MonStatus } from "../command/commands.ts";
+import { parseMonStatus } from "../command/schemas.ts";
 import { answersAt, greets, type Listens } from "./listens.ts";
 
 /** Seconds, until others have taken over. Both are build timers, too: a daemon that was killed takes them back. */

@@ -29,10 +29,9 @@ const ceph = {
     commands.push("mds stat");
     return { active: ["n1"], standby: ["n2"], waiting, unserved: waiting.map(() => "home") };
   },
-  run: async (words: readonly string[], { apart = false }: CallOptions = {}) => {
+  run: async (words: readonly string[], { urgent = false }: CallOptions = {}) => {
     const [what, verb] = words;
-    // What both are asked the slower one does not answer.
-    if (what === "osd" && apart !== isBlocked) return new Promise(() => undefined);
+    if (isBlocked && !urgent) return new Promise(() => undefined);
     if (what === "osd" && verb === "dump") {
       const osds = [0, 1, 2, 3, 4, 5].map((osd) => ({
         ...{ osd, up: up.has(osd) ? 1 : 0 },

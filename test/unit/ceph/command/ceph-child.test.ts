@@ -1,9 +1,10 @@
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { CephChild } from "../../../../src/ceph/command/ceph-child.ts";
+import { UrgentChild } from "../../../../src/ceph/command/urgent-child.ts";
 
 /** Behaves as `ceph -f json` on a pipe does, with a few commands of its own. */
 const fake = `
@@ -245,4 +246,40 @@ describe("the long-lived ceph child", () => {
       await other.stop();
     },
   );
+});
+
+describe("urgent commands", () => {
+  let urgent: UrgentChild;
+  let spareFolder: string;
+
+  beforeEach(async () => {
+    spareFolder = join(folder, "spare");
+    await mkdir(spareFolder);
+    const argv = ["sh", "-c", fake, "ceph", spareFolder] as const;
+    urgent = new UrgentChild({
+      usual: child,
+      spare: new CephChild({ argv }, { log: pino({ level: "silent" }) }),
+    });
+    return () => urgent.stop();
+  });
+
+  it("pass a question that hangs, all by one spare child", async () => {
+    child.run(["hang"], options).catch(() => undefined);
+    for (const word of ["a", "b"]) expect(await urgent.run(["say", word], options)).toBe(word);
+    expect(await readFile(join(spareFolder, "starts"), "utf8")).toBe("start\n");
+  });
+
+  it("go by the usual child while the spare one starts, and are not run twice", async () => {
+    await writeFile(join(spareFolder, "slow"), "");
+    expect(await urgent.run(["say", "a"], options)).toBe("a");
+    child.run(["hang"], options).catch(() => undefined);
+    await rm(join(spareFolder, "slow"));
+    await urgent.run(["say", "b"], options);
+    expect((await readFile(join(spareFolder, "lines"), "utf8")).match(/say ./g)).toEqual(["say b"]);
+  });
+
+  it("say why when neither reaches a monitor", async () => {
+    for (const one of [folder, spareFolder]) await writeFile(join(one, "unreachable"), "");
+    await expect(urgent.run(["say", "a"], options)).rejects.toMatchObject({ code: "CEPH_UNREACHABLE" });
+  });
 });
