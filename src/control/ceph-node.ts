@@ -19,6 +19,7 @@ import { readFileIfPresent } from "../files/atomic-file.ts";
 import type { Handle, OsdId } from "../ids/ids.ts";
 import type { Json } from "../ids/json.ts";
 import type { DecisionNumber } from "../state/journal/types.ts";
+import { hurryAfterBoot } from "./after-boot.ts";
 import type { CephNodeDeps } from "./ceph-node-deps.ts";
 import { type CephAccess, cephAccess, plainMonitors } from "./decisions.ts";
 import { NodeGateway } from "./gateway.ts";
@@ -296,6 +297,8 @@ export class CephNode {
     const { handle, deps } = this;
     // A node that was restored from a backup has been told of Ceph, and has no ceph.conf yet.
     if ((await readFileIfPresent(deps.paths.cephConf)) === undefined) await this.configure(this.#access);
+    const before = await deps.runner.list().catch(() => []);
+    void hurryAfterBoot(this, before, { ceph: () => this.commands, signal: this.#stopped.signal });
     const starts: Promise<void>[] = [];
     const start = (what: string, doing: Promise<void>): void => {
       starts.push(

@@ -69,6 +69,23 @@ export function useBuildTimersOnceUp(
   return onceUp(`${type}.${id} listening`, () => useBuildTimers(paths, type, id), options);
 }
 
+/**
+ * After a boot OSDs and metadata servers need ten maps until they serve, and a monitor that starts a moment late costs
+ * the others a whole election. Only rank 0 hurries that: a peon's timer must not fire before its leader's.
+ */
+export function useBootTimers(paths: AdminSockets, id: string, options: WaitOptions): Promise<void> {
+  const socket = paths.adminSocket("mon", id);
+  const told = async (): Promise<boolean> => {
+    const status = await askAdminSocket(socket, { prefix: "mon_status" }).catch(() => null);
+    const rank = ranked.safeParse(status).data?.rank;
+    if (rank === undefined) return false;
+    return set(socket, { paxos_propose_interval: "0.1", ...(rank === 0 && { mon_election_timeout: "1" }) });
+  };
+  return onceUp(`mon.${id} listening`, told, options);
+}
+
+const ranked = z.object({ rank: z.int().min(0) });
+
 async function onceUp(what: string, told: () => Promise<boolean>, options: WaitOptions): Promise<void> {
   try {
     await waitUntil(what, async () => (await told()) || undefined, options);

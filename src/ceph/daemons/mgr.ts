@@ -45,7 +45,8 @@ export async function endMgrStart(deps: DaemonDeps, handle: Handle): Promise<voi
   if (pid !== null) await goAsUsual(pid);
 }
 
-async function mgrPid({ runner }: DaemonDeps, handle: Handle): Promise<number | null> {
+/** Null while it does not run. */
+export async function mgrPid({ runner }: DaemonDeps, handle: Handle): Promise<number | null> {
   return (await runner.status(unitName("mgr", handle)))?.pid ?? null;
 }
 

@@ -1,0 +1,25 @@
+import { useBootTimers } from "../ceph/daemons/build-pace.ts";
+import { unitName } from "../ceph/daemons/deps.ts";
+import { mgrPid } from "../ceph/daemons/mgr.ts";
+import type { UnitStatus } from "../ceph/runner/runner.ts";
+import { messageOf } from "../errors/microceph-error.ts";
+import type { Handle } from "../ids/ids.ts";
+import type { CephNodeDeps } from "./ceph-node-deps.ts";
+import { evictFormerManager, type FormerMountsDeps } from "./manager-mounts.ts";
+
+/** Milliseconds in which a monitor listens; well within those after which its timers are put back. */
+const listensMs = 15_000;
+
+/** Spare clients the waits that follow an outage. `before`: the units as the daemon found them. Never rejects. */
+export async function hurryAfterBoot(
+  { handle, deps }: { readonly handle: Handle; readonly deps: CephNodeDeps },
+  before: readonly UnitStatus[],
+  { ceph, signal }: Pick<FormerMountsDeps, "ceph" | "signal">,
+): Promise<void> {
+  const hadDied = (type: "mon" | "mgr"): boolean =>
+    before.some(({ unit, pid }) => unit === unitName(type, handle) && pid === null);
+  await Promise.all([
+    hadDied("mon") && useBootTimers(deps.paths, handle, { deadlineMs: listensMs, signal }),
+    hadDied("mgr") && evictFormerManager(handle, { ceph, pid: () => mgrPid(deps, handle), signal }),
+  ]).catch((error) => deps.log.debug({ error: messageOf(error) }, "Ceph starts at its own pace"));
+}
