@@ -1,11 +1,14 @@
+import { setTimeout as pause } from "node:timers/promises";
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { isUnanswered } from "../../ceph/command/words.ts";
 import { crushSettings, requestToGiveWay } from "../../ceph/plan/crush-spec.ts";
 import { domainOfRule, placesToStay } from "../../ceph/plan/failure-domain.ts";
 import { isCephsOwn, readCrush } from "../../control/crush-facts.ts";
-import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+
+const lookMs = 1_000;
 
 /** MicroCeph's options, for what would leave fewer hosts or racks with OSDs than there are copies. */
 export const spareConsent = {
@@ -35,24 +38,52 @@ export async function checkSpare(
   call: CallOptions,
 ): Promise<"drain" | "fewer-copies"> {
   const { mode, giveWayTo } = await planSpare(cluster, ceph, leavers, consent, call);
-  if (giveWayTo !== null) {
-    cluster.document.setSetting(crushSettings.spec, JSON.stringify(requestToGiveWay(giveWayTo)));
-  }
+  if (giveWayTo !== null) giveWay(cluster, giveWayTo);
   return mode;
+}
+
+function giveWay(cluster: MemberContext, uuids: readonly string[]): void {
+  cluster.document.setSetting(crushSettings.spec, JSON.stringify(requestToGiveWay(uuids)));
 }
 
 /**
  * As `checkSpare` for OSDs that are lost, whose removal nothing refuses: `drain` only where the failure domain gives
- * way, which it does for as long as they are being removed.
+ * way, which it does for as long as they are being removed. `warning`: why it cannot.
  */
-export async function giveWayToLost(...asked: Parameters<typeof checkSpare>): ReturnType<typeof checkSpare> {
+export async function giveWayToLost(
+  cluster: MemberContext,
+  ceph: CephCommands,
+  leavers: Leavers,
+  consent: SpareConsent,
+  call: CallOptions,
+): Promise<{ readonly mode: "drain" | "fewer-copies"; readonly warning?: string }> {
   try {
-    return (await planSpare(...asked)).giveWayTo === null ? "fewer-copies" : await checkSpare(...asked);
+    await untilSized(ceph, leavers.osds, call);
+    const { giveWayTo } = await planSpare(cluster, ceph, leavers, consent, call);
+    if (giveWayTo === null) return { mode: "fewer-copies" };
+    giveWay(cluster, giveWayTo);
+    return { mode: "drain" };
   } catch (error) {
     const isRefused =
       isMicrocephError(error, "OSD_NEEDED") || isMicrocephError(error, "DOWNGRADE_UNCONFIRMED");
-    if (isRefused || isUnanswered(error)) return "fewer-copies";
-    throw error;
+    if (!isRefused && !isUnanswered(error)) throw error;
+    const warning = `the failure domain is unchanged, and data may have fewer copies (\`microceph cluster failure-domain set\` changes it): ${messageOf(error)}`;
+    return { mode: "fewer-copies", warning };
+  }
+}
+
+/** A manager that takes over from a dead host knows no sizes until the OSDs report. Throws DEADLINE_EXCEEDED. */
+async function untilSized(ceph: CephCommands, lost: readonly number[], call: CallOptions): Promise<void> {
+  const end = performance.now() + (call.deadlineMs ?? 0);
+  for (;;) {
+    const state = await readCrush(ceph, call);
+    if (state === "no OSDs") return;
+    if (state !== "no manager" && state.osds.every(({ id, sizeKiB }) => sizeKiB > 0 || lost.includes(id)))
+      return;
+    if (performance.now() >= end) {
+      throw new MicrocephError("DEADLINE_EXCEEDED", "no manager says how full the other disks are");
+    }
+    await pause(lookMs, undefined, { signal: call.signal });
   }
 }
 
@@ -92,14 +123,16 @@ export async function planSpare(
     const { sizeKiB, usedKiB } = usage(id);
     return sum + Math.max(0, sizeKiB * dump.nearfullRatio - usedKiB);
   }, 0);
-  const held = osds.reduce((sum, osd) => sum + usage(osd).usedKiB, 0);
-  if (held > room) {
+  const usedBy = (ids: readonly number[]): number => ids.reduce((sum, id) => sum + usage(id).usedKiB, 0);
+  const checkRoom = (held: number): void => {
+    if (held <= room) return;
     throw new MicrocephError(
       "OSD_NEEDED",
       `${name} is needed: it holds ${mib(held)} and the others have room for ${mib(room)} before they are nearly full`,
       { data: { osds: [...osds] } },
     );
-  }
+  };
+  checkRoom(usedBy(osds));
   const state = await readCrush(ceph, call);
   const level = typeof state === "string" ? null : domainOfRule(state.defaultRule ?? "");
   if (level !== "host" && level !== "rack") return { mode: "drain", giveWayTo: null };
@@ -116,6 +149,11 @@ export async function planSpare(
       `without ${name} only ${places.size} ${level}s have OSDs, and copies are spread over ${level}s (--prohibit-crush-scaledown keeps the rule, with fewer copies)${instead}`,
       { data: { osds: [...osds], level } },
     );
+  }
+  if (osds.some((osd) => usage(osd).sizeKiB === 0)) {
+    // Ceph may show a dead OSD as empty. Each host that is left has one copy, which gives the size of the missing ones.
+    const oneCopy = usedBy(left.map(({ id }) => id)) / places.size;
+    checkRoom(oneCopy * (placesToStay([copies]) - places.size));
   }
   const uuids = dump.osds.filter(({ id }) => osds.includes(id)).map(({ uuid }) => uuid);
   return { mode: "drain", giveWayTo: uuids };

@@ -95,6 +95,7 @@ const removalReply = z.object({
   name,
   id: nodeReference,
   left: z.array(text).optional().describe("keys that were to be replaced and could not be, and why"),
+  warning: z.string().optional().describe("why a confirmed downgrade of the failure domain was not made"),
 });
 export type RemovalReply = Shape<typeof removalReply>;
 

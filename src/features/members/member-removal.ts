@@ -18,7 +18,7 @@ import { resolveNode } from "../../node/resolve-node.ts";
 import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
 import { osdUuid } from "../../state/document/entry-schemas.ts";
 import { checkSpare, giveWayToLost, planSpare, spareConsent } from "../disks/removal-check.ts";
-import { specOf } from "../services/placed-report.ts";
+import { hostsOf, specOf } from "../services/placed-report.ts";
 import type { RemovalPlan, RemovalReply } from "./contract.ts";
 import { revoke, revokeSetting } from "./revocation.ts";
 
@@ -38,6 +38,7 @@ const memorySchema = z.object({
   leaving: z.enum(["moving", "dead"]),
   /** How its OSDs are to go. */
   osds: z.enum(["drain", "fewer-copies"]).default("drain"),
+  warning: z.string().default(""),
   wished: z.boolean(),
   revoke: z.boolean().default(false),
   handle: z.string().default(""),
@@ -114,7 +115,7 @@ function outline(cluster: MemberContext, request: RemovalRequest): RemovalPlan {
     ...["mgr", "mds"]
       .filter((type) => services.includes(type))
       .map((type) => `its ${type} is replaced by another host's`),
-    ...gatewaysLost(cluster, id),
+    ...gatewaySteps(cluster, id),
     "its keys and its place in the CRUSH map go, and it is handed its tombstone: this identity never comes back",
     ...(request.revoke
       ? [
@@ -131,12 +132,16 @@ function outline(cluster: MemberContext, request: RemovalRequest): RemovalPlan {
 
 const gateways = { rgw: "S3 gateway", nfs: "NFS gateway", ingress: "host of the common address" } as const;
 
-/** Services that nobody else was asked for: they end with it. */
-function gatewaysLost(cluster: MemberContext, peer: PeerId): string[] {
+/** What becomes of its gateways. `ceph orch host rm` matches "the last ". */
+function gatewaySteps(cluster: MemberContext, peer: PeerId): string[] {
   return (["rgw", "nfs", "ingress"] as const).flatMap((service) => {
     const spec = specOf(cluster, service);
-    const isLast = spec?.count === 0 && spec.targets.length === 1 && spec.targets[0] === peer;
-    if (!isLast) return [];
+    if (spec === null || !hostsOf(cluster, service).includes(peer)) return [];
+    const named = spec.targets.filter((one) => one !== peer).length;
+    const own = service === "ingress" ? service : gateways[service];
+    if (spec.count > named) return `its ${own} moves to another member, if one can take it`;
+    if (named > 0) return `its ${own} goes with it and is not replaced`;
+    if (!spec.targets.includes(peer)) return [];
     return `the last ${gateways[service]} goes with it: \`microceph enable ${service} --target\` names another member first`;
   });
 }
@@ -157,19 +162,21 @@ export const removeMemberJob = defineJob({
       const { id, name, handle } = memberNamed(cluster, asked.node, asked.dead || asked.force);
       // Of one that is dead the copies are lost already: what is asked of the others is only that they serve all.
       let mode: "drain" | "fewer-copies" = dead ? "fewer-copies" : "drain";
+      let warning: string | undefined;
       if (osds.length > 0 && (!dead || asked.confirmDowngrade)) {
         tools.report(1, "checking that the others can do without its disks");
         const call = { deadlineMs: callMs, signal: tools.signal };
-        const check = dead ? giveWayToLost : checkSpare;
-        mode = await check(cluster, commandsOf(cluster), { osds, name, how: lowerHint }, asked, call);
+        const [ceph, leavers] = [commandsOf(cluster), { osds, name, how: lowerHint }];
+        if (dead) ({ mode, warning } = await giveWayToLost(cluster, ceph, leavers, asked, call));
+        else mode = await checkSpare(cluster, ceph, leavers, asked, call);
       }
       target = {
         ...{ peer: id, name, leaving: dead ? "dead" : "moving", osds: mode, wished: false },
-        ...{ revoke: asked.revoke, handle },
+        ...{ revoke: asked.revoke, handle, warning: warning ?? "" },
       };
       tools.remember({ ...target });
     }
-    const { peer, name, leaving } = target;
+    const { peer, name, leaving, warning } = target;
     // Who is shown out for cause must not take it back; who leaves by its own operator's word may.
     let isBinding = !target.revoke || peer === runtimeOf(daemon).self;
     if (!target.wished) {
@@ -211,7 +218,7 @@ export const removeMemberJob = defineJob({
       target.revoke && daemon.membership.lifecycle.state !== "removed"
         ? await revoke(peer, target.handle, tools)
         : [];
-    return { name, id: peer, ...(target.revoke ? { left } : {}) };
+    return { name, id: peer, ...(target.revoke ? { left } : {}), ...(warning && { warning }) };
   },
 });
 

@@ -79,8 +79,13 @@ function otherKeysText({ name }: RemovalPlan): string {
   return `${name} could read the keys of all other daemons, and those still open Ceph. Next: microceph cluster rotate-keys\n`;
 }
 
-function replyText({ name, left = [] }: RemovalReply): string {
-  return [`Removed ${name} from the cluster.`, ...left.map((text) => `Not replaced: ${text}`), ""].join("\n");
+function replyText({ name, left = [], warning }: RemovalReply): string {
+  return [
+    `Removed ${name} from the cluster.`,
+    ...left.map((text) => `Not replaced: ${text}`),
+    ...(warning ? [`Warning: ${warning}`] : []),
+    "",
+  ].join("\n");
 }
 
 function planText({ name, dead, steps, left }: RemovalPlan): string {

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import type { CephCommands } from "../../../../src/ceph/command/commands.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
+import { giveWayToLost } from "../../../../src/features/disks/removal-check.ts";
 import { planRemoval, removeMemberJob } from "../../../../src/features/members/member-removal.ts";
 import type { Daemon } from "../../../../src/node/daemon.ts";
 import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
@@ -129,6 +130,58 @@ describe("the plan of a removal", () => {
     const { steps, refused } = await plan();
     expect([steps[0], refused]).toEqual([expect.stringContaining("once Ceph answers"), undefined]);
   });
+});
+
+describe("a confirmed downgrade for a dead member, whose OSD Ceph shows as empty", () => {
+  const osdDf = async () => (await ceph.osdDf()).filter(({ id }) => id !== 2);
+  const giveWay = (change: object = {}) =>
+    giveWayToLost(
+      daemon.cluster as ClusterRuntime,
+      { ...ceph, osdDf, ...change },
+      { osds: [2], name: "n3", how: "" },
+      { confirmDowngrade: true, prohibitScaledown: false },
+      { deadlineMs: 0 },
+    );
+  const skipped = (why: string) => ({ mode: "fewer-copies", warning: expect.stringContaining(why) });
+  beforeEach(() => {
+    [hosts, sizes] = [[...peers, "n1"], [3]];
+  });
+
+  it("is made where the third copy fits", async () => {
+    // Two copies take 15 GiB of 25.5.
+    usedKiB = 5 * gib;
+    expect(await giveWay()).toEqual({ mode: "drain" });
+    expect(settings["crush.failure-domain"]).toContain("uuid-2");
+  });
+
+  it.each<[string, () => void]>([
+    ["holds 9216 MiB and the others have room for 7680 MiB", () => (usedKiB = 6 * gib)],
+    ["need at least 3 OSDs", () => (hosts = peers)],
+    ["no monitor answers", () => (answers = false)],
+  ])("is skipped with a warning: %s", async (why, arrange) => {
+    arrange();
+    expect([await giveWay(), settings]).toEqual([skipped(why), {}]);
+  });
+
+  it("is not made while the room is unknown", async () => {
+    expect(await giveWay({ osdDf: async () => [] })).toEqual(skipped("how full"));
+    expect(await giveWay({ mgrStat: async () => ({ available: false }) })).toEqual(skipped("how full"));
+  });
+});
+
+it.each([
+  [1, 0, "the last S3 gateway goes with it"],
+  [2, 0, "its S3 gateway goes with it and is not replaced"],
+  [1, 2, "its S3 gateway moves to another member"],
+])("with %i gateways by name and a count of %i, the plan says: %s", async (named, count, step) => {
+  const ids = ["a", "b", "c"].map((letter) => `12D3KooW${letter.repeat(44)}`);
+  const { journal, document } = daemon.cluster as ClusterRuntime;
+  const view = { ...document.view(), services: { rgw: { port: 80, targets: ids.slice(-named), count } } };
+  const members = new Map(ids.map((id, at) => [id, { handle: peers[at], name: peers[at] }]));
+  Object.assign(document, { view: () => view });
+  Object.assign(journal, { members: () => members });
+  expect((await plan({ force: true })).steps.join()).toContain(step);
+  expect((await plan({ force: true, node: "n1" })).steps.join()).not.toContain("gateway");
 });
 
 it("a removal whose member dies meanwhile says so, and what helps", async () => {
