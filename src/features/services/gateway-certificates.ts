@@ -10,35 +10,50 @@ export interface GivenCertificate {
   readonly digest: string;
   /** Digests of those that it replaces wherever they are shown. */
   readonly renewed: readonly string[];
-  /** The gateways that get it in any case; null when nobody named any. */
-  readonly to: readonly PeerId[] | null;
-  /** Other gateways keep theirs, also one that it renews. */
-  readonly alone?: boolean;
+  /** The gateways that get it in any case. */
+  readonly to: readonly PeerId[];
   readonly port: number;
 }
 
 /**
- * Who shows what afterwards. One that all `hosts` show is the common one, also when it reached them host by host. Throws
- * USAGE when it is unclear whose it is.
+ * Who gets a certificate in any case. As in MicroCeph, new gateways may bring their own; otherwise it is everyone's, unless
+ * gateways differ. Throws USAGE when it is unclear whose it is.
  */
+export function recipients(
+  { certificates = {} }: Certificates,
+  running: readonly PeerId[],
+  named: readonly PeerId[],
+  renewed: readonly string[],
+): readonly PeerId[] {
+  if (named.length > 0 && named.every((peer) => !running.includes(peer))) return named;
+  if (!running.some((peer) => peer in certificates)) return [...new Set([...running, ...named])];
+  if (named.length > 0 || renewed.length > 0) return named;
+  throw new MicrocephError(
+    "USAGE",
+    "the gateways have different certificates, and this one renews none: microceph certificate set rgw --target NODE",
+  );
+}
+
+/** Those of the digests that none of these gateways shows. */
+export function notShownBy(
+  { tls, certificates = {} }: Certificates,
+  hosts: readonly PeerId[],
+  digests: readonly string[],
+): string[] {
+  return digests.filter((digest) =>
+    hosts.every((peer) => (certificates[peer] ?? tls?.certificate) !== digest),
+  );
+}
+
+/** Who shows what afterwards. One that all `hosts` show is the common one, also when it reached them host by host. */
 export function withCertificate(
   { tls, certificates = {} }: Certificates,
   hosts: readonly PeerId[],
-  { digest, renewed, to, alone, port }: GivenCertificate,
+  { digest, renewed, to, port }: GivenCertificate,
 ): Certificates {
-  const differ = hosts.some((peer) => peer in certificates);
-  if (to === null && differ && renewed.length === 0) {
-    throw new MicrocephError(
-      "USAGE",
-      "the gateways have different certificates, and this one renews none: microceph certificate set rgw --target NODE",
-    );
-  }
-  const named = to ?? (differ ? [] : hosts);
-  const before = (peer: PeerId): string | undefined => certificates[peer] ?? tls?.certificate;
-  const kept = alone ? hosts.filter((peer) => !named.includes(peer)).map(before) : [];
-  const after = (earlier = digest): string =>
-    renewed.includes(earlier) && !kept.includes(earlier) ? digest : earlier;
-  const shown = (peer: PeerId): string => (named.includes(peer) ? digest : after(before(peer)));
+  const after = (earlier = digest): string => (renewed.includes(earlier) ? digest : earlier);
+  const shown = (peer: PeerId): string =>
+    to.includes(peer) ? digest : after(certificates[peer] ?? tls?.certificate);
   const certificate = hosts.every((peer) => shown(peer) === digest) ? digest : after(tls?.certificate);
   const own = hosts.filter((peer) => shown(peer) !== certificate).map((peer) => [peer, shown(peer)] as const);
   return {
@@ -53,5 +68,8 @@ export function renews(next: string, earlier: string): boolean {
     const { subjectAltName, subject = "" } = new X509Certificate(pem);
     return (subjectAltName ?? `DNS:${/^CN=(.*)$/m.exec(subject)?.[1]}`).toLowerCase().split(", ");
   };
-  return names(earlier).every((name) => names(next).includes(name));
+  // A wildcard stands for one label (RFC 9525, 6.3), and clients accept none right below a top-level domain.
+  const wildcard = (name: string): string => name.replace(/^dns:[^.]+(?=\.[^.]+\.)/, "dns:*");
+  const offered = names(next);
+  return names(earlier).every((name) => offered.includes(name) || offered.includes(wildcard(name)));
 }

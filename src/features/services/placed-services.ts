@@ -26,7 +26,13 @@ import type {
   enableIngressRequest,
   enableMirrorRequest,
 } from "./contract.ts";
-import { type GivenCertificate, renews, withCertificate } from "./gateway-certificates.ts";
+import {
+  type GivenCertificate,
+  notShownBy,
+  recipients,
+  renews,
+  withCertificate,
+} from "./gateway-certificates.ts";
 import {
   defaultNfsPort,
   defaultPort,
@@ -86,8 +92,8 @@ async function gatewaysOn(
   const added = targets.filter((peer) => !running.includes(peer));
   const hosts = [...running, ...added];
   const certificate = given ?? (before.tls && { digest: before.tls.certificate, renewed: [] });
-  // As in MicroCeph, a new gateway may bring a certificate of its own.
-  const to = !given || added.length >= Math.max(1, asked.targets.length) ? added : null;
+  const named = asked.targets.map((node) => resolveNode(node, namedMembers(cluster)).id);
+  const to = given ? recipients(before, running, [...named, ...added], given.renewed) : added;
   return putSpec(cluster, "rgw", {
     port,
     targets: [...targets],
@@ -150,15 +156,14 @@ export async function setCertificate(
   }
   const given = { certificate: pair.ssl_certificate, key: pair.ssl_private_key };
   const kept = await keep(daemon, given, signal);
-  const { certificates, ...spec } = current();
+  const before = current();
+  const { certificates: _, ...spec } = before;
+  // Other gateways keep theirs, also one that it renews.
+  const others = hosts.filter((peer) => peer !== host.id);
+  const renewed = notShownBy(before, others, kept.renewed);
   return putSpec(cluster, "rgw", {
     ...spec,
-    ...withCertificate({ ...spec, certificates }, hosts, {
-      ...kept,
-      alone: true,
-      to: [host.id],
-      port: tls.port,
-    }),
+    ...withCertificate(before, hosts, { ...kept, renewed, to: [host.id], port: tls.port }),
   });
 }
 

@@ -1,6 +1,11 @@
 import { execFileSync } from "node:child_process";
 import { expect, it } from "vitest";
-import { renews, withCertificate } from "../../../../src/features/services/gateway-certificates.ts";
+import {
+  notShownBy,
+  recipients,
+  renews,
+  withCertificate,
+} from "../../../../src/features/services/gateway-certificates.ts";
 import { peerId } from "../../../../src/ids/ids.ts";
 
 const [a, b] = [peerId(`12D3KooW${"a".repeat(44)}`), peerId(`12D3KooW${"b".repeat(44)}`)];
@@ -20,10 +25,11 @@ it("a host without a gateway keeps no certificate", () => {
 });
 
 it("without a target it is everyone's; where gateways differ, it replaces only what it renews", () => {
-  const given = { digest: "new", to: null, port, renewed: [] };
+  const given = { digest: "new", to: recipients(common("old"), [a, b], [], []), port, renewed: [] };
   expect(withCertificate(common("old"), [a, b], given)).toEqual(common("new"));
   const before = { ...common("old"), certificates: { [b]: "own" } };
-  const renewing = (...renewed: string[]) => withCertificate(before, [a, b], { ...given, renewed });
+  const renewing = (...renewed: string[]) =>
+    withCertificate(before, [a, b], { ...given, renewed, to: recipients(before, [a, b], [], renewed) });
   expect(renewing("old")).toEqual({ ...before, ...common("new") });
   expect(renewing("own")).toEqual({ ...before, certificates: { [b]: "new" } });
   expect(renewing("old", "own")).toEqual(common("new"));
@@ -31,13 +37,26 @@ it("without a target it is everyone's; where gateways differ, it replaces only w
 });
 
 it("a renewal for one gateway reaches the ingress once no other gateway shows the old one", () => {
-  const given = { digest: "new", renewed: ["old"], to: [a], alone: true, port };
+  const given = { digest: "new", renewed: notShownBy(common("old"), [b], ["old"]), to: [a], port };
   expect(withCertificate(common("old"), [a, b], given)).toEqual({
     ...common("old"),
     certificates: { [a]: "new" },
   });
   const before = { ...common("old"), certificates: { [b]: "own" } };
-  expect(withCertificate(before, [a, b], given)).toEqual({ ...before, ...common("new") });
+  const renewed = notShownBy(before, [b], ["old"]);
+  expect(withCertificate(before, [a, b], { ...given, renewed })).toEqual({ ...before, ...common("new") });
+});
+
+it("a running and a new gateway that are named together both get it", () => {
+  const c = peerId(`12D3KooW${"c".repeat(44)}`);
+  const before = { ...common("old"), certificates: { [b]: "own" } };
+  const given = { digest: "new", renewed: ["own"], to: recipients(before, [a, b], [b, c], ["own"]), port };
+  expect(withCertificate(before, [a, b, c], given)).toEqual({
+    ...before,
+    certificates: { [b]: "new", [c]: "new" },
+  });
+  expect(recipients(common("old"), [a, b], [b, c], [])).toEqual([a, b, c]);
+  expect(recipients(common("old"), [a, b], [c], [])).toEqual([c]);
 });
 
 function certificate(names: string): string {
@@ -49,6 +68,10 @@ function certificate(names: string): string {
 it.each([
   ["", "", true],
   ["DNS:s3", "", true],
+  ["DNS:*.s3.test", "DNS:n1.s3.test,DNS:*.s3.test", true],
+  ["DNS:*.s3.test", "DNS:a.n1.s3.test", false],
+  ["DNS:*.s3.test,DNS:*.test", "DNS:s3.test", false],
+  ["DNS:n1.s3.test", "DNS:*.s3.test", false],
   ["DNS:n2,DNS:N1,IP:192.0.2.9", "IP:192.0.2.9,DNS:n1", true],
   ["DNS:n2,IP:192.0.2.9", "DNS:n1,IP:192.0.2.9", false],
 ])("a certificate for '%s' renews one for '%s': %s", (next, earlier, result) => {
