@@ -10,7 +10,7 @@ import type { UnitStatus } from "../runner/runner.ts";
 import { lastComplaint } from "./complaint.ts";
 import { type DaemonDeps, unitName } from "./deps.ts";
 import { type LocalOsd, listLocalOsds, startOsd, stopOsd, stoppedMarker, waitOsdUp } from "./osd.ts";
-import { isUnlocked, rotateKey } from "./osd-encryption.ts";
+import { type EncryptedOsd, isUnlocked, rotateKey } from "./osd-encryption.ts";
 import { encryptedDevices, osdParts } from "./osd-parts.ts";
 import { movedParts } from "./osd-places.ts";
 
@@ -19,6 +19,14 @@ import { movedParts } from "./osd-places.ts";
  * Throws NOT_FOUND, NOT_ENCRYPTED.
  */
 export async function rotateOsdKey(deps: DaemonDeps, osd: OsdId): Promise<void> {
+  const target = await encryptedOsd(deps, osd);
+  const store = deps.keys();
+  if (store === null) throw new MicrocephError("NOT_INITIALIZED", "this node knows no cluster");
+  await rotateKey(deps, store, target, () => makeLuksKey(randomBytes));
+}
+
+/** An OSD of this node with its encrypted devices. Throws NOT_FOUND, NOT_ENCRYPTED. */
+export async function encryptedOsd(deps: DaemonDeps, osd: OsdId): Promise<EncryptedOsd> {
   const local = (await listLocalOsds(deps)).find((one) => one.osd === osd);
   if (local === undefined) {
     throw new MicrocephError("NOT_FOUND", `osd.${osd} is not on this node`, { data: { osd } });
@@ -27,9 +35,7 @@ export async function rotateOsdKey(deps: DaemonDeps, osd: OsdId): Promise<void> 
   if (devices.length === 0) {
     throw new MicrocephError("NOT_ENCRYPTED", `osd.${osd} is not encrypted`, { data: { osd } });
   }
-  const store = deps.keys();
-  if (store === null) throw new MicrocephError("NOT_INITIALIZED", "this node knows no cluster");
-  await rotateKey(deps, store, { osd, uuid: local.uuid, devices }, () => makeLuksKey(randomBytes));
+  return { osd, uuid: local.uuid, devices };
 }
 
 /** An OSD of this node with what became of its process. */

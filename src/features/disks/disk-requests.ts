@@ -1,8 +1,10 @@
 import type { Job } from "../../api/contract/jobs.ts";
+import { encryptedOsd } from "../../ceph/daemons/osd-control.ts";
 import { parseMatch } from "../../ceph/disks/match/parse.ts";
 import { parseSize } from "../../ceph/disks/match/size.ts";
 import type { AddRequestDraft, AuxRequest } from "../../control/add-request.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import { osdId } from "../../ids/ids.ts";
 import type { Call } from "../../node/call.ts";
 import type { Handler } from "../../node/feature.ts";
 import { configuredDisks, inventories } from "../../node/member/cluster-report.ts";
@@ -69,5 +71,7 @@ export async function startOsdJob(
       { data: { osd, location: location ?? null } },
     );
   }
+  // A revocation asks this of every OSD: NOT_ENCRYPTED must not leave a failed job.
+  if (action === "rotate-key") await encryptedOsd(cluster.deps.cephNode.deps, osdId(osd));
   return start(osdJobs[action], { osd });
 }
