@@ -3,9 +3,9 @@ import { minSizeFor } from "../../ceph/plan/pool-profile.ts";
 import type { Planner, Proposal } from "../../control/controller.ts";
 import { liveOsds, poolDefault } from "../../control/crush-facts.ts";
 import { daemonBody, kinds } from "../../control/decisions.ts";
-import { placedDaemons, settingsOf } from "../../control/placed-daemons.ts";
+import { type PlacedDaemon, placedDaemons, settingsOf } from "../../control/placed-daemons.ts";
 import { ingressPorts, type PlacedService, type Spec, specFor, specOn } from "../../control/placed-spec.ts";
-import type { PlannerDeps } from "../../control/planner-deps.ts";
+import type { PlannedMember, PlannerDeps } from "../../control/planner-deps.ts";
 import type { Handle } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
@@ -13,12 +13,15 @@ import { nfsParticulars } from "../nfs/planner.ts";
 
 const callMs = 20_000;
 const lookMs = 5_000;
+/** How long a living host keeps its ingress without an address in that network. */
+const addressMs = 60_000;
 
 /** Fields of a spec that say where a service goes or whom it serves, and not how its daemon is set. */
 const placing = ["targets", "count", "zone", "fronts"];
 
 /** A service where it is wanted: facts from the members and the journal in, proposals out. */
 export function servicePlanner(service: PlacedService, deps: PlannerDeps): Planner {
+  const ingressHosts = watchIngressHosts(deps);
   return async (signal) => {
     const ceph = deps.ceph();
     if (ceph === null) return [];
@@ -32,22 +35,19 @@ export function servicePlanner(service: PlacedService, deps: PlannerDeps): Plann
       ({ type, handle, number }) => type === service && isHost(handle, number),
     );
     if (spec === null && placed.length === 0) return [];
-    const network = spec !== null && "vip" in spec ? `${spec.vip}/${spec.prefix}` : null;
+    const hosts = spec !== null && "vip" in spec ? ingressHosts(spec, members, placed) : members;
     const nfs = service === "nfs" ? await nfsParticulars({ ...deps, members, placed, isHost }) : null;
     const plan = planGateways({
       spec: spec && {
         ...{ settings: settingsOf(spec), targets: spec.targets, count: spec.count, zone: spec.zone },
         offFirst: nfs !== null,
       },
-      hosts: members
-        // Only who is in the network of the common address can take it.
-        .filter(({ addresses }) => network === null || deps.addressIn(addresses, network) !== null)
-        .map(({ peer, handle, zone, alive, leaving, servicesLost }) => ({
-          ...{ peer, handle, zone, alive, leaving: leaving !== null },
-          lost: servicesLost || nfs?.lost.has(handle) === true,
-          refusals: refusalsOf(entries, service, handle),
-          ...(spec === null ? {} : { settings: settingsOf(specOn(spec, peer)) }),
-        })),
+      hosts: hosts.map(({ peer, handle, zone, alive, leaving, servicesLost }) => ({
+        ...{ peer, handle, zone, alive, leaving: leaving !== null },
+        lost: servicesLost || nfs?.lost.has(handle) === true,
+        refusals: refusalsOf(entries, service, handle),
+        ...(spec === null ? {} : { settings: settingsOf(specOn(spec, peer)) }),
+      })),
       placed,
     });
     const reasons = [...plan.reasons, ...(nfs?.reasons ?? [])];
@@ -79,6 +79,33 @@ export function servicePlanner(service: PlacedService, deps: PlannerDeps): Plann
         return { kind: kinds.daemonOut, body, agent: null, reason, lane: lane(handle) };
       }),
     ];
+  };
+}
+
+/**
+ * Only who is in the network of the common address can take it. A host whose cable is cut records that it has no address,
+ * and the others read that once it is back: so one that has the ingress first counts as away.
+ */
+function watchIngressHosts(deps: PlannerDeps) {
+  let outsideSince = new Map<Handle, number>();
+  return (
+    spec: Spec<"ingress">,
+    members: readonly PlannedMember[],
+    placed: readonly PlacedDaemon[],
+  ): PlannedMember[] => {
+    const before = outsideSince;
+    outsideSince = new Map();
+    return members.flatMap((member) => {
+      const { handle, addresses, alive } = member;
+      if (deps.addressIn(addresses, `${spec.vip}/${spec.prefix}`) !== null) return member;
+      if (!placed.some((one) => one.handle === handle && one.settings === settingsOf(spec))) return [];
+      if (!alive) return member;
+      const since = before.get(handle) ?? deps.now();
+      outsideSince.set(handle, since);
+      if (deps.now() - since >= addressMs) return [];
+      deps.later(lookMs);
+      return { ...member, alive: false };
+    });
   };
 }
 
