@@ -94,7 +94,13 @@ export function disableNfsGateways(
     throw new MicrocephError("NOT_FOUND", `there is no NFS cluster ${id}, but ${ids.join(" and ")}`);
   }
   if (asked.all) return disablePlaced(daemon, "nfs", { all: false, targets: own });
-  refuseTakenHosts(cluster, hostsMeant(cluster, asked.targets), id);
+  const wrong = hostsMeant(cluster, asked.targets).filter((peer) => !own.includes(peer));
+  if (wrong.length > 0) {
+    throw new MicrocephError(
+      "NOT_FOUND",
+      `the NFS cluster ${id} has no gateway on ${namesOf(cluster, wrong).join(", ")}; --target takes ${namesOf(cluster, own).join(", ")}`,
+    );
+  }
   return disablePlaced(daemon, "nfs", asked);
 }
 

@@ -189,7 +189,7 @@ describe("two NFS clusters", () => {
 
   beforeEach(() => {
     const members = new Map([
-      [self, { handle: "n1" }],
+      [self, { handle: "n1", name: "n1" }],
       [second, { handle: "n2", name: "n2" }],
     ]);
     Object.assign(cluster.journal, { members: () => members });
@@ -225,7 +225,7 @@ describe("two NFS clusters", () => {
       "--count",
     );
     expect(() => disableNfsGateways(daemon, { cluster_id: "one", targets: ["n2"], all: false })).toThrow(
-      "is two",
+      /one has no gateway on n2; --target takes n1$/,
     );
     expect(() => disableNfsGateways(daemon, { cluster_id: "six", targets: [], all: true })).toThrow(
       "no NFS cluster six",
