@@ -14,6 +14,9 @@ export function s3UserText({ name, keys, swift_keys, endpoints }: S3User): strin
     `Access key:  ${key.access_key}`,
     `Secret key:  ${key.secret_key}`,
     `Endpoints:   ${endpoints.join(" ") || "none yet: microceph enable rgw"}`,
+    ...(endpoints.some((one) => one.startsWith("https:"))
+      ? ["TLS:         clients refuse an address that the certificate lacks; then use one of its names"]
+      : []),
     ...swift_keys.map(({ user, secret_key }) => `Swift:       ${user}  ${secret_key}`),
   ].join("\n");
   const others = older.length === 0 ? "" : `Other keys:\n${older.join("")}`;
