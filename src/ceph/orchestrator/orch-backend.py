@@ -6,6 +6,7 @@ from fnmatch import fnmatch
 from typing import Any, Dict, List, Optional
 from urllib.parse import SplitResult, urlsplit
 
+from ceph.deployment.drive_group import DeviceSelection
 from ceph.deployment.inventory import Device, Devices
 from ceph.deployment.service_spec import IngressSpec, PlacementSpec, RGWSpec, ServiceSpec
 from ceph.utils import datetime_now
@@ -18,6 +19,7 @@ from orchestrator import (
     ServiceDescription,
     UpgradeStatusSpec,
     handle_orch_error,
+    raise_if_exception,
 )
 
 from .changes import Changes
@@ -182,6 +184,11 @@ class Backend(Changes):
                 continue
             mine = [daemon for daemon in daemons if daemon.service_name() == name]
             told = self._client.ask("GET", f"/1.0/services/{kind}") if kind in _placed else None
+            if kind == "nfs" and told and told["wanted"]:
+                # The API lists the hosts of all NFS clusters together.
+                others = {one.hostname for one in daemons if one.daemon_type == kind and one.service_name() != name}
+                hosts = [host for host in told["wanted"]["targets"] if host not in others]
+                told = {"wanted": {**told["wanted"], "targets": hosts}}
             running = sum(daemon.status == DaemonDescriptionStatus.running for daemon in mine)
             found.append(self._service(kind, name, told, len(mine), running))
         return found
@@ -210,21 +217,32 @@ class Backend(Changes):
     def upgrade_start(self, *_: Any, **__: Any) -> str:
         raise OrchestratorError("install the new packages on every member, then: microceph cluster upgrade run")
 
+    def _is_listed(self, spec: Any) -> bool:
+        if getattr(spec, "service_type", None) not in _placed:
+            return False
+        listed = raise_if_exception(self.describe_service(service_name=spec.service_name()))
+        # A service that is being removed is listed without a placement.
+        return any(not one.spec.placement.is_empty() and one.spec.to_json() == spec.to_json() for one in listed)
+
     def _service(self, kind: str, name: str, told: Optional[dict], size: int, running: int) -> ServiceDescription:
         wanted = (told or {}).get("wanted")
         own: Dict[str, Any] = {"service_id": name.split(".", 1)[1]} if "." in name else {}
+        if kind == "osd":
+            # Ceph reads no exported spec without these, not even an unmanaged one.
+            own.update(placement=PlacementSpec(host_pattern="*"), data_devices=DeviceSelection(all=True))
         if wanted is None:
             # Where these run follows from the members, disks and file systems that there are.
             spec = ServiceSpec(service_type=kind, unmanaged=kind == "osd", **own)
             return ServiceDescription(spec, size=size, running=running)
         hosts = wanted["targets"]
-        own["placement"] = PlacementSpec(hosts=hosts) if hosts else PlacementSpec(count=wanted["count"])
+        own["placement"] = PlacementSpec(hosts=hosts, count=wanted["count"] if wanted["count"] > len(hosts) else None)
         port = wanted["tls_port"] or wanted["port"]
         if kind == "rgw":
             spec = RGWSpec(rgw_frontend_port=port, ssl=wanted["tls_port"] is not None, **own)
         elif kind == "ingress":
             vip, gateways = wanted["vip"], self._name("rgw")
-            spec = IngressSpec(backend_service=gateways, frontend_port=port, virtual_ip=vip, **own)
+            # Ceph requires a monitor port; applying ignores it.
+            spec = IngressSpec(backend_service=gateways, frontend_port=port, monitor_port=port, virtual_ip=vip, **own)
         else:
             spec = ServiceSpec(service_type=kind, **own)
         return ServiceDescription(

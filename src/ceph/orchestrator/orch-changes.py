@@ -34,6 +34,9 @@ class Changes(Orchestrator):
     def _daemons(self) -> list:
         raise NotImplementedError
 
+    def _is_listed(self, spec: Any) -> bool:
+        raise NotImplementedError
+
     def _name(self, kind: str) -> str:
         """Name of the one service of a kind, as whoever applied it called it."""
         return f"{kind}.{(self._module.get_store('name/' + kind) if kind in _named else None) or 'microceph'}"
@@ -43,10 +46,14 @@ class Changes(Orchestrator):
         # A dry run comes here, too, before Ceph asks for the plan.
         flags = ("preview_only", "unmanaged")
         meant = [spec for spec in specs if not any(getattr(spec, flag, False) for flag in flags)]
+        # An export lacks certificates and second ports, so one that comes back unedited must change nothing.
+        same = [spec for spec in meant if self._is_listed(spec)]
+        changed = [spec for spec in meant if spec not in same]
         # Ceph's own table of kinds lacks this one.
-        mirrors = [spec for spec in meant if getattr(spec, "service_type", None) == "cephfs-mirror"]
-        said = raise_if_exception(super().apply([spec for spec in meant if spec not in mirrors]))
+        mirrors = [spec for spec in changed if getattr(spec, "service_type", None) == "cephfs-mirror"]
+        said = raise_if_exception(super().apply([spec for spec in changed if spec not in mirrors]))
         said += [self._apply(spec, self._where(spec.placement)) for spec in mirrors]
+        said += [f"{spec.service_name()} is unchanged" for spec in same]
         said += [f"{spec.service_name()} is unmanaged: nothing changes" for spec in specs if spec not in meant]
         return [line for one in said for line in (one if isinstance(one, list) else [one])]
 

@@ -56,6 +56,30 @@ def all_disks(**more):
     return ServiceSpec.from_json({**place, "spec": {"data_devices": {"all": True}, **more}})
 
 
+def exported(edit=lambda text: text):
+    """`ceph orch ls --export` of a cluster with TLS and two NFS clusters, as `ceph orch apply -i` reads it."""
+    import yaml
+    from orchestrator.module import Format, to_format
+
+    members.append({**members[0], "name": "n2", "handle": "n2"})
+    status = answers["/1.0/status"]
+    status["disks"] = [{"osd": 1, "location": "n1"}]
+    status["services"] += [{"service": kind, "location": "n1"} for kind in ("mon", "mgr", "mds", "rgw", "ingress")]
+    status["services"] += [{"service": "nfs", "location": host, "group_id": host} for host in ("n1", "n2")]
+    for kind, more in {
+        "rgw": {"tls_port": 443, "count": 2},
+        "ingress": {"port": 80, "tls_port": 443, "vip": "192.0.2.10/24", "targets": [], "count": 2},
+        "nfs": {"port": 2049, "targets": ["n1", "n2"]},
+        "cephfs-mirror": {},
+    }.items():
+        wanted = {"targets": ["n1"], "count": 0, "port": None, "tls_port": None, "vip": None, **more}
+        answers[f"/1.0/services/{kind}"] = {"wanted": wanted, "nodes": []}
+    orch._module.get_metadata = lambda *_: None
+    specs = [one.spec for one in raise_if_exception(orch.describe_service())]
+    text = edit(to_format(specs, Format.yaml, many=True, cls=ServiceSpec))
+    return [ServiceSpec.from_json(one) for one in yaml.safe_load_all(text)]
+
+
 def nfs(gateways=None):
     """`ceph nfs` without OSDs. Each look at the daemons takes one list of `gateways`; None: microcephd is down."""
     from microceph.nfs import Clusters, Exports

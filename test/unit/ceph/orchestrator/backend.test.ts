@@ -94,6 +94,15 @@ describe.skipIf(!existsSync(system))("ceph orch", { timeout: 120_000 }, () => {
     });
   });
 
+  it("takes its own export, and changes only what was edited", async () => {
+    const said = expect.arrayContaining(["rgw.microceph is unchanged"]);
+    expect(await answer("orch.apply(exported())")).toEqual({ said, changes: [] });
+    expect(await answer("orch.apply(exported(lambda text: text.replace('- n2', '- n3')))")).toEqual({
+      said,
+      changes: ["PUT /1.0/services/nfs"],
+    });
+  });
+
   it("sees that cephfs-mirror runs", async () => {
     expect(await answer("orch.list_daemons().result[0].status_desc")).toMatchObject({ said: "running" });
   });
