@@ -8,6 +8,7 @@ import type { Envelope } from "./contract/envelope.ts";
 import type { MeshEvent } from "./contract/events.ts";
 import type { Job } from "./contract/jobs.ts";
 import { errorFromEnvelope } from "./envelopes.ts";
+import { type Answer, exchange } from "./exchange.ts";
 import { bodyLimitBytes, bodyTooLarge } from "./limits.ts";
 import { readLines } from "./read-lines.ts";
 import { busyMemberSeconds, type Route, waitingMs } from "./route.ts";
@@ -24,7 +25,6 @@ const awayCodes: ReadonlySet<string> = new Set([
   "PEER_UNREACHABLE",
   "TOO_MANY_CONNECTIONS",
 ]);
-const answerLimitBytes = 64 * 1024 * 1024;
 
 export interface ApiClientOptions {
   readonly socketPath: string;
@@ -121,19 +121,9 @@ export class ApiClient extends (Object as unknown as new () => Calls) {
 
   /** Figures of the daemon in Prometheus' text format. */
   async metrics(): Promise<string> {
-    try {
-      const answer = await this.#open(
-        "GET",
-        "/1.0/metrics",
-        undefined,
-        AbortSignal.timeout(defaultDeadlineMs),
-      );
-      const content = await readAll(answer);
-      if (answer.statusCode !== 200) throw errorFromEnvelope(parseEnvelope(content));
-      return content;
-    } catch (error) {
-      throw connectionError(error, this.#options.socketPath);
-    }
+    const { status, content } = await this.#ask("GET", "/1.0/metrics", undefined, defaultDeadlineMs);
+    if (status !== 200) throw errorFromEnvelope(parseEnvelope(content));
+    return content;
   }
 
   /**
@@ -146,8 +136,10 @@ export class ApiClient extends (Object as unknown as new () => Calls) {
     const path = query.length === 0 ? "/1.0/events" : `/1.0/events?${query.join("&")}`;
     let answer: IncomingMessage | undefined;
     try {
-      answer = await this.#open("GET", path, undefined, options.signal);
-      if (answer.statusCode !== 200) throw errorFromEnvelope(parseEnvelope(await readAll(answer)));
+      answer = await this.#stream(path, options.signal);
+      if (answer.statusCode !== 200) {
+        throw errorFromEnvelope(parseEnvelope(Buffer.concat(await answer.toArray()).toString()));
+      }
       for await (const line of readLines(answer)) if (line !== "") yield JSON.parse(line) as MeshEvent;
     } catch (error) {
       if (!options.signal?.aborted) throw connectionError(error, this.#options.socketPath);
@@ -160,58 +152,65 @@ export class ApiClient extends (Object as unknown as new () => Calls) {
     const { method } = route;
     const { path, body } = requestOf(route, input);
     const usual = this.#options.deadlineMs ?? defaultDeadlineMs + waitingMs(route, input.timeout);
-    const { deadlineMs = usual } = options;
-    const deadline = AbortSignal.timeout(Math.ceil(deadlineMs));
-    const signal = options.signal ? AbortSignal.any([options.signal, deadline]) : deadline;
-    let content: string;
-    try {
-      const { trace } = this.#options;
-      // The first look at this clock costs 2 ms of start-up.
-      const startedAt = trace ? performance.now() : 0;
-      const answer = await this.#open(method, path, body, signal);
-      content = await readAll(answer);
-      trace?.(`${method} ${path} ${answer.statusCode} ${Math.round(performance.now() - startedAt)} ms`);
-    } catch (error) {
-      if (options.signal?.aborted) throw new MicrocephError("CANCELLED", "the call was cancelled");
-      if (deadline.aborted) {
-        throw new MicrocephError("DEADLINE_EXCEEDED", `the daemon did not answer within ${deadlineMs} ms`);
-      }
-      throw connectionError(error, this.#options.socketPath);
-    }
+    const { trace } = this.#options;
+    // The first look at this clock costs 2 ms of start-up.
+    const startedAt = trace ? performance.now() : 0;
+    const { status, content } = await this.#ask(
+      method,
+      path,
+      body,
+      options.deadlineMs ?? usual,
+      options.signal,
+    );
+    trace?.(`${method} ${path} ${status} ${Math.round(performance.now() - startedAt)} ms`);
     const envelope = parseEnvelope(content);
     if (envelope.type === "error") throw errorFromEnvelope(envelope);
     return envelope.metadata;
   }
 
-  #open(method: string, path: string, body: unknown, signal?: AbortSignal): Promise<IncomingMessage> {
+  async #ask(
+    method: string,
+    path: string,
+    body: unknown,
+    deadlineMs: number,
+    signal?: AbortSignal,
+  ): Promise<Answer> {
+    const { socketPath, target } = this.#options;
+    const payload = body === undefined ? "" : JSON.stringify(body);
+    // The daemon would hang up while this is still being sent, and its answer would be lost.
+    if (Buffer.byteLength(payload) > bodyLimitBytes) throw bodyTooLarge();
+    const headers = [
+      ...(target === undefined || method === "GET" ? [] : [`prefer: wait=${busyMemberSeconds}`]),
+      ...(body === undefined ? [] : ["content-type: application/json"]),
+    ];
+    try {
+      return await exchange({
+        socketPath,
+        method,
+        path: this.#targeted(path),
+        headers,
+        payload,
+        deadlineMs,
+        signal,
+      });
+    } catch (error) {
+      throw connectionError(error, socketPath);
+    }
+  }
+
+  /** By HTTP/1.1, whose last chunk tells the end of a stream from the death of the daemon. */
+  #stream(path: string, signal?: AbortSignal): Promise<IncomingMessage> {
     // An import of node:http at the top would cost 20 ms of start-up.
     const http = process.getBuiltinModule("node:http");
-    const { socketPath, target } = this.#options;
-    const mark = path.includes("?") ? "&" : "?";
-    const payload = body === undefined ? undefined : JSON.stringify(body);
-    // The daemon would hang up while this is still being sent, and its answer would be lost.
-    if (Buffer.byteLength(payload ?? "") > bodyLimitBytes) throw bodyTooLarge();
-    return new Promise((resolve, reject) => {
-      const request = http.request(
-        {
-          socketPath,
-          method,
-          path: target === undefined ? path : `${path}${mark}target=${encodeURIComponent(target)}`,
-          agent: false,
-          ...noServerName,
-          headers: {
-            ...(target === undefined || method === "GET" ? {} : { prefer: `wait=${busyMemberSeconds}` }),
-            ...(payload === undefined
-              ? {}
-              : { "content-type": "application/json", "content-length": Buffer.byteLength(payload) }),
-          },
-          ...(signal ? { signal } : {}),
-        },
-        resolve,
-      );
-      request.once("error", reject);
-      request.end(payload);
-    });
+    const { socketPath } = this.#options;
+    const request = { socketPath, path: this.#targeted(path), agent: false, signal, ...noServerName };
+    return new Promise((resolve, reject) => http.get(request, resolve).once("error", reject));
+  }
+
+  #targeted(path: string): string {
+    const { target } = this.#options;
+    if (target === undefined) return path;
+    return `${path}${path.includes("?") ? "&" : "?"}target=${encodeURIComponent(target)}`;
   }
 }
 
@@ -237,17 +236,6 @@ export function jobError(job: Job): MicrocephError {
   return new MicrocephError(isErrorCode(code) ? code : "INTERNAL", job.error?.message ?? "the job failed", {
     data: { job: job.id },
   });
-}
-
-async function readAll(answer: IncomingMessage): Promise<string> {
-  const chunks: Buffer[] = [];
-  let size = 0;
-  for await (const chunk of answer as AsyncIterable<Buffer>) {
-    size += chunk.length;
-    if (size > answerLimitBytes) throw new Error("the answer is too large");
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks).toString("utf8");
 }
 
 function parseEnvelope(content: string): Envelope {
