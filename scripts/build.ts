@@ -43,7 +43,7 @@ try {
     bundlePage(work),
   ]);
   for (const asset of assets()) copyFileSync(asset, at(basename(asset)));
-  makeCache(at("microceph.js"), ["--state-dir", at("none"), "status"]);
+  makeCache(at("microceph.js"), ["--state-dir", "/nonexistent", "status"]);
   makeCache(at("microcephd.js"), ["--help"]);
   // Younger sources than this make the build stale, also those changed while it ran.
   writeFileSync(join(work, ".built"), "");

@@ -43,6 +43,25 @@ const loadedLate: Plugin = {
   },
 };
 
+/**
+ * For a default import esbuild copies each property of the module, which wakes the lazy ones. And commander has V8 look
+ * up a class of Unicode for the flags of each option, where ours are ASCII.
+ */
+const quickCommander: Plugin = {
+  name: "quick-commander",
+  setup({ onLoad }) {
+    onLoad({ filter: /\/commander\/lib\/(command|option)\.js$/ }, ({ path }) => {
+      const text = readFileSync(path, "utf8");
+      const contents = text
+        .replace("import process from 'node:process';", "")
+        .replace(/^import (\w+) from ('node:\w+');/gm, "const $1 = require($2);")
+        .replace("\\p{ID_Continue}", "\\w");
+      if (contents === text) throw new Error(`${path} has changed: is this plugin still needed?`);
+      return { contents, resolveDir: dirname(path) };
+    });
+  },
+};
+
 /** zod brings its messages in fifty languages, a third of a megabyte: ours are English. */
 const inEnglish: Plugin = {
   name: "in-english",
@@ -93,7 +112,12 @@ export async function bundleProgram(
     outfile,
     sourcemap: true,
     metafile: true,
-    plugins: [inEnglish, noErrorPerPacket, listedAtOnce, ...(lateModules ? [loadedLate] : [])],
+    plugins: [
+      inEnglish,
+      noErrorPerPacket,
+      listedAtOnce,
+      ...(lateModules ? [loadedLate, quickCommander] : []),
+    ],
     banner: { js: `//${blank}\n(function (require, __filename, __dirname) {` },
     footer: { js: "})" },
   });

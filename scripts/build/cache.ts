@@ -4,8 +4,8 @@ import { join } from "node:path";
 const maker = join(import.meta.dirname, "make-cache.ts");
 
 /**
- * Make NAME.cache of a program NAME.js by a run with `args`, which should use what most runs use and reach for nothing
- * outside. V8 refuses the cache under options of its own that change what is compiled.
+ * Make NAME.cache of a program NAME.js by a run with `args`, which must succeed, use what most runs use and reach
+ * for nothing outside. V8 refuses the cache under options of its own that change what is compiled.
  */
 export function makeCache(program: string, args: readonly string[]): void {
   const cache = program.replace(/\.js$/, ".cache");

@@ -1,4 +1,6 @@
+import { isatty } from "node:tty";
 import { pause } from "../api/client.ts";
+import type { Output } from "./io.ts";
 import { runCli } from "./program.ts";
 
 /** Exit code of a program ended by Ctrl-C, as shells report it. */
@@ -22,7 +24,7 @@ let lines: AsyncIterator<string> | undefined;
 let reader: { close(): void } | undefined;
 /** The next line of standard input; loaded only by the one command that asks. */
 async function askOnTerminal(question: string, signal: AbortSignal): Promise<string | null> {
-  process.stderr.write(question);
+  stderr.write(question);
   if (lines === undefined) {
     // An `import()` would have Node warn of how programs of ours are loaded, in the middle of the question.
     const { createInterface } = process.getBuiltinModule("node:readline");
@@ -37,20 +39,33 @@ async function askOnTerminal(question: string, signal: AbortSignal): Promise<str
   return line ?? null;
 }
 
-for (const stream of [process.stdout, process.stderr]) {
-  stream.on("error", (error: NodeJS.ErrnoException) => {
-    // `microceph … | head` closes the pipe; nothing is left to say to it.
-    process.exit(error.code === "EPIPE" ? 0 : 1);
-  });
+/** Texts that the system has not taken yet. */
+let unwritten = 0;
+/** Node makes a stream at the first look at it, which takes time: most commands need only one. */
+function output(name: "stdout" | "stderr", descriptor: number): Output {
+  let stream: NodeJS.WriteStream | undefined;
+  return {
+    isTTY: isatty(descriptor),
+    get columns() {
+      return process[name].columns;
+    },
+    write(text) {
+      stream ??= process[name].on("error", (error: NodeJS.ErrnoException) => {
+        // `microceph … | head` closes the pipe; nothing is left to say to it.
+        process.exit(error.code === "EPIPE" ? 0 : 1);
+      });
+      unwritten += 1;
+      stream.write(text, (error) => {
+        if (!error) unwritten -= 1;
+      });
+    },
+  };
 }
+const stderr = output("stderr", 2);
 
 runCli(process.argv.slice(2), {
-  stdout: {
-    write: (text) => void process.stdout.write(text),
-    isTTY: process.stdout.isTTY === true,
-    columns: process.stdout.columns,
-  },
-  stderr: { write: (text) => void process.stderr.write(text), isTTY: process.stderr.isTTY === true },
+  stdout: output("stdout", 1),
+  stderr,
   env: process.env,
   get signal() {
     return interruptSignal();
@@ -69,4 +84,6 @@ runCli(process.argv.slice(2), {
     process.stdin.destroy();
   }
   process.exitCode = exitCode;
+  // Spares Node's tidying up. A failed command may have requests under way, and a slow reader has text to take.
+  process.nextTick(() => exitCode === 0 && unwritten === 0 && process.exit());
 });

@@ -2,11 +2,14 @@
  * Names, addresses and texts come from the network: a control character in them could rewrite the terminal,
  * a bidirectional one could disguise a name.
  */
-const unprintable = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;
+const unprintable = (): RegExp => /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;
+/** Most texts have nothing else, and V8 is slow to look up the classes above. */
+const plainAscii = /^[ -~]*$/;
 
 /** The text with every line break and tab as a blank and everything else unprintable as U+FFFD. */
 export function printable(text: string): string {
-  return text.replace(/[\n\r\t]+/g, " ").replace(unprintable, "\ufffd");
+  if (plainAscii.test(text)) return text;
+  return text.replace(/[\n\r\t]+/g, " ").replace(unprintable(), "\ufffd");
 }
 
 /** The same for every string in some data, keys included. */
@@ -24,7 +27,8 @@ export function printableData<T>(value: T): T {
 /** JSON text in which everything unprintable is escaped: still the same data to a parser. */
 export function printableJson(value: unknown, indent?: number): string {
   const text = JSON.stringify(value, null, indent) ?? "null";
-  return text.replace(unprintable, (character) =>
+  if (!/[^\n -~]/.test(text)) return text;
+  return text.replace(unprintable(), (character) =>
     character === "\n"
       ? character
       : [...Array(character.length).keys()]

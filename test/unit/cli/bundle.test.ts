@@ -3,11 +3,11 @@ import { chmod, mkdtemp, readFile, rm, stat, truncate, writeFile } from "node:fs
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { bundleProgram, bundleStart } from "../../../scripts/build/bundle.ts";
 import { makeCache } from "../../../scripts/build/cache.ts";
 import { runServer } from "../api/running-server.ts";
-import { freshStatus } from "../api/stub-operations.ts";
+import { freshStatus, StubOperations } from "../api/stub-operations.ts";
 
 let directory = "";
 let program = "";
@@ -66,8 +66,8 @@ describe("the program as it is packed", () => {
     const args = ["-e", look, program, "--state-dir", join(directory, "none"), "status"];
     const { stdout } = spawnSync(process.execPath, args, { encoding: "utf8" });
     const loaded = stdout.split("\n").map((line) => line.replace("NativeModule ", ""));
-    expect(loaded).toEqual(expect.arrayContaining(["fs", "http"]));
-    for (const name of ["child_process", "fs/promises", "crypto", "tls", "https", "readline"]) {
+    expect(loaded).toEqual(expect.arrayContaining(["fs", "net"]));
+    for (const name of ["child_process", "fs/promises", "crypto", "tls", "http", "https", "readline"]) {
       expect(loaded).not.toContain(name);
     }
   });
@@ -82,6 +82,18 @@ describe("the program as it is packed", () => {
     const usage = await run(["--state-dir", api.stateDir, "mesh", "deny"]);
     expect(usage).toMatchObject({ code: 2, stdout: "" });
     expect(usage.stderr).toMatch(/\[USAGE\]/);
+  });
+
+  test.each([
+    ["| (sleep 1; wc -c)", /^1000000\nexit 0\n$/],
+    ["| head -c 1", /^xexit 0\n$/],
+    [">/dev/full", /^exit 1\n$/],
+  ])("ends only when its text is out, or cannot be: %s", async (reader, expected) => {
+    using _ = vi.spyOn(StubOperations.prototype, "metrics").mockReturnValue("\n".padStart(1_000_000, "x"));
+    await using api = await runServer();
+    const script = `"$@" ${reader}; echo exit $PIPESTATUS`;
+    const command = [process.execPath, program, "--state-dir", api.stateDir, "metrics"];
+    expect((await promisify(execFile)("bash", ["-c", script, "bash", ...command])).stdout).toMatch(expected);
   });
 
   test("completes commands and live names in a real shell", async () => {
