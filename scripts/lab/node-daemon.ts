@@ -6,7 +6,7 @@ import { callDaemon } from "./control-socket.ts";
 import { enterArguments, nodeEnvironment } from "./enter.ts";
 import { LabError } from "./lab-error.ts";
 import { checkout, type NodeFiles, nodeStateDir } from "./layout.ts";
-import { descendsFrom, type LabProcess, processesOf, signal } from "./processes.ts";
+import { commandLine, descendsFrom, type LabProcess, processesOf, signal } from "./processes.ts";
 
 export interface DaemonOptions {
   readonly admission: string | undefined;
@@ -74,12 +74,16 @@ export async function waitForApi(
 ): Promise<void> {
   const end = performance.now() + deadlineMs;
   let lastSeen = performance.now();
+  let daemon: LabProcess | undefined;
   for (;;) {
     try {
       await callDaemon(holder, "GET", "/1.0", undefined, 2000);
       return;
     } catch (error) {
-      const alive = findDaemon(processesOf(holder)) !== undefined;
+      // A look at all processes would take its time from the daemon that starts.
+      if (daemon === undefined || commandLine(daemon.pid).length === 0)
+        daemon = findDaemon(processesOf(holder));
+      const alive = daemon !== undefined;
       if (alive) lastSeen = performance.now();
       if (performance.now() > end || performance.now() - lastSeen > 1000) {
         const what = alive ? `does not answer within ${deadlineMs / 1000} s` : "ended";

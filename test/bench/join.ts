@@ -27,18 +27,9 @@ async function turn(act: (lab: Lab, cluster: LabCluster) => Promise<unknown>): P
 const ours = (): Promise<number> =>
   turn(async (lab, cluster) => {
     await lab.start("n2");
-    await lab.waitFor(
-      "n2 to be a member that knows Ceph",
-      async () => (await lab.get("n2", "/1.0/ready").catch(() => null)) !== null && (await ready(lab)),
-      { ...minutes(2), everyMs: 20 },
-    );
+    await cluster.run("n2", "waitready", "--timeout", "120");
     await cluster.run("n2", "disk", "add", "loop,4G,1");
   });
-
-async function ready(lab: Lab): Promise<true | undefined> {
-  const answer = (await lab.get("n2", "/1.0/ready")) as { ready: boolean };
-  return answer.ready ? true : undefined;
-}
 
 const byHand = (): Promise<number> =>
   turn(async (lab) => {
