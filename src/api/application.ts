@@ -30,6 +30,11 @@ const defaultDeadlineMs = 1900;
 /** Characters of a name or path in a URL; what each may have is said by its schema. */
 const longestParam = 4096;
 
+const jobEnvelope = asyncEnvelope(job);
+const targetQuery = z.strictObject({
+  target: nodeReference.optional().describe("member that answers: name or PeerId prefix"),
+});
+
 export interface RoutesOptions {
   readonly version: string;
   /** Milliseconds that an operation gets; default `defaultDeadlineMs`. */
@@ -76,12 +81,12 @@ function addRoute(
 ): void {
   const route: Route = routes[name];
   const endpoint: Endpoint = endpoints[name];
-  const reply = endpoint.reply ? { 200: syncEnvelope(endpoint.reply) } : { 202: asyncEnvelope(job) };
+  const reply = endpoint.reply ? { 200: syncEnvelope(endpoint.reply) } : { 202: jobEnvelope };
   const schema = {
     operationId: name,
     summary: endpoint.summary,
     ...(endpoint.params ? { params: endpoint.params } : {}),
-    querystring: targeted(endpoint.query ?? z.strictObject({})),
+    querystring: endpoint.query?.extend(targetQuery.shape) ?? targetQuery,
     ...(endpoint.body ? { body: endpoint.body } : {}),
     response: { ...reply, "4xx": errorEnvelope, "5xx": errorEnvelope },
   };
@@ -230,12 +235,6 @@ function sendRaw(answer: FastifyReply, status: number, body: Json | Envelope): F
     .code(status)
     .header("content-type", "application/json; charset=utf-8")
     .send(JSON.stringify(body));
-}
-
-function targeted(query: z.ZodObject): z.ZodObject {
-  return query.extend({
-    target: nodeReference.optional().describe("member that answers: name or PeerId prefix"),
-  });
 }
 
 /** Remove `?target=` from the request; undefined when there is none. */

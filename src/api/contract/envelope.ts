@@ -24,17 +24,19 @@ export const errorEnvelope = z
   .meta({ id: "Error" });
 export type ErrorEnvelope = Shape<typeof errorEnvelope>;
 
+/** Shared by all routes: each schema takes a kilobyte. */
+const syncFields = {
+  type: z.literal("sync"),
+  status: z.literal("Success"),
+  status_code: z.literal(200),
+  operation: z.literal(""),
+  error_code: z.literal(0),
+  error: z.literal(""),
+};
+
 /** Envelope of a finished request. */
 export function syncEnvelope<S extends z.ZodType>(metadata: S) {
-  return z.object({
-    type: z.literal("sync"),
-    status: z.literal("Success"),
-    status_code: z.literal(200),
-    operation: z.literal(""),
-    error_code: z.literal(0),
-    error: z.literal(""),
-    metadata,
-  });
+  return z.object({ ...syncFields, metadata });
 }
 
 /** Envelope of a request that goes on as a job; `operation` is the job's path. */
