@@ -34,4 +34,20 @@ export async function giveMemoryBack(signal: AbortSignal): Promise<void> {
     await delay(pauseMs, undefined, { ref: false, signal }).catch(() => undefined);
   }
   setFlagsFromString(`--bytecode-old-age=${usualOldAge}`);
+  trimMalloc();
+}
+
+/**
+ * By itself glibc gives back only the end of its heap (malloc_trim(3)). V8's optimizing compilers leave up to 17 MB
+ * free in the middle of it.
+ */
+function trimMalloc(): void {
+  try {
+    using libc = process
+      .getBuiltinModule("node:ffi")
+      .dlopen("libc.so.6", { malloc_trim: { arguments: ["uint64"], return: "int32" } });
+    libc.functions.malloc_trim(0n);
+  } catch {
+    // A Node without FFI, or another C library: the memory stays for the next use.
+  }
 }

@@ -31,3 +31,14 @@ it("what lives shortly has little room from then on", async () => {
   expect(kept.length).toBeGreaterThan(0);
   expect(room()).toBeLessThan(4 * 2 ** 20);
 });
+
+it("free blocks between those that malloc still lends are given back", async () => {
+  const blocks = Array.from({ length: 4000 }, () => Buffer.alloc(16_384, 1));
+  const kept = blocks.filter((_, n) => n % 50 === 49);
+  await giveMemoryBack(signal);
+  const full = process.memoryUsage.rss();
+  blocks.length = 0;
+  await giveMemoryBack(signal);
+  expect(full - process.memoryUsage.rss()).toBeGreaterThan(40e6);
+  expect(kept).toHaveLength(80);
+});
