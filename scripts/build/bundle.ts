@@ -73,18 +73,65 @@ const inEnglish: Plugin = {
   },
 };
 
+/** Replace the one occurrence of `text` in a dependency's file; `$&` in `by` stands for it. */
+function replacing(filter: RegExp, text: string, by: string): Plugin {
+  return {
+    name: "replacing",
+    setup({ onLoad }) {
+      onLoad({ filter }, ({ path }) => {
+        const source = readFileSync(path, "utf8");
+        if (source.split(text).length !== 2)
+          throw new Error(`${path} has changed: is this plugin still needed?`);
+        return { contents: source.replace(text, by), resolveDir: dirname(path) };
+      });
+    },
+  };
+}
+
 /**
  * libp2p learns that a packet is used up from a RangeError, whose stack trace was 6 % of the daemon's processor time at
  * rest. It stops at an empty buffer instead.
  */
-const noErrorPerPacket: Plugin = {
-  name: "no-error-per-packet",
-  setup({ onLoad }) {
-    onLoad({ filter: /@libp2p\/utils\/dist\/src\/length-prefixed-decoder\.js$/ }, ({ path }) => {
-      const parts = readFileSync(path, "utf8").split("while (true) {");
-      if (parts.length !== 2) throw new Error(`${path} has changed: is this plugin still needed?`);
-      return { contents: parts.join("while (this.buffer.byteLength > 0) {"), resolveDir: dirname(path) };
-    });
+const noErrorPerPacket = replacing(
+  /@libp2p\/utils\/dist\/src\/length-prefixed-decoder\.js$/,
+  "while (true) {",
+  "while (this.buffer.byteLength > 0) {",
+);
+
+/** fastify's router compiles a function for each short part of a path. It searches for them, as for long ones. */
+const noFunctionPerPath = replacing(
+  /\/find-my-way\/lib\/node\.js$/,
+  "const LONG_PREFIX_MIN_LENGTH = 16",
+  "const LONG_PREFIX_MIN_LENGTH = 2",
+);
+
+/**
+ * V8 optimizes Automerge after a few dozen changes, which costs more than the changes do. With this budget it does so
+ * for large documents only. An instance copies the budget when it is made; V8's own is put back at once, because Node's
+ * modules lose their code cache under any other.
+ */
+const optimizedLate = replacing(
+  /\/nodejs\/automerge_wasm\.cjs$/,
+  "let wasmInstance = new WebAssembly.Instance(wasmModule, __wbg_get_imports());",
+  `require("node:v8").setFlagsFromString("--wasm-tiering-budget=1000000000");
+  $&
+  require("node:v8").setFlagsFromString("--wasm-tiering-budget=13000000");`,
+);
+
+/**
+ * fastify loads compilers for JSON Schema, and its OpenAPI plugin a writer of YAML: a sixth of the daemon's text. Our
+ * schemas are zod's and our document is JSON. Using one of them throws.
+ */
+const withoutUnused: Plugin = {
+  name: "without-unused",
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /^(@fastify\/(ajv|fast-json-stringify)-compiler|yaml)$/ }, ({ path, importer }) =>
+      /\/node_modules\/@?fastify\//.test(importer) ? { path, namespace: "unused" } : undefined,
+    );
+    onLoad({ filter: /.*/, namespace: "unused" }, ({ path }) => ({
+      contents: `const absent = () => { throw new Error("${path} is left out of the bundle"); };
+        module.exports = ${path === "yaml" ? "{ parse: absent, stringify: absent }" : "() => absent"};`,
+    }));
   },
 };
 
@@ -115,6 +162,9 @@ export async function bundleProgram(
     plugins: [
       inEnglish,
       noErrorPerPacket,
+      noFunctionPerPath,
+      optimizedLate,
+      withoutUnused,
       listedAtOnce,
       ...(lateModules ? [loadedLate, quickCommander] : []),
     ],
