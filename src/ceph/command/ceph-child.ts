@@ -86,6 +86,11 @@ export class CephChild {
     await this.#working;
   }
 
+  /** Whether a command would be begun at once. */
+  get isIdle(): boolean {
+    return this.#working === undefined;
+  }
+
   /** Go on with a new child, which reads ceph.conf anew. A call in flight ends as unanswered. */
   reconnect(): void {
     this.#process?.kill();

@@ -54,9 +54,10 @@ export class UrgentChild {
       return child;
     };
     const spare = ask(this.#spare, options.deadlineMs);
-    const usual = delay(headStartMs, undefined, { signal }).then(() =>
-      ask(this.#usual, Math.max(1, options.deadlineMs - headStartMs)),
-    );
+    const usual = delay(headStartMs, undefined, { signal })
+      .then(() => ask(this.#usual, Math.max(1, options.deadlineMs - headStartMs)))
+      // It may have gone on to a question that hangs.
+      .then((child) => (child.isIdle ? child : spare));
     try {
       // When both fail, the newer one says why.
       return await Promise.any([spare, usual]).catch(() => spare);

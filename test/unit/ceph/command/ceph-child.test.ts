@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { CephChild } from "../../../../src/ceph/command/ceph-child.ts";
 import { UrgentChild } from "../../../../src/ceph/command/urgent-child.ts";
 
@@ -276,6 +276,21 @@ describe("urgent commands", () => {
     await rm(join(spareFolder, "slow"));
     await urgent.run(["say", "b"], options);
     expect((await readFile(join(spareFolder, "lines"), "utf8")).match(/say ./g)).toEqual(["say b"]);
+  });
+
+  it("do not go by a usual child that answered and then met a question that hangs", async () => {
+    await writeFile(join(spareFolder, "slow"), "");
+    const run = child.run.bind(child);
+    const probed = Promise.withResolvers<void>();
+    vi.spyOn(child, "run").mockImplementationOnce((...call) => {
+      const answer = run(...call).finally(probed.resolve);
+      run(["hang"], { ...options, answers: true }).catch(() => undefined);
+      return answer;
+    });
+    const said = urgent.run(["say", "a"], { deadlineMs: 5_000 });
+    await probed.promise;
+    await rm(join(spareFolder, "slow"));
+    expect(await said).toBe("a");
   });
 
   it("say why when neither reaches a monitor", async () => {
