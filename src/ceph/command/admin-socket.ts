@@ -3,6 +3,9 @@ import { connect } from "node:net";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
 
+/** A command and its arguments by name. */
+export type AdminRequest = Readonly<Record<string, Json>> & { readonly prefix: string };
+
 export interface AdminSocketOptions {
   /** Milliseconds for the whole exchange; default 3 s. */
   readonly deadlineMs?: number;
@@ -18,7 +21,7 @@ export interface AdminSocketOptions {
  */
 export async function askAdminSocket(
   path: string,
-  request: Readonly<Record<string, Json>> & { readonly prefix: string },
+  request: AdminRequest,
   options: AdminSocketOptions = {},
 ): Promise<Json> {
   const { deadlineMs = 3000, maxBytes = 16 * 1024 * 1024, signal } = options;

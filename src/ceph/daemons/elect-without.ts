@@ -1,6 +1,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { isMicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
+import type { AdminRequest } from "../command/admin-socket.ts";
 import type { MonStatus } from "../command/commands.ts";
 import { parseMonStatus } from "../command/schemas.ts";
 import { answersAt, greets, type Listens } from "./listens.ts";
@@ -13,9 +14,11 @@ const timers = {
   paxos_propose_interval: "0.1",
 };
 
+type Monitor = MonStatus["monMap"]["monitors"][number];
+
 export interface ElectDeps {
   /** Ask this node's monitor over its admin socket. */
-  readonly ask: (request: Readonly<Record<string, Json>> & { readonly prefix: string }) => Promise<Json>;
+  readonly ask: (request: AdminRequest) => Promise<Json>;
   /** Whether a daemon answers there; default by trying. */
   readonly listens?: Listens;
   /** Milliseconds after which later elections take as long as usual. */
@@ -34,21 +37,18 @@ export async function electWithout(failed: string, deps: ElectDeps): Promise<boo
   const before = await status();
   const other = before.monMap.monitors.find(({ name }) => name === failed);
   if (other === undefined || isWithout(before, failed)) return false;
+  const lives = ({ addresses }: Monitor): Promise<boolean> => answersAt(addresses[0]?.address ?? "", listens);
+  const rivals = rankedBefore(before).filter((one) => one !== other);
+  const [answers, ...rivalsAnswer] = await Promise.all([other, ...rivals].map(lives));
+  if (answers) return false;
   // A peon with a shorter timer than its leader gives up on each election before the leader ends it.
-  const leads = nextLeader(before, failed) === before.name;
+  const leads = !rivalsAnswer.includes(true);
   const shortened = leads ? Object.entries(timers) : [];
   try {
     for (const [name, value] of shortened) await ask({ prefix: "config set", var: name, val: [value] });
-    if (await answersAt(other.addresses[0]?.address ?? "", listens)) return false;
     const now = await status();
     // An election that began before the timer was shortened is called again.
-    const isSlow = leads && before.state === "electing" && now.state === "electing";
-    if (now.quorum.includes(failed) || isSlow) {
-      await ask({ prefix: "quorum enter" }).catch((error: unknown) => {
-        // It says so in a sentence, not in JSON.
-        if (!isMicrocephError(error, "CEPH_REFUSED")) throw error;
-      });
-    }
+    if (now.quorum.includes(failed) || (leads && now.state === "electing")) await callElection(ask);
     await pause(takeOverMs, undefined, { signal, ref: false }).catch(() => undefined);
     return isWithout(await status(), failed);
   } finally {
@@ -56,13 +56,22 @@ export async function electWithout(failed: string, deps: ElectDeps): Promise<boo
   }
 }
 
+/** Have a monitor begin an election, with the timer that it has now. */
+export async function callElection(ask: ElectDeps["ask"]): Promise<void> {
+  await ask({ prefix: "quorum enter" }).catch((error: unknown) => {
+    // It says so in a sentence, not in JSON.
+    if (!isMicrocephError(error, "CEPH_REFUSED")) throw error;
+  });
+}
+
 function isWithout({ quorum }: MonStatus, failed: string): boolean {
   return quorum.length > 0 && !quorum.includes(failed);
 }
 
 /** The lowest rank wins (Ceph: ElectionLogic.cc). During an election nobody is in the quorum, and all may stand. */
-function nextLeader({ monMap, quorum }: MonStatus, failed: string): string | undefined {
-  return monMap.monitors
-    .toSorted((one, other) => one.rank - other.rank)
-    .find(({ name }) => name !== failed && (quorum.length === 0 || quorum.includes(name)))?.name;
+function rankedBefore({ monMap, quorum, name: own }: MonStatus): Monitor[] {
+  const ownRank = monMap.monitors.find(({ name }) => name === own)?.rank ?? Number.POSITIVE_INFINITY;
+  return monMap.monitors.filter(
+    ({ name, rank }) => rank < ownRank && (quorum.length === 0 || quorum.includes(name)),
+  );
 }

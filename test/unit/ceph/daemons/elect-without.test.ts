@@ -10,6 +10,8 @@ let quorum: number[];
 let asked: string[];
 let tried: string[];
 let listening: boolean[];
+/** Whether n1 answers; `listening` is for n3. */
+let firstLives: boolean;
 
 const timers = (verb: string): string[] =>
   ["mon_election_timeout", "paxos_propose_interval"].map((name) => `config ${verb} ${name}`);
@@ -28,6 +30,7 @@ const elect = (self = "n1", elected = [0, 1]) =>
       return { name: self, rank: 0, state, election_epoch: 4, quorum, monmap };
     },
     listens: async ({ host, port }) => {
+      if (host === "192.0.2.1") return firstLives;
       tried.push(`${host}:${port}`);
       return listening.shift() ?? false;
     },
@@ -40,6 +43,7 @@ beforeEach(() => {
   asked = [];
   tried = [];
   listening = [];
+  firstLives = true;
 });
 
 it("has the monitor elect at once, and gives it its usual time back", async () => {
@@ -51,7 +55,7 @@ it("has the monitor elect at once, and gives it its usual time back", async () =
 it("does nothing about a monitor that takes connections, also when the first packet is lost", async () => {
   listening = [false, true];
   expect(await elect()).toBe(false);
-  expect(asked).toEqual([...timers("set"), ...timers("unset")]);
+  expect(asked).toEqual([]);
 });
 
 it("does nothing about one that the others have gone on without", async () => {
@@ -63,6 +67,12 @@ it("does nothing about one that the others have gone on without", async () => {
 it("leaves a peon its timer, which must not fire before the leader's", async () => {
   expect(await elect("n2")).toBe(true);
   expect(asked).toEqual(["quorum enter"]);
+});
+
+it("shortens the timer of the lowest rank that is left when those before it are silent, too", async () => {
+  firstLives = false;
+  await elect("n2");
+  expect(asked).toEqual([...timers("set"), "quorum enter", ...timers("unset")]);
 });
 
 it.each([
