@@ -1,9 +1,10 @@
 import { z } from "zod";
 import { isMicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
-import { askAdminSocket } from "../command/admin-socket.ts";
+import { type AdminRequest, askAdminSocket } from "../command/admin-socket.ts";
 import { joiningProbeSeconds } from "../config/ceph-conf.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
+import { callElection } from "./elect-without.ts";
 import { type WaitOptions, waitUntil } from "./wait-until.ts";
 
 type Paced = "mon" | "mgr" | "osd";
@@ -75,16 +76,22 @@ export function useBuildTimersOnceUp(
  */
 export function useBootTimers(paths: AdminSockets, id: string, options: WaitOptions): Promise<void> {
   const socket = paths.adminSocket("mon", id);
+  const ask = (request: AdminRequest): Promise<Json> => askAdminSocket(socket, request);
+  const look = async () => standing.safeParse(await ask({ prefix: "mon_status" }).catch(() => null)).data;
   const told = async (): Promise<boolean> => {
-    const status = await askAdminSocket(socket, { prefix: "mon_status" }).catch(() => null);
-    const rank = ranked.safeParse(status).data?.rank;
+    const rank = (await look())?.rank;
     if (rank === undefined) return false;
-    return set(socket, { paxos_propose_interval: "0.1", ...(rank === 0 && { mon_election_timeout: "1" }) });
+    if (!(await set(socket, { ...bootTimers, ...(rank === 0 && { mon_election_timeout: "1" }) })))
+      return false;
+    // An election that began before that has the usual five seconds.
+    if (rank === 0 && (await look())?.state === "electing") await callElection(ask);
+    return true;
   };
   return onceUp(`mon.${id} listening`, told, options);
 }
 
-const ranked = z.object({ rank: z.int().min(0) });
+const bootTimers: Timers = { paxos_propose_interval: "0.02", paxos_min_wait: "0.02" };
+const standing = z.object({ rank: z.int().min(0), state: z.string() });
 
 async function onceUp(what: string, told: () => Promise<boolean>, options: WaitOptions): Promise<void> {
   try {
@@ -126,7 +133,7 @@ function unset(socket: string, timers: Timers): Promise<boolean> {
 async function tell(
   socket: string,
   timers: Timers,
-  request: (name: string, value: string) => Record<string, Json> & { readonly prefix: string },
+  request: (name: string, value: string) => AdminRequest,
 ): Promise<boolean> {
   try {
     for (const [name, value] of Object.entries(timers)) await askAdminSocket(socket, request(name, value));

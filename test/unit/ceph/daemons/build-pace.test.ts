@@ -5,7 +5,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { CephPaths } from "../../../../src/ceph/config/ceph-paths.ts";
-import { BuildPace, slowDown, useBuildTimers } from "../../../../src/ceph/daemons/build-pace.ts";
+import {
+  BuildPace,
+  slowDown,
+  useBootTimers,
+  useBuildTimers,
+} from "../../../../src/ceph/daemons/build-pace.ts";
 import { waitOsdUp } from "../../../../src/ceph/daemons/osd.ts";
 import { osdId } from "../../../../src/ids/ids.ts";
 
@@ -17,6 +22,9 @@ let set: Map<string, string>;
 let ofFile: Map<string, string>;
 /** What an OSD says of its state. */
 let state: () => string;
+/** What a monitor says of itself, and its timer at each election that it was told to call. */
+let standing: { rank: number; state: string };
+let elections: (string | undefined)[];
 const paths = { adminSocket: (type: string, id: string) => join(folder, `${type}.${id}`) } as CephPaths;
 
 async function daemon(name: string): Promise<void> {
@@ -26,9 +34,11 @@ async function daemon(name: string): Promise<void> {
       const request = JSON.parse(chunk.toString().slice(0, -1));
       if (request.prefix === "config set") set.set(request.var, request.val[0]);
       if (request.prefix === "config unset") set.delete(request.var);
+      if (request.prefix === "quorum enter") elections.push(set.get("mon_election_timeout"));
       const value = set.get(request.var) ?? ofFile.get(request.var) ?? "2.000000";
       const answers: Record<string, () => object> = {
         "config get": () => ({ [request.var]: value }),
+        mon_status: () => standing,
         status: () => ({ state: state() }),
       };
       const answer = answers[request.prefix]?.() ?? { success: "" };
@@ -46,12 +56,29 @@ beforeEach(async () => {
   set = new Map();
   ofFile = new Map();
   state = () => "active";
+  elections = [];
 });
 afterEach(async () => {
   vi.useRealTimers();
   server?.close();
   server = undefined;
   await rm(folder, { recursive: true });
+});
+
+describe("timers after a boot", () => {
+  it.each([
+    ["rank 0 calls an election again that began with the usual timer", 0, "electing", "1", ["1"]],
+    ["rank 0 leaves a quorum alone", 0, "leader", "1", []],
+    ["a peon keeps its timer, which must not fire before the leader's", 1, "electing", undefined, []],
+  ])("%s", async (_, rank, now, timer, called) => {
+    standing = { rank, state: now };
+    await daemon("mon.n1");
+    await useBootTimers(paths, "n1", { deadlineMs: 10_000 });
+    expect([set.get("mon_election_timeout"), elections]).toEqual([timer, called]);
+    expect(set.get("paxos_propose_interval")).toBe("0.02");
+    await slowDown(paths, "mon", "n1");
+    expect([...set]).toEqual([]);
+  });
 });
 
 describe("timers for the time of building", () => {
