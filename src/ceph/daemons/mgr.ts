@@ -7,7 +7,7 @@ import { goAsUsual, goBehind } from "./priority.ts";
 import { waitUntil } from "./wait-until.ts";
 
 /** Milliseconds in which the supervisor has started the program, or else something is wrong with it. */
-const runsMs = 1_000;
+const runsMs = 3_000;
 
 /** Entity and capabilities for `authGetOrCreate`. */
 export function mgrEntity(handle: Handle): {
@@ -31,6 +31,11 @@ export function prepareMgr(
  */
 export async function startMgr(deps: DaemonDeps, handle: Handle): Promise<void> {
   await startKeyedDaemon(deps, "mgr", handle);
+  await putMgrBehind(deps, handle);
+}
+
+/** Let a manager that is starting go behind the others until `endMgrStart`. */
+export async function putMgrBehind(deps: DaemonDeps, handle: Handle): Promise<void> {
   try {
     const look = async (): Promise<number | undefined> => (await mgrPid(deps, handle)) ?? undefined;
     await goBehind(await waitUntil(`mgr.${handle} to run`, look, { deadlineMs: runsMs, intervalMs: 10 }));

@@ -1,5 +1,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { existsSync, readFileSync } from "node:fs";
 import { getPriority, setPriority } from "node:os";
 import { describe, expect, it } from "vitest";
 import { goAsUsual, goBehind } from "../../../../src/ceph/daemons/priority.ts";
@@ -30,6 +31,23 @@ describe("a program that is to go behind others", () => {
         await goAsUsual(pid);
         expect(getPriority(pid)).toBe(own);
       }
+    } finally {
+      child.kill("SIGKILL");
+    }
+  });
+
+  it.skipIf(!mayRaise() || !existsSync("/proc/self/autogroup")).each([
+    ["takes a session of its own along", true, "nice 6"],
+    ["leaves a session that it shares with us", false, "nice 0"],
+  ])("%s", async (_, detached, expected) => {
+    const child = spawn("sleep", ["1000"], { detached });
+    try {
+      await once(child, "spawn");
+      const session = (): string => readFileSync(`/proc/${child.pid}/autogroup`, "utf8");
+      await goBehind(child.pid ?? 0);
+      expect(session()).toContain(expected);
+      await goAsUsual(child.pid ?? 0);
+      expect(session()).toContain("nice 0");
     } finally {
       child.kill("SIGKILL");
     }
