@@ -1,0 +1,26 @@
+import { expect, it } from "vitest";
+import type { CephCommands } from "../../../src/ceph/command/commands.ts";
+import { firstSettings } from "../../../src/control/first-settings.ts";
+
+async function configAfter(before: Readonly<Record<string, string>>): Promise<Record<string, string>> {
+  const config = { ...before };
+  const ceph: Pick<CephCommands, "createReplicatedRule" | "configGet" | "configSet"> = {
+    createReplicatedRule: async () => 1,
+    configGet: async (who, option) => config[`${who} ${option}`],
+    configSet: async (who, option, value) => {
+      config[`${who} ${option}`] = value;
+    },
+  };
+  await firstSettings(ceph as CephCommands, new AbortController().signal);
+  return config;
+}
+
+it("has clients, and no monitor, try a silent peer every second", async () => {
+  const backoffs = Object.entries(await configAfter({})).filter(([key]) => key.endsWith("ms_max_backoff"));
+  expect(backoffs).toEqual([["client ms_max_backoff", "1"]]);
+});
+
+it("keeps what is set already, and sets the rest", async () => {
+  const users = { "global objecter_timeout": "30", "global osd_pool_default_crush_rule": "7" };
+  expect(await configAfter(users)).toEqual({ ...(await configAfter({})), ...users });
+});
