@@ -80,6 +80,19 @@ def exported(edit=lambda text: text):
     return [ServiceSpec.from_json(one) for one in yaml.safe_load_all(text)]
 
 
+def pools_made(*seen, allowed=True):
+    """At which of these OSD maps, each (pools, whether OSDs are enough), our module makes the pool .mgr."""
+    from microceph.module import Module
+
+    made = []
+    module = SimpleNamespace(_awaits_pool=True, get_ceph_option=lambda _: allowed)
+    for epoch, (pools, enough) in enumerate(seen):
+        module.get, module.have_enough_osds = lambda _: {"pools": pools}, lambda: enough
+        module.create_mgr_pool = lambda: made.append(epoch)
+        Module.notify(module, "osd_map", "")
+    return json.dumps(made)
+
+
 def nfs(gateways=None):
     """`ceph nfs` without OSDs. Each look at the daemons takes one list of `gateways`; None: microcephd is down."""
     from microceph.nfs import Clusters, Exports

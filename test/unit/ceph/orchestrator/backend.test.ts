@@ -103,6 +103,14 @@ describe.skipIf(!existsSync(system))("ceph orch", { timeout: 120_000 }, () => {
     });
   });
 
+  it.each([
+    ["once, with the first map that has OSDs enough", "([], False), ([], True), ([], True)", "[1]"],
+    ["not in a cluster that has had pools", "(['data'], True), ([], True)", "[]"],
+    ["not where mgr_pool forbids it", "([], True), allowed=False", "[]"],
+  ])("makes the pool .mgr %s", async (_, maps, said) => {
+    expect(await answer(`pools_made(${maps})`)).toMatchObject({ said });
+  });
+
   it("sees that cephfs-mirror runs", async () => {
     expect(await answer("orch.list_daemons().result[0].status_desc")).toMatchObject({ said: "running" });
   });
