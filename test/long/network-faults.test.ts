@@ -1,7 +1,7 @@
 // A network that loses packets or carries them one way only, and processes that stand still. Real Ceph.
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Health, JournalEntry } from "../../src/features/status/contract.ts";
+import type { Health, JournalEntry, StatusReport } from "../../src/features/status/contract.ts";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
 import { healthyTrio, trio } from "../lab/support/healthy-trio.ts";
 import type { Lab } from "../lab/support/lab.ts";
@@ -42,6 +42,18 @@ labSuite("three hosts on a bad network", () => {
   function expectOne(watched: Watched): void {
     for (const [epoch, holders] of watched.holders) expect([epoch, holders.size]).toEqual([epoch, 1]);
     expect(watched.clusters.size).toBe(1);
+  }
+
+  const statusOf = async (node: string): Promise<StatusReport> =>
+    JSON.parse(await cluster.run(node, "status", "--format", "json"));
+
+  /** Until each of these says this of broken links. */
+  async function untilLinks(nodes: readonly string[], texts: readonly unknown[]): Promise<void> {
+    for (const node of nodes) {
+      const said = async (): Promise<string[]> =>
+        (await statusOf(node)).conditions.flatMap(({ code, text }) => (code === "LINK_BROKEN" ? text : []));
+      await expect.poll(said, { timeout: 60_000, interval: 500, message: node }).toEqual(texts);
+    }
   }
 
   async function decide(node: string, key: string): Promise<void> {
@@ -124,13 +136,19 @@ labSuite("three hosts on a bad network", () => {
         },
         minutes(2),
       );
-      // What becomes of I/O between two OSDs that hear each other one way only is for Ceph to find out.
       await cluster.holder(third);
     });
     expectOne(watched);
+    await untilLinks(trio, [expect.stringContaining([holder, deaf].sort().join(" does not reach "))]);
+    // The remedy that the condition names.
+    await lab.cut(deaf);
+    await cluster.put(third, "data", "one-way", "written meanwhile");
+    await untilLinks([holder, third], []);
     await lab.heal();
+    await untilLinks(trio, []);
     await whole([...trio, "n4"]);
     await oneJournal(trio);
+    expect(await cluster.object(deaf, "data", "one-way")).toBe("written meanwhile");
     await cluster.put(holder, "data", "one-way", "written after it");
     expect(await cluster.object(deaf, "data", "one-way")).toBe("written after it");
   });

@@ -1,9 +1,11 @@
+import type { PeerId } from "../../ids/ids.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import type { MeshStatus } from "../mesh/contract.ts";
 import { warning } from "../status/condition.ts";
 import type { Condition } from "../status/contract.ts";
 import { leftOutConditions } from "./left-out-conditions.ts";
+import { linkConditions } from "./link-conditions.ts";
 import { quorumConditions } from "./quorum-conditions.ts";
 
 /** Who does not answer, and what is missing before the next one may fail. */
@@ -19,6 +21,9 @@ export function memberConditions({ cluster }: NodeContext, mesh: MeshStatus): Co
   const members = cluster === null ? [] : namedMembers(cluster);
   return [
     ...found,
+    ...linkConditions(
+      mesh.members.map((member) => ({ ...member, unreached: nodes[member.id as PeerId]?.unreached ?? [] })),
+    ),
     ...quorumConditions(mesh, cluster?.monitors.counts?.shortMs ?? 0),
     ...leftOutConditions(members.map(({ id, name }) => ({ name, leftOut: nodes[id]?.leftOut ?? {} }))),
   ];

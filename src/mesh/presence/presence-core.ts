@@ -106,6 +106,15 @@ export class PresenceCore {
     return new Map([...this.#members].map(([peer, member]) => [peer, entry(member)]));
   }
 
+  /** Those that would have failed by now, but that a witness reaches: what is broken is the link. */
+  unreached(): PeerId[] {
+    const { failedMs, voteMs } = this.#timings;
+    return [...this.#watched].flatMap(([peer, member]) => {
+      const isSilent = member.state === "suspect" && this.#silence(member) >= failedMs * this.#health.stretch;
+      return isSilent && member.accusers(this.#clock.now, voteMs) === undefined ? [peer] : [];
+    });
+  }
+
   /** A sign of life from the peer itself. One of a run that said goodbye is late mail and is ignored. */
   seen(peer: PeerId, incarnation: number, now: number): PresenceChange[] {
     const member = this.#members.get(peer);

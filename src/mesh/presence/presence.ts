@@ -162,6 +162,11 @@ export class Presence {
     return this.#core.view();
   }
 
+  /** Members that others reach, and this node has not for some seconds. */
+  unreached(): PeerId[] {
+    return this.#core.unreached();
+  }
+
   /** @returns stops listening */
   on(_event: "change", listener: PresenceListener): () => void {
     this.#listeners.add(listener);

@@ -352,6 +352,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     this.#noteLosses();
     if (state === "failed") this.voter.memberFailed(peer);
     if (state === "suspect") this.upkeep.memberSilent(peer);
+    if (state === "alive") this.upkeep.memberAnswers(peer);
     // A monitor may have gone with it, or this node from all of them.
     this.cephView.refresh();
     if (state !== "suspect") this.#links.link();

@@ -11,6 +11,7 @@ import { messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import { giveMemoryBack } from "../../process/give-memory-back.ts";
 import type { NodeFacts } from "../../state/document/cluster-document.ts";
+import { mostOfFacts } from "../../state/document/entry-schemas.ts";
 import { fitFacts } from "../../state/document/fit-facts.ts";
 import { productVersion } from "../../version/version.ts";
 import { publishedAddresses } from "../interface-facts.ts";
@@ -120,6 +121,12 @@ export class MemberUpkeep {
       .catch((error) => log.debug({ error: messageOf(error) }, "no election was called"));
   }
 
+  /** What this node has said of its link to the member is taken back at once. */
+  memberAnswers(peer: PeerId): void {
+    const { document, self } = this.#runtime;
+    if (document.view().nodes[self]?.unreached?.includes(peer)) this.#publishSoon();
+  }
+
   documentChanged(): void {
     this.#follow("document");
   }
@@ -195,6 +202,7 @@ export class MemberUpkeep {
       this.#daemonsAge = 0;
       this.#daemons = await readDaemonFacts(cephNode, now());
     }
+    const unreached = this.#runtime.presence.unreached().sort().slice(0, mostOfFacts.unreached);
     const facts: NodeFacts = {
       name: settings.name,
       addresses: publishedAddresses(interfaces(), this.#runtime.publicNetwork()),
@@ -206,6 +214,7 @@ export class MemberUpkeep {
       disks: disks(),
       updatedAt: new Date(now()).toISOString(),
       ...this.#daemons.facts,
+      ...(unreached.length > 0 && { unreached }),
       namesMemory: true,
       knowsOrigin: true,
     };

@@ -27,6 +27,8 @@ export interface NodeFacts {
   readonly services: readonly string[];
   /** Those whose program has ended and waits to be started again; absent from nodes of an earlier version. */
   readonly failing?: readonly string[] | undefined;
+  /** Some of the members that it does not reach although others do; absent while there is none. */
+  readonly unreached?: readonly string[] | undefined;
   /**
    * Its relayed requests name the memory that they are for (mesh/host/relay-memory.ts): any other is from before its
    * upgrade. Absent from nodes of an earlier version.

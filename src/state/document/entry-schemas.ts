@@ -59,7 +59,7 @@ const port = z.int().min(0).max(65535);
 const version = z.string().max(128);
 
 /** Longest lists in what a node says of itself. */
-export const mostOfFacts = { addresses: 64, osds: 512, services: 128 } as const;
+export const mostOfFacts = { addresses: 64, osds: 512, services: 128, unreached: 32 } as const;
 
 /** Unknown fields are kept: a later version may say more of itself. */
 export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
@@ -85,6 +85,7 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
     .max(mostOfFacts.osds),
   services: z.array(z.string().max(128)).max(mostOfFacts.services),
   failing: z.array(z.string().max(128)).max(mostOfFacts.services).optional(),
+  unreached: z.array(z.string().max(128)).max(mostOfFacts.unreached).optional(),
   namesMemory: z.boolean().optional(),
   knowsOrigin: z.boolean().optional(),
   leftOut: z.record(z.string().max(32), z.int().min(1)).optional(),

@@ -74,7 +74,7 @@ export function runtimeOf(parts: RuntimeParts): ClusterRuntime {
       },
       tombstones: () => new Map([...removedIn(entries())].map((peer) => [peer, {}])),
     },
-    presence: { stateOf: (peer: PeerId) => (isAlive(peer) ? "alive" : "failed") },
+    presence: { stateOf: (peer: PeerId) => (isAlive(peer) ? "alive" : "failed"), unreached: () => [] },
     publicAddress: (peer: PeerId) => addresses(peer)[0] ?? null,
     mesh: { port: 7444, connected: () => [] },
     cephView: { answers: true, osds: null, refresh: () => undefined },

@@ -70,6 +70,19 @@ describe("presence", () => {
     expect(scene.core.view().get(a)).toEqual({ state: "alive", since: scene.now, lastSeen: scene.now });
   });
 
+  it("names a member that only others reach, from five seconds on and while they do", () => {
+    const scene = steady([a, b, c]);
+    scene.answering.delete(c);
+    scene.testimony = new Map([[a, true]]);
+    scene.run(4000);
+    expect([scene.state(c), scene.core.unreached()]).toEqual(["suspect", []]);
+    scene.run(1500);
+    expect(scene.core.unreached()).toEqual([c]);
+    scene.testimony = new Map([[a, false]]);
+    scene.run(1500);
+    expect([scene.state(c), scene.core.unreached()]).toEqual(["suspect", []]);
+  });
+
   it("suspects within 3 s of silence and fails within 10 s when two witnesses agree", () => {
     const scene = steady([a, b, c]);
     scene.answering.delete(c);

@@ -106,10 +106,13 @@ function runtime(): ClusterRuntime {
         return answer;
       },
     },
+    self: "self",
+    presence: { unreached: () => [...unreached] },
     journal: { entries: () => entries },
     document: {
       setFacts: (said: { addresses: string[] }) => void facts.push(said),
       view: () => ({
+        nodes: { self: facts.at(-1) },
         settings: { "client-config._all.rbd_cache": "true", "client-config.n2.rbd_cache": "false" },
       }),
     },
@@ -138,6 +141,7 @@ let networks: string[];
 let followed: string[];
 let unreachable: boolean;
 let hasIngress: boolean;
+let unreached: PeerId[];
 let drops: string[];
 
 function dropped(service: string, revision: number): boolean {
@@ -146,6 +150,7 @@ function dropped(service: string, revision: number): boolean {
 }
 
 beforeEach(() => {
+  unreached = [];
   units = [];
   backends = [];
   certificate = null;
@@ -212,6 +217,16 @@ describe("what a member says of its daemons", () => {
 });
 
 describe("what a member sees to", () => {
+  it("names a member that it does not reach, and takes that back when it answers", async () => {
+    unreached = [voter];
+    await upkeep.publishFacts();
+    expect(facts.at(-1)).toMatchObject({ unreached: [voter] });
+    unreached = [];
+    upkeep.memberAnswers(voter);
+    await settle();
+    expect(facts.at(-1)).not.toHaveProperty("unreached");
+  });
+
   it("says what it is at the start, and again when that has changed without a word", async () => {
     upkeep.start();
     await settle();

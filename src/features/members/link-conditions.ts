@@ -1,0 +1,27 @@
+import type { MemberStatus } from "../mesh/contract.ts";
+import { warning } from "../status/condition.ts";
+import type { Condition } from "../status/contract.ts";
+
+/** `unreached`: ids of those that it does not reach, as it last said. */
+type Linked = Pick<MemberStatus, "id" | "name" | "presence"> & { readonly unreached: readonly string[] };
+
+/**
+ * Members that live and do not reach each other, each pair once. Ceph marks an OSD down only when two hosts accuse it,
+ * and monitors of which one misses the leader elect without end: writes wait for as long as this lasts.
+ */
+export function linkConditions(members: readonly Linked[]): Condition[] {
+  // What a member said before it fell silent may be true no longer.
+  const misses = (one: Linked, other: Linked): boolean =>
+    one.presence === "alive" &&
+    (other.presence === "alive" || other.presence === "suspect") &&
+    one.unreached.includes(other.id);
+  const named = new Set(members.flatMap(({ unreached }) => unreached));
+  const involved = members.filter(({ id, unreached }) => named.has(id) || unreached.length > 0);
+  return involved.flatMap((one, index) => {
+    const apart = involved.slice(index + 1).filter((other) => misses(one, other) || misses(other, one));
+    if (apart.length === 0) return [];
+    const names = apart.map(({ name }) => name).join(", ");
+    const text = `${one.name} does not reach ${names}, although others do: writes may wait until the network is mended; with one side shut down, Ceph goes on as after a failure`;
+    return [warning("LINK_BROKEN", text)];
+  });
+}
