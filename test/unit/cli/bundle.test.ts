@@ -150,7 +150,7 @@ describe("the program as it is packed", () => {
   test.each(["microceph", "microcephd"])(
     "starts from its code cache, as bin/%s starts Node",
     async (name) => {
-      const script = await readFile(join("bin", name), "utf8");
+      const script = (await readFile(join("bin", name), "utf8")).replaceAll("\\\n", "");
       const options = /exec "\$node" (.*)"\$root\/dist\//.exec(script)?.[1]?.split(" ").filter(Boolean);
       const look = [
         'import { readFileSync } from "node:fs";',
