@@ -1,5 +1,5 @@
 #!/bin/sh
-# npm run bench -- NAME… [--runs N] [--json FILE]: see test/bench/main.ts
+# npm run bench -- NAME… [--runs N] [--aims] [--json FILE]: see test/bench/main.ts
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 sh "$here/setup.sh" --quiet --without-packages >&2

@@ -1,4 +1,4 @@
-// Benchmarks: npm run bench -- NAME… [--runs N] [--json FILE] [--list]
+// Benchmarks: npm run bench -- NAME… [--runs N] [--aims] [--json FILE] [--list]
 import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
@@ -25,7 +25,13 @@ const benches: Readonly<Record<string, () => Promise<{ readonly bench: Bench }>>
 
 const settings = readFileSync(process.env.MICROCEPH_LAB_CEPH_CONFIG ?? labConfig, "utf8");
 
-async function measure(bench: Bench, runs: number, signal: AbortSignal): Promise<Figures[]> {
+interface Turns {
+  readonly runs: number;
+  /** Leave out comparisons that have no aim. */
+  readonly aimsOnly: boolean;
+}
+
+async function measure(bench: Bench, { runs, aimsOnly }: Turns, signal: AbortSignal): Promise<Figures[]> {
   const say = (line: string): void => console.error(`${bench.name}: ${line}`);
   // The lab's settings, but a new OSD measures its disk as a user's does.
   using folder = mkdtempDisposableSync(join(tmpdir(), "microceph-bench-"));
@@ -35,6 +41,7 @@ async function measure(bench: Bench, runs: number, signal: AbortSignal): Promise
   try {
     const all: Figures[] = [];
     for (const comparison of comparisons) {
+      if (aimsOnly && (comparison.aim ?? comparison.absoluteAim) === undefined) continue;
       const ours: number[] = [];
       const theirs: number[] = [];
       for (let turn = -bench.warmUps; turn < runs; turn += 1) {
@@ -60,6 +67,7 @@ async function main(): Promise<void> {
     allowPositionals: true,
     options: {
       runs: { type: "string" },
+      aims: { type: "boolean" },
       json: { type: "string" },
       list: { type: "boolean" },
     },
@@ -82,7 +90,8 @@ async function main(): Promise<void> {
       process.exit(2);
     }
     const { bench } = await load();
-    results[name] = await measure(bench, Number(values.runs ?? bench.runs), stop.signal);
+    const turns = { runs: Number(values.runs ?? bench.runs), aimsOnly: values.aims ?? false };
+    results[name] = await measure(bench, turns, stop.signal);
   }
   console.log(`load ${loadavg()[0]?.toFixed(1)}, ${new Date().toISOString()}`);
   for (const [name, figures] of Object.entries(results)) console.log(report(name, figures));
