@@ -34,6 +34,10 @@ export async function tableOn(page: Page, route: string, word: string): Promise<
   await page.reload();
   try {
     return await page.locator("cd-table").filter({ hasText: word }).first().innerText({ timeout: 60_000 });
+  } catch (cause) {
+    throw new Error(`no table with ${word}; the page says: ${await page.locator("body").innerText()}`, {
+      cause,
+    });
   } finally {
     await picture(page, `dashboard-${route.replaceAll("/", "-")}`);
   }
