@@ -21,14 +21,21 @@ const markdownMs = 600_000;
 /** Of those five; the others are left to Ceph. */
 const mostMarkdowns = 3;
 
-const addresses = z
-  .object({ addrvec: z.array(z.object({ addr: z.string().max(64) })).max(8) })
-  .transform(({ addrvec }) => addrvec[0]?.addr ?? "");
-const name = z.string().max(256);
-/** Where OSDs are, by `osd dump`. */
-export const osdPlaces = z.object({
-  osds: z.array(z.object({ osd: z.int(), up: z.int(), public_addrs: addresses })).max(100_000),
+const vector = z.object({
+  addrvec: z.array(z.object({ addr: z.string().max(64), nonce: z.number().optional() })).max(8),
 });
+const firstAddress = ({ addrvec }: z.infer<typeof vector>): string => addrvec[0]?.addr ?? "";
+const addresses = vector.transform(firstAddress);
+const name = z.string().max(256);
+/** `run` names one process of an OSD: each has another nonce. */
+const osdPlace = z.object({ osd: z.int(), up: z.int(), public_addrs: vector }).transform((one) => ({
+  ...one,
+  public_addrs: firstAddress(one.public_addrs),
+  run: `${one.osd}/${one.public_addrs.addrvec[0]?.nonce}`,
+}));
+type OsdPlace = z.infer<typeof osdPlace>;
+/** Where OSDs are, by `osd dump`. */
+export const osdPlaces = z.object({ osds: z.array(osdPlace).max(100_000) });
 const mdsSchema = z.object({ name, addrs: addresses });
 const serversSchema = z.object({
   fsmap: z.object({
@@ -51,8 +58,8 @@ export interface FailedHostsDeps
 export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
   /** When a host is looked at again. */
   const next = new Map<Handle, number>();
-  /** When its OSDs were marked down lately. */
-  const marked = new Map<Handle, readonly number[]>();
+  /** Which runs of OSDs were marked down lately: one that starts anew has forgotten the former's. */
+  let marked: readonly { readonly run: string; readonly at: number }[] = [];
   /** What Ceph was told, until the host is back. */
   const told = new Map<Handle, string>();
   /** Until when a metadata server may wait for the mounts of a host's lost manager. */
@@ -67,11 +74,11 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
   }
 
   /** OSDs that Ceph counts on still. Where one lives, the host does, and all of them are left to Ceph. */
-  async function lostOsds(host: PlannedMember, ceph: CephCommands, call: CallOptions): Promise<number[]> {
+  async function lostOsds(host: PlannedMember, ceph: CephCommands, call: CallOptions): Promise<OsdPlace[]> {
     const { osds } = osdPlaces.parse(await ceph.run(["osd", "dump"], call));
     const isOn = (address: string): boolean => host.addresses.includes(hostOf(address));
     const up = osds.filter((osd) => osd.up === 1 && isOn(osd.public_addrs));
-    return (await isGone(up.map((osd) => osd.public_addrs))) ? up.map(({ osd }) => osd) : [];
+    return (await isGone(up.map((osd) => osd.public_addrs))) ? up : [];
   }
 
   /** What others can take over. */
@@ -97,17 +104,19 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
     // Looked for meanwhile, and told after the OSDs, which all writes wait for.
     const looking = lostServers(host, ceph, call);
     looking.catch(() => undefined);
-    const lately = (marked.get(handle) ?? []).filter((at) => deps.now() - at < markdownMs);
-    const osds = lately.length < mostMarkdowns ? await lostOsds(host, ceph, call) : [];
+    marked = marked.filter(({ at }) => deps.now() - at < markdownMs);
+    const osds = (await lostOsds(host, ceph, call)).filter(
+      ({ run }) => marked.filter((one) => one.run === run).length < mostMarkdowns,
+    );
     if (osds.length > 0) {
-      await ceph.run(["osd", "down", ...osds.map(String)], call);
-      marked.set(handle, [...lately, deps.now()]);
+      await ceph.run(["osd", "down", ...osds.map(({ osd }) => String(osd))], call);
+      marked = [...marked, ...osds.map(({ run }) => ({ run, at: deps.now() }))];
     }
     const servers = await looking;
     // Ceph shuts out only those mounts that the manager had reported.
     if (servers.includes("mgr")) awaited.set(handle, deps.now() + reconnectMs);
     for (const type of servers) await failOver(ceph, type, handle, call);
-    const lost = [...osds.map((osd) => `osd.${osd}`), ...servers.map((type) => `${type}.${handle}`)];
+    const lost = [...osds.map(({ osd }) => `osd.${osd}`), ...servers.map((type) => `${type}.${handle}`)];
     next.set(handle, deps.now() + pauseMs);
     if (lost.length === 0) return;
     told.set(handle, `${handle} has failed, and Ceph was told to go on without ${lost.join(", ")}`);
