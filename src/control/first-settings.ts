@@ -12,6 +12,9 @@ const settings = [
   // A client hears of a new metadata server from its one monitor, and by default stays with a dead one for 30 s.
   ["global", "mon_client_ping_interval", "1"],
   ["global", "mon_client_ping_timeout", "6"],
+  // Who has found a monitor pings it only when its round of hunting is over, 3 s times this at most. After a round
+  // longer than the timeout it takes that monitor for dead, too, and so on for ever (MonClient::tick).
+  ["global", "mon_client_hunt_interval_max_multiple", "1.5"],
   // Writes wait until a lost OSD's read lease has run out: 8 s instead of 16, about when the mesh has marked it down.
   ["global", "osd_pool_default_read_lease_ratio", "0.4"],
   // A dead OSD tells nobody of the map that replaces it. By default a client asks for one when a request is 10 s old,
