@@ -37,17 +37,19 @@ describe("a program that is to go behind others", () => {
   });
 
   it.skipIf(!mayRaise() || !existsSync("/proc/self/autogroup")).each([
-    ["takes a session of its own along", true, "nice 6"],
-    ["leaves a session that it shares with us", false, "nice 0"],
-  ])("%s", async (_, detached, expected) => {
+    ["takes a session of its own along", true],
+    ["leaves a session that it shares with us", false],
+  ])("%s", async (_, detached) => {
     const child = spawn("sleep", ["1000"], { detached });
     try {
       await once(child, "spawn");
       const session = (): string => readFileSync(`/proc/${child.pid}/autogroup`, "utf8");
+      // Empty in the session of init, where a test may well be started.
+      const before = session();
       await goBehind(child.pid ?? 0);
-      expect(session()).toContain(expected);
+      expect(session()).toEqual(detached ? expect.stringContaining("nice 6") : before);
       await goAsUsual(child.pid ?? 0);
-      expect(session()).toContain("nice 0");
+      expect(session()).toBe(before);
     } finally {
       child.kill("SIGKILL");
     }
