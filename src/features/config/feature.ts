@@ -3,7 +3,7 @@ import { changeConfigJob, checkConfig, listConfig, showOption } from "./ceph-con
 import { listClientConfig, setClientConfig } from "./client-config.ts";
 import { rekeyClient } from "./client-keys.ts";
 import { configEndpoints } from "./contract.ts";
-import { followClientOptions, limitLogs } from "./upkeep.ts";
+import { followClientOptions, limitLogs, mendSettings } from "./upkeep.ts";
 
 const change: Handler<"resetConfig"> = async (request, { cluster, signal, start }) => {
   await checkConfig(cluster, request, signal);
@@ -14,7 +14,7 @@ const change: Handler<"resetConfig"> = async (request, { cluster, signal, start 
 export const feature: Feature<typeof configEndpoints> = {
   endpoints: configEndpoints,
   jobs: [changeConfigJob],
-  upkeep: (member) => [...followClientOptions(member), ...limitLogs(member)],
+  upkeep: (member) => [...followClientOptions(member), ...limitLogs(member), ...mendSettings(member)],
   handlers: {
     config: (_, { cluster, signal }) => listConfig(cluster, signal),
     configOption: showOption,

@@ -1,4 +1,6 @@
 import { rotateLogs } from "../../ceph/daemons/rotate-logs.ts";
+import { limitHunting } from "../../control/first-settings.ts";
+import { isGuest } from "../../control/origin.ts";
 import type { Upkeep } from "../../node/member/upkeep-task.ts";
 import { clientOptionsOf } from "./client-options.ts";
 
@@ -27,3 +29,20 @@ export const limitLogs: Upkeep = ({ deps: { cephNode } }) => [
     },
   },
 ];
+
+const mostTries = 5;
+
+/** Earlier releases set the ping timeout without its limit on hunting. Each voter looks once after its start. */
+export const mendSettings: Upkeep = (member) => {
+  let triesLeft = mostTries;
+  const run = async (signal: AbortSignal): Promise<void> => {
+    const { cephNode, log } = member.deps;
+    if (triesLeft === 0 || !member.voter.votes || !member.cephView.answers) return;
+    if (cephNode.commands === null || isGuest(member.journal.entries())) return;
+    triesLeft -= 1;
+    if (await limitHunting(cephNode.commands, signal))
+      log.info("clients' hunting for a monitor is limited now");
+    triesLeft = 0;
+  };
+  return [{ follows: [], trouble: "mon_client_hunt_interval_max_multiple is not checked or not set", run }];
+};
