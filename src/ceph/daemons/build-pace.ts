@@ -2,9 +2,11 @@ import { z } from "zod";
 import { isMicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
 import { type AdminRequest, askAdminSocket } from "../command/admin-socket.ts";
+import { parseMonStatus } from "../command/schemas.ts";
 import { joiningProbeSeconds } from "../config/ceph-conf.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
-import { callElection } from "./elect-without.ts";
+import { callElection, wouldLead } from "./elect-without.ts";
+import { greets, type Listens } from "./listens.ts";
 import { type WaitOptions, waitUntil } from "./wait-until.ts";
 
 type Paced = "mon" | "mgr" | "osd";
@@ -72,26 +74,44 @@ export function useBuildTimersOnceUp(
 
 /**
  * After a boot OSDs and metadata servers need ten maps until they serve, and a monitor that starts a moment late costs
- * the others a whole election. Only rank 0 hurries that: a peon's timer must not fire before its leader's.
+ * the others a whole election. Only rank 0 keeps a short timer for that: a peon's must not fire before its leader's.
+ * Another monitor that would lead has it for one election. Ceph reads the option whenever it arms the timer
+ * (Elector::reset_timer), so a lower rank that comes a moment later is waited for as long as usual.
  */
-export function useBootTimers(paths: AdminSockets, id: string, options: WaitOptions): Promise<void> {
+export function useBootTimers(
+  paths: AdminSockets,
+  id: string,
+  { listens = greets, ...options }: WaitOptions & { readonly listens?: Listens },
+): Promise<void> {
   const socket = paths.adminSocket("mon", id);
   const ask = (request: AdminRequest): Promise<Json> => askAdminSocket(socket, request);
-  const look = async () => standing.safeParse(await ask({ prefix: "mon_status" }).catch(() => null)).data;
+  const look = () => ask({ prefix: "mon_status" }).then(parseMonStatus, () => undefined);
+  const isElecting = async (): Promise<boolean> => (await look())?.state === "electing";
+  let hasTimers = false;
   const told = async (): Promise<boolean> => {
-    const rank = (await look())?.rank;
-    if (rank === undefined) return false;
-    if (!(await set(socket, { ...bootTimers, ...(rank === 0 && { mon_election_timeout: "1" }) })))
-      return false;
-    // An election that began before that has the usual five seconds.
-    if (rank === 0 && (await look())?.state === "electing") await callElection(ask);
+    const status = await look();
+    if (status === undefined || status.rank < 0) return false;
+    hasTimers ||= await set(socket, { ...bootTimers, ...(status.rank === 0 && shortElection) });
+    if (!hasTimers) return false;
+    if (status.rank === 0) {
+      // An election that began before that has the usual five seconds.
+      if (await isElecting()) await callElection(ask);
+      return true;
+    }
+    if (status.state !== "electing") return status.state === "leader" || status.state === "peon";
+    if (!(await wouldLead(status, listens)) || !(await isElecting())) return true;
+    try {
+      if (await set(socket, shortElection)) await callElection(ask);
+    } finally {
+      await unset(socket, shortElection);
+    }
     return true;
   };
-  return onceUp(`mon.${id} listening`, told, options);
+  return onceUp(`mon.${id} electing`, told, options);
 }
 
 const bootTimers: Timers = { paxos_propose_interval: "0.02", paxos_min_wait: "0.02" };
-const standing = z.object({ rank: z.int().min(0), state: z.string() });
+const shortElection: Timers = { mon_election_timeout: "1" };
 
 async function onceUp(what: string, told: () => Promise<boolean>, options: WaitOptions): Promise<void> {
   try {

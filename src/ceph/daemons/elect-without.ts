@@ -37,12 +37,9 @@ export async function electWithout(failed: string, deps: ElectDeps): Promise<boo
   const before = await status();
   const other = before.monMap.monitors.find(({ name }) => name === failed);
   if (other === undefined || isWithout(before, failed)) return false;
-  const lives = ({ addresses }: Monitor): Promise<boolean> => answersAt(addresses[0]?.address ?? "", listens);
-  const rivals = rankedBefore(before).filter((one) => one !== other);
-  const [answers, ...rivalsAnswer] = await Promise.all([other, ...rivals].map(lives));
+  const [answers, leads] = await Promise.all([lives(other, listens), wouldLead(before, listens, failed)]);
   if (answers) return false;
   // A peon with a shorter timer than its leader gives up on each election before the leader ends it.
-  const leads = !rivalsAnswer.includes(true);
   const shortened = leads ? Object.entries(timers) : [];
   try {
     for (const [name, value] of shortened) await ask({ prefix: "config set", var: name, val: [value] });
@@ -66,6 +63,16 @@ export async function callElection(ask: ElectDeps["ask"]): Promise<void> {
 
 function isWithout({ quorum }: MonStatus, failed: string): boolean {
   return quorum.length > 0 && !quorum.includes(failed);
+}
+
+/** Whether no monitor answers that would win against this one. `failed` is not tried. */
+export async function wouldLead(status: MonStatus, listens: Listens, failed?: string): Promise<boolean> {
+  const rivals = rankedBefore(status).filter(({ name }) => name !== failed);
+  return !(await Promise.all(rivals.map((rival) => lives(rival, listens)))).includes(true);
+}
+
+function lives({ addresses }: Monitor, listens: Listens): Promise<boolean> {
+  return answersAt(addresses[0]?.address ?? "", listens);
 }
 
 /** The lowest rank wins (Ceph: ElectionLogic.cc). During an election nobody is in the quorum, and all may stand. */

@@ -25,6 +25,11 @@ let state: () => string;
 /** What a monitor says of itself, and its timer at each election that it was told to call. */
 let standing: { rank: number; state: string };
 let elections: (string | undefined)[];
+const mons = ["n1", "n2", "n3"].map((name, rank) => ({
+  ...{ rank, name },
+  public_addrs: { addrvec: [{ type: "v2", addr: `192.0.2.${rank + 1}:3300`, nonce: 0 }] },
+}));
+const monmap = { epoch: 3, fsid: "00000000-0000-4000-8000-000000000000", created: "", mons };
 const paths = { adminSocket: (type: string, id: string) => join(folder, `${type}.${id}`) } as CephPaths;
 
 async function daemon(name: string): Promise<void> {
@@ -38,7 +43,13 @@ async function daemon(name: string): Promise<void> {
       const value = set.get(request.var) ?? ofFile.get(request.var) ?? "2.000000";
       const answers: Record<string, () => object> = {
         "config get": () => ({ [request.var]: value }),
-        mon_status: () => standing,
+        mon_status: () => ({
+          name: `n${standing.rank + 1}`,
+          ...standing,
+          election_epoch: 3,
+          quorum: [],
+          monmap,
+        }),
         status: () => ({ state: state() }),
       };
       const answer = answers[request.prefix]?.() ?? { success: "" };
@@ -73,11 +84,48 @@ describe("timers after a boot", () => {
   ])("%s", async (_, rank, now, timer, called) => {
     standing = { rank, state: now };
     await daemon("mon.n1");
-    await useBootTimers(paths, "n1", { deadlineMs: 10_000 });
+    await useBootTimers(paths, "n1", { deadlineMs: 10_000, listens: async () => true });
     expect([set.get("mon_election_timeout"), elections]).toEqual([timer, called]);
     expect(set.get("paxos_propose_interval")).toBe("0.02");
     await slowDown(paths, "mon", "n1");
     expect([...set]).toEqual([]);
+  });
+
+  it.each([
+    ["rank 1 hurries one election without rank 0, and keeps no short timer", 1, [], ["1"]],
+    ["rank 2 leaves that to rank 1", 2, ["192.0.2.2"], []],
+  ])("%s", async (_, rank, living: string[], called) => {
+    standing = { rank, state: "electing" };
+    await daemon("mon.n1");
+    await useBootTimers(paths, "n1", {
+      deadlineMs: 10_000,
+      listens: async ({ host }) => living.includes(host),
+    });
+    expect([set.get("mon_election_timeout"), elections]).toEqual([undefined, called]);
+  });
+
+  it("rank 1 waits for the election to begin", async () => {
+    let looks = 0;
+    standing = {
+      rank: 1,
+      get state() {
+        return ++looks > 5 ? "electing" : "probing";
+      },
+    };
+    await daemon("mon.n1");
+    await useBootTimers(paths, "n1", { deadlineMs: 10_000, intervalMs: 1, listens: async () => false });
+    expect(elections).toEqual(["1"]);
+  });
+
+  it("rank 1 leaves a quorum alone that came about while it tried rank 0", async () => {
+    standing = { rank: 1, state: "electing" };
+    await daemon("mon.n1");
+    const listens = async (): Promise<boolean> => {
+      standing = { rank: 1, state: "peon" };
+      return false;
+    };
+    await useBootTimers(paths, "n1", { deadlineMs: 10_000, listens });
+    expect(elections).toEqual([]);
   });
 });
 
