@@ -1,10 +1,8 @@
-import { isMicrocephError } from "../../errors/microceph-error.ts";
 import type { Handle } from "../../ids/ids.ts";
 import { mgrCapabilities } from "../config/keyring.ts";
 import { type DaemonDeps, unitName } from "./deps.ts";
 import { prepareKeyedDaemon, removeKeyedDaemon, startKeyedDaemon } from "./keyed-daemon.ts";
 import { goAsUsual, goBehind } from "./priority.ts";
-import { waitUntil } from "./wait-until.ts";
 
 /** Milliseconds in which the supervisor has started the program, or else something is wrong with it. */
 const runsMs = 3_000;
@@ -36,11 +34,17 @@ export async function startMgr(deps: DaemonDeps, handle: Handle): Promise<void> 
 
 /** Let a manager that is starting go behind the others until `endMgrStart`. */
 export async function putMgrBehind(deps: DaemonDeps, handle: Handle): Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<number | null>();
+  const unsubscribe = deps.runner.onChange(({ unit, pid }) => {
+    if (unit === unitName("mgr", handle) && pid !== null) resolve(pid);
+  });
+  const deadline = setTimeout(resolve, runsMs, null);
   try {
-    const look = async (): Promise<number | undefined> => (await mgrPid(deps, handle)) ?? undefined;
-    await goBehind(await waitUntil(`mgr.${handle} to run`, look, { deadlineMs: runsMs, intervalMs: 10 }));
-  } catch (error) {
-    if (!isMicrocephError(error, "DEADLINE_EXCEEDED")) throw error;
+    const pid = (await mgrPid(deps, handle)) ?? (await promise);
+    if (pid !== null) await goBehind(pid);
+  } finally {
+    clearTimeout(deadline);
+    unsubscribe();
   }
 }
 

@@ -1,0 +1,56 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { getPriority } from "node:os";
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import type { DaemonDeps } from "../../../../src/ceph/daemons/deps.ts";
+import { putMgrBehind } from "../../../../src/ceph/daemons/mgr.ts";
+import { goBehind } from "../../../../src/ceph/daemons/priority.ts";
+import type { UnitStatus } from "../../../../src/ceph/runner/runner.ts";
+import { handle } from "../../../../src/ids/ids.ts";
+
+const n1 = handle("n1");
+type Listener = (status: Partial<UnitStatus>) => void;
+const listeners = new Set<Listener>();
+const status = vi.fn<() => Promise<Partial<UnitStatus>>>();
+const onChange = (listener: Listener) => {
+  listeners.add(listener);
+  return () => listeners.delete(listener);
+};
+const deps = { runner: { status, onChange } } as unknown as DaemonDeps;
+let child: ChildProcess;
+let pid: number;
+
+beforeEach(async () => {
+  child = spawn("sleep", ["1000"], { detached: true });
+  await once(child, "spawn");
+  pid = child.pid ?? Number.NaN;
+  status.mockReset().mockResolvedValue({ pid: null, supervisorPid: null });
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+});
+afterEach(() => {
+  vi.useRealTimers();
+  child.kill("SIGKILL");
+});
+
+it("puts a manager behind when the runner tells of its process, without asking again", async ({ skip }) => {
+  const put = putMgrBehind(deps, n1);
+  await vi.advanceTimersByTimeAsync(1_000);
+  for (const tell of listeners) {
+    tell({ unit: "mgr.n1", pid: null });
+    tell({ unit: "mgr.n1", pid });
+  }
+  await put;
+  expect([status.mock.calls.length, listeners.size, vi.getTimerCount()]).toEqual([1, 0, 0]);
+  const nice = getPriority(pid);
+  await goBehind(pid);
+  skip(getPriority(pid) === getPriority(), "priorities cannot be changed here");
+  expect(nice).toBeGreaterThan(getPriority());
+});
+
+it("waits three seconds at most for a manager, and takes no other daemon for it", async () => {
+  const put = putMgrBehind(deps, n1);
+  for (const tell of listeners) tell({ unit: "mon.n1", pid });
+  await vi.advanceTimersByTimeAsync(3_000);
+  await put;
+  expect([getPriority(pid), listeners.size]).toEqual([getPriority(), 0]);
+});
