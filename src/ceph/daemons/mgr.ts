@@ -50,7 +50,9 @@ export async function putMgrBehind(deps: DaemonDeps, handle: Handle): Promise<vo
 
 /** The build has ended: a manager goes beside the others. Idempotent. */
 export async function endMgrStart(deps: DaemonDeps, handle: Handle): Promise<void> {
-  const pid = await mgrPid(deps, handle);
+  const status = await deps.runner.status(unitName("mgr", handle));
+  // Its next run is in its supervisor's session, and has that session's priority.
+  const pid = status?.pid ?? status?.supervisorPid ?? null;
   if (pid !== null) await goAsUsual(pid);
 }
 

@@ -1,9 +1,10 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
+import { existsSync, readFileSync } from "node:fs";
 import { getPriority } from "node:os";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import type { DaemonDeps } from "../../../../src/ceph/daemons/deps.ts";
-import { putMgrBehind } from "../../../../src/ceph/daemons/mgr.ts";
+import { endMgrStart, putMgrBehind } from "../../../../src/ceph/daemons/mgr.ts";
 import { goBehind } from "../../../../src/ceph/daemons/priority.ts";
 import type { UnitStatus } from "../../../../src/ceph/runner/runner.ts";
 import { handle } from "../../../../src/ids/ids.ts";
@@ -53,4 +54,13 @@ it("waits three seconds at most for a manager, and takes no other daemon for it"
   await vi.advanceTimersByTimeAsync(3_000);
   await put;
   expect([getPriority(pid), listeners.size]).toEqual([getPriority(), 0]);
+});
+
+it("gives the usual priority back to the session of a manager that is between two runs", async ({ skip }) => {
+  const file = `/proc/${pid}/autogroup`;
+  await goBehind(pid);
+  skip(!existsSync(file) || !readFileSync(file, "utf8").includes("nice 6"), "sessions have no priority here");
+  status.mockResolvedValue({ pid: null, supervisorPid: pid });
+  await endMgrStart(deps, n1);
+  expect(readFileSync(file, "utf8")).toContain("nice 0");
 });
