@@ -5,6 +5,7 @@ import { OwnRun, type PresenceSelf } from "./own-run.ts";
 import type { PresenceChange, PresenceEntry, Testimony, Watch, WitnessCall } from "./presence-facts.ts";
 import { PresenceMember, type PresenceState } from "./presence-member.ts";
 import type { PresenceTimings } from "./presence-timings.ts";
+import { witnessesOfGone } from "./recheck.ts";
 import { type Rumour, supersedes } from "./rumour.ts";
 import { verdictOn } from "./verdict.ts";
 import { WakingClock } from "./waking-clock.ts";
@@ -166,7 +167,7 @@ export class PresenceCore {
   witnessed(about: PeerId, witness: PeerId, testimony: Testimony): void {
     this.#health.witness(true);
     if (testimony === null) return;
-    this.#members.get(about)?.votes.set(witness, { reached: testimony, at: this.#clock.now });
+    this.#members.get(about)?.vote(witness, testimony, this.#clock.now, this.#timings.voteMs);
   }
 
   /** A witness did not answer in time: it tells nothing of others, but something of this node. */
@@ -244,6 +245,13 @@ export class PresenceCore {
     }
     // After all silent ones are suspect: they are no witnesses.
     for (const [peer, member] of this.#watched) {
+      // Of many members one that is taken for gone hears of it, and refutes it.
+      if (this.#watch === undefined && (member.state === "failed" || member.state === "left")) {
+        const facts = { awake: this.#clock.now, now, members: this.#members, timings: this.#timings };
+        changes.push(...this.#acquit(peer, member, now));
+        calls.push(...this.#call(peer, member, witnessesOfGone(member, this.#witnesses(peer), facts)));
+        continue;
+      }
       if (member.state !== "suspect" || !this.#judges(peer, member) || !this.#isSilent(member)) continue;
       const possible = this.#witnesses(peer);
       const verdict = verdictOn(peer, member, {
@@ -312,6 +320,13 @@ export class PresenceCore {
     return [...all].filter((peer) => peer !== about && this.#members.get(peer)?.state === "alive");
   }
 
+  /** One word is too little: a witness that stood still goes on for `reachedMs` to reach one that died meanwhile. */
+  #acquit(peer: PeerId, member: PresenceMember, now: number): PresenceChange[] {
+    if (!member.isReachedFor(this.#timings.reachedMs)) return [];
+    member.told = { kind: "suspect", peer, incarnation: member.incarnation, witnesses: [] };
+    return this.#enter(peer, member, "suspect", now, "another member reaches it");
+  }
+
   #call(about: PeerId, member: PresenceMember, possible: readonly PeerId[]): WitnessCall[] {
     if (possible.length === 0 || this.#clock.now - member.askedAt < this.#timings.askMs) return [];
     member.askedAt = this.#clock.now;
@@ -368,6 +383,7 @@ export class PresenceCore {
   ): PresenceChange[] {
     const from = member.state;
     if (from === to) return [];
+    if (to === "failed" || to === "left") member.votes.clear();
     member.state = to;
     member.since = now;
     return [{ peer, from, to, reason }];

@@ -11,6 +11,8 @@ interface Vote {
   readonly reached: boolean;
   /** Waking clock. */
   readonly at: number;
+  /** Since when the witness has said the same without a gap. */
+  readonly since: number;
 }
 
 /** What the core knows of one member. Times without a unit are of the waking clock. */
@@ -42,16 +44,29 @@ export class PresenceMember {
     this.quietSince = awake;
   }
 
+  vote(witness: PeerId, reached: boolean, awake: number, voteMs: number): void {
+    const last = this.votes.get(witness);
+    const since = last?.reached === reached && awake - last.at <= voteMs ? last.since : awake;
+    this.votes.set(witness, { reached, at: awake, since });
+  }
+
+  /** Whether a witness has gone on reaching it for longer than that. */
+  isReachedFor(ms: number): boolean {
+    return this.votes.values().some(({ reached, at, since }) => reached && at - since > ms);
+  }
+
   /** Fresh votes: who says that it does not answer, or undefined when somebody reaches it. */
   accusers(awake: number, voteMs: number): PeerId[] | undefined {
     const fresh = [...this.votes].filter(([, { at }]) => awake - at <= voteMs);
     return fresh.some(([, { reached }]) => reached) ? undefined : fresh.map(([witness]) => witness);
   }
 
-  /** Up to `most` of them, beginning with the next each time. */
+  /** Up to `most` of them, beginning with the next each time, after one that reached it: it may be the only one. */
   nextWitnesses(possible: readonly PeerId[], most: number): PeerId[] {
     const start = this.round % possible.length;
     this.round += 1;
-    return [...possible.slice(start), ...possible.slice(0, start)].slice(0, most);
+    const inTurn = [...possible.slice(start), ...possible.slice(0, start)];
+    const reaching = possible.filter((witness) => this.votes.get(witness)?.reached).slice(0, 1);
+    return [...new Set([...reaching, ...inTurn])].slice(0, most);
   }
 }

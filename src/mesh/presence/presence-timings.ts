@@ -20,6 +20,8 @@ export interface PresenceTimings {
   readonly voteMs: number;
   /** Time between two rounds of witnesses. */
   readonly askMs: number;
+  /** The same for a member that is gone; for so long a witness that is back is asked about it at every round. */
+  readonly recheckMs: number;
   /** Time between ticks. More than twice of it means that this node slept, was stopped, or gets no CPU. */
   readonly tickMs: number;
   /** Time after which this node once more tells those who take it for gone, or don't know it, that it is there. */
@@ -39,6 +41,7 @@ export function timingsFor(intervalMs: number): PresenceTimings {
     aloneMs: 8 * intervalMs,
     voteMs: 3 * intervalMs,
     askMs: intervalMs,
+    recheckMs: 10 * intervalMs,
     tickMs: 0.25 * intervalMs,
     announceMs: 10 * intervalMs,
     refuteMs: 1.5 * intervalMs,

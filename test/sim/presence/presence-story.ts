@@ -36,10 +36,11 @@ interface Node {
 }
 
 /** Presence alone, the real core on each node, with links that are cut and mended by hand. */
-class PresenceWorld {
+export class PresenceWorld {
   readonly time = new VirtualTime();
   readonly random: Random;
   readonly violations: string[] = [];
+  readonly changes: { observer: number; about: number; to: PresenceState }[] = [];
   readonly #nodes: Node[];
   readonly #all: readonly number[];
   readonly #overlay: Overlay;
@@ -60,6 +61,14 @@ class PresenceWorld {
 
   state(observer: number, about: number): PresenceState | undefined {
     return this.#of(observer).presence.core.stateOf(idOf(about));
+  }
+
+  unreached(observer: number): number[] {
+    return this.#of(observer).presence.core.unreached().map(indexOf);
+  }
+
+  watchers(of: number): number[] {
+    return [...this.#overlay.watchers(idOf(of))].map(indexOf);
   }
 
   /** No link between the two, in that time. */
@@ -116,6 +125,7 @@ class PresenceWorld {
         },
         onChange: (all) => {
           for (const { peer, to, reason } of all) {
+            this.changes.push({ observer: self, about: indexOf(peer), to });
             if (to !== "failed") continue;
             const when = Math.round(this.time.now());
             this.violations.push(

@@ -241,6 +241,43 @@ describe("presence", () => {
   });
 });
 
+describe("a member that is gone", () => {
+  function without(how: "failed" | "left"): Scene {
+    const scene = steady([a, b, c]);
+    scene.answering.delete(c);
+    scene.testimony = nobodyReaches(a, b);
+    if (how === "left") scene.core.left(c, 1, scene.now);
+    scene.run(20_000);
+    expect(scene.state(c)).toBe(how);
+    scene.log.length = 0;
+    scene.asked.length = 0;
+    return scene;
+  }
+
+  it.each(["failed", "left"] as const)("is unreached, not %s, for as long as a witness reaches it", (how) => {
+    const scene = without(how);
+    scene.testimony.set(b, true);
+    scene.run(13_000);
+    expect(scene.core.unreached()).toEqual([c]);
+    // A witness that abstains is no reason for the former verdict.
+    scene.testimony.set(b, null);
+    scene.run(10_000);
+    expect(scene.log).toEqual(["c suspect"]);
+    scene.testimony.set(b, false);
+    scene.run(2000);
+    expect(scene.log).toEqual(["c suspect", "c failed"]);
+  });
+
+  it("is asked about every ten seconds, and nobody is while all answer", () => {
+    const scene = without("failed");
+    scene.run(60_000);
+    expect([scene.asked.length, scene.log]).toEqual([6, []]);
+    scene.answering.add(c);
+    scene.run(60_000);
+    expect(scene.asked).toHaveLength(6);
+  });
+});
+
 describe("a member that doubts itself", () => {
   it("counts a tick for the time in which it got no CPU, and stretches what is left", () => {
     const scene = steady([a, b]);
