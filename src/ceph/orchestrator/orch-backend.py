@@ -22,7 +22,7 @@ from orchestrator import (
     raise_if_exception,
 )
 
-from .changes import Changes
+from .changes import Changes, placed_kinds
 from .client import Client
 from .removal import Removal
 
@@ -30,7 +30,6 @@ from .removal import Removal
 _with_names = ("rgw", "mds", "ingress")
 # Seconds.
 _connection = 1
-_placed = ("rgw", "ingress", "nfs", "rbd-mirror", "cephfs-mirror")
 _osd_states = {
     "running": DaemonDescriptionStatus.running,
     # Both serve until their data are elsewhere.
@@ -183,7 +182,7 @@ class Backend(Changes):
             if service_type not in (None, kind) or service_name not in (None, name):
                 continue
             mine = [daemon for daemon in daemons if daemon.service_name() == name]
-            told = self._client.ask("GET", f"/1.0/services/{kind}") if kind in _placed else None
+            told = self._client.ask("GET", f"/1.0/services/{kind}") if kind in placed_kinds else None
             if kind == "nfs" and told and told["wanted"]:
                 # The API lists the hosts of all NFS clusters together.
                 others = {one.hostname for one in daemons if one.daemon_type == kind and one.service_name() != name}
@@ -218,7 +217,7 @@ class Backend(Changes):
         raise OrchestratorError("install the new packages on every member, then: microceph cluster upgrade run")
 
     def _is_listed(self, spec: Any) -> bool:
-        if getattr(spec, "service_type", None) not in _placed:
+        if getattr(spec, "service_type", None) not in placed_kinds:
             return False
         listed = raise_if_exception(self.describe_service(service_name=spec.service_name()))
         # A service that is being removed is listed without a placement.

@@ -17,6 +17,7 @@ from orchestrator import HostSpec, Orchestrator, OrchestratorError, handle_orch_
 
 from .client import Client
 
+placed_kinds = ("rgw", "ingress", "nfs", "rbd-mirror", "cephfs-mirror")
 _named = ("rgw", "ingress")
 _unknown_to_osds = ("osds_per_device", "crush_device_class", "block_db_size", "block_wal_size")
 
@@ -49,10 +50,14 @@ class Changes(Orchestrator):
         # An export lacks certificates and second ports, so one that comes back unedited must change nothing.
         same = [spec for spec in meant if self._is_listed(spec)]
         changed = [spec for spec in meant if spec not in same]
+        # A placement that is refused is so before the first service changes.
+        for spec in changed:
+            if getattr(spec, "service_type", None) in placed_kinds:
+                self._where(spec)
         # Ceph's own table of kinds lacks this one.
         mirrors = [spec for spec in changed if getattr(spec, "service_type", None) == "cephfs-mirror"]
         said = raise_if_exception(super().apply([spec for spec in changed if spec not in mirrors]))
-        said += [self._apply(spec, self._where(spec.placement)) for spec in mirrors]
+        said += [self._apply(spec, self._where(spec)) for spec in mirrors]
         said += [f"{spec.service_name()} is unchanged" for spec in same]
         said += [f"{spec.service_name()} is unmanaged: nothing changes" for spec in specs if spec not in meant]
         return [line for one in said for line in (one if isinstance(one, list) else [one])]
@@ -223,7 +228,7 @@ class Changes(Orchestrator):
     def apply_rgw(self, spec: RGWSpec) -> str:
         if spec.rgw_realm or spec.rgw_zone:
             raise OrchestratorError("gateways serve the one zone that there is: leave realm and zone out")
-        body = self._where(spec.placement)
+        body = self._where(spec)
         if spec.ssl:
             pair = spec.rgw_frontend_ssl_certificate or ""
             text = pair if isinstance(pair, str) else "\n".join(pair)
@@ -240,18 +245,18 @@ class Changes(Orchestrator):
     def apply_ingress(self, spec: IngressSpec) -> str:
         if str(spec.backend_service).startswith("nfs"):
             raise OrchestratorError("NFS gets the common address by: microceph enable ingress --service nfs")
-        body = {**self._where(spec.placement), "vip": spec.virtual_ip}
+        body = {**self._where(spec), "vip": spec.virtual_ip}
         if spec.frontend_port:
             body["port"] = spec.frontend_port
         return self._apply(spec, body)
 
     @handle_orch_error
     def apply_rbd_mirror(self, spec: ServiceSpec) -> str:
-        return self._apply(spec, self._where(spec.placement))
+        return self._apply(spec, self._where(spec))
 
     @handle_orch_error
     def apply_nfs(self, spec: ServiceSpec) -> str:
-        body = {**self._where(spec.placement, usual=1), "cluster_id": spec.service_id}
+        body = {**self._where(spec, usual=1), "cluster_id": spec.service_id}
         # A count is of all gateways, those of other NFS clusters too.
         others = {one.service_name() for one in self._daemons() if one.daemon_type == "nfs"} - {spec.service_name()}
         if others and "targets" in body:
@@ -272,7 +277,7 @@ class Changes(Orchestrator):
 
     def _enable(self, spec: ServiceSpec, otherwise: str) -> str:
         """One on each named host; by number they are placed anyway."""
-        hosts = self._where(spec.placement).get("targets")
+        hosts = self._where(spec).get("targets")
         if not hosts:
             return otherwise[0].upper() + otherwise[1:]
         path = f"/1.0/services/{spec.service_type}"
@@ -288,17 +293,29 @@ class Changes(Orchestrator):
             self._module.set_store(f"name/{kind}", spec.service_id)
         return f"{spec.service_name()}: {said}"
 
-    def _where(self, placement: PlacementSpec, usual: int = 2) -> dict:
-        """Exactly these hosts, or so many anywhere."""
+    def _where(self, spec: ServiceSpec, usual: int = 2) -> dict:
+        """Exactly these hosts, or so many anywhere. As in cephadm, a lower count chooses among the hosts."""
+        placement, name = spec.placement, spec.service_name()
+        count = placement.count
         pattern = getattr(placement.host_pattern, "pattern", placement.host_pattern)
         if placement.hosts:
             targets = [host.hostname for host in placement.hosts]
         elif placement.label or pattern:
-            targets = placement.filter_matching_hostspecs(self._hosts())[: placement.count]
+            targets = placement.filter_matching_hostspecs(self._hosts())
             if not targets:
                 raise OrchestratorError("no member matches the placement (ceph orch host ls)")
         else:
-            return {"count": placement.count or usual}
+            return {"count": count or usual}
+        if count and count < len(targets):
+            running = {one.hostname for one in self._daemons() if one.service_name() == name}
+            targets = sorted(targets, key=lambda host: host not in running)[:count]
+        if count and count > len(targets) and placement.hosts and spec.service_type in placed_kinds:
+            # So an export says "these, and the rest anywhere". For cephadm it means these alone, with several on each.
+            if any(one.spec.placement.count for one in raise_if_exception(self.describe_service(service_name=name))):
+                return {"targets": targets, "count": count}
+            raise OrchestratorError(
+                f"{name} runs once on a host, and count {count} is more than its hosts: list more, or leave hosts out"
+            )
         return {"targets": targets, "count": len(targets)}
 
     @handle_orch_error
@@ -306,7 +323,7 @@ class Changes(Orchestrator):
         kind = service_name.split(".")[0]
         if kind == "mds":
             return "Metadata servers stay: they serve every file system"
-        if kind not in ("rgw", "ingress", "rbd-mirror", "cephfs-mirror", "nfs"):
+        if kind not in placed_kinds:
             raise OrchestratorError(f"{service_name} cannot be removed")
         if kind != "nfs" and service_name != (self._name(kind) if kind in _named else kind):
             raise OrchestratorError(f"there is no service {service_name} (ceph orch ls)")

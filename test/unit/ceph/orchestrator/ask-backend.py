@@ -12,7 +12,7 @@ sys.modules["ceph_module"] = ModuleType("ceph_module")
 for base in ("PyOSDMap", "PyOSDMapIncremental", "PyCRUSH", "MgrStandbyModule", "MgrModule"):
     setattr(sys.modules["ceph_module"], f"Base{base}", type(base, (), {}))
 
-from ceph.deployment.service_spec import ServiceSpec  # noqa: E402
+from ceph.deployment.service_spec import PlacementSpec, ServiceSpec  # noqa: E402
 from microceph.backend import Backend  # noqa: E402
 from microceph.client import Client  # noqa: E402
 from object_format import ErrorResponse  # noqa: E402
@@ -40,11 +40,13 @@ maps = {
     "mon_status": {"json": '{"monmap": {"mons": []}}'},
 }
 changes = []
+bodies = []
 
 
-def ask(method, path, *_):
+def ask(method, path, body=None, *_):
     if method != "GET":
         changes.append(f"{method} {path}")
+        bodies.append(body)
         return {"id": "j"}
     if path.startswith("/1.0/jobs/"):
         return jobs.pop(0) if len(jobs) > 1 else jobs[0]
@@ -70,7 +72,7 @@ def exported(edit=lambda text: text):
         "rgw": {"tls_port": 443, "count": 2},
         "ingress": {"port": 80, "tls_port": 443, "vip": "192.0.2.10/24", "targets": [], "count": 2},
         "nfs": {"port": 2049, "targets": ["n1", "n2"]},
-        "cephfs-mirror": {},
+        "cephfs-mirror": {"count": 2},
     }.items():
         wanted = {"targets": ["n1"], "count": 0, "port": None, "tls_port": None, "vip": None, **more}
         answers[f"/1.0/services/{kind}"] = {"wanted": wanted, "nodes": []}
@@ -78,6 +80,14 @@ def exported(edit=lambda text: text):
     specs = [one.spec for one in raise_if_exception(orch.describe_service())]
     text = edit(to_format(specs, Format.yaml, many=True, cls=ServiceSpec))
     return [ServiceSpec.from_json(one) for one in yaml.safe_load_all(text)]
+
+
+def placed(kind, **placement):
+    """What microcephd is asked for when the export of a service comes back with this placement."""
+    spec = next(one for one in exported() if one.service_type == kind)
+    spec.placement = PlacementSpec(**placement)
+    raise_if_exception(orch.apply([spec]))
+    return f"{bodies[0].get('count')} with {' '.join(bodies[0]['targets'])}"
 
 
 def pools_made(*seen, allowed=True):
@@ -108,7 +118,7 @@ def nfs(gateways=None):
     return module
 
 
-orch = Backend(SimpleNamespace(get_mgr_id=lambda: "n1", get=maps.get, get_store=lambda _: None))
+orch = Backend(SimpleNamespace(get_mgr_id=lambda: "n1", get=maps.get, get_store={}.get, set_store=lambda *_: None))
 Client.ask = staticmethod(ask)
 try:
     answer = eval(sys.argv[1])
