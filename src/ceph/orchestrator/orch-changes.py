@@ -310,12 +310,9 @@ class Changes(Orchestrator):
             running = {one.hostname for one in self._daemons() if one.service_name() == name}
             targets = sorted(targets, key=lambda host: host not in running)[:count]
         if count and count > len(targets) and placement.hosts and spec.service_type in placed_kinds:
-            # So an export says "these, and the rest anywhere". For cephadm it means these alone, with several on each.
+            # So an export says "these, and the rest anywhere". For cephadm it means these alone.
             if any(one.spec.placement.count for one in raise_if_exception(self.describe_service(service_name=name))):
                 return {"targets": targets, "count": count}
-            raise OrchestratorError(
-                f"{name} runs once on a host, and count {count} is more than its hosts: list more, or leave hosts out"
-            )
         return {"targets": targets, "count": len(targets)}
 
     @handle_orch_error

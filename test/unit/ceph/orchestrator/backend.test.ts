@@ -108,15 +108,16 @@ describe.skipIf(!existsSync(system))("ceph orch", { timeout: 120_000 }, () => {
     ["'cephfs-mirror', hosts=['n1']", "1 with n1"],
     ["'cephfs-mirror', hosts=['n2', 'n1'], count=1", "1 with n1"],
     ["'cephfs-mirror', host_pattern='*', count=3", "2 with n1 n2"],
+    ["'nfs', hosts=['n1'], count=2", "None with n1"],
     ["'mds', hosts=['n1'], count=2", "None with n1"],
   ])("places %s", async (placement, said) => {
     expect(await answer(`placed(${placement})`)).toMatchObject({ said });
   });
 
-  it("changes no service of a file that has a count above the hosts that one is confined to", async () => {
-    const edit = "text.replace('.10/', '.11/').replace('- n2', '- n2\\n  count: 2')";
+  it("changes no service of a file that has a placement which no member matches", async () => {
+    const edit = "text.replace('.10/', '.11/').replace('hosts:\\n  - n2', 'label: none')";
     expect(await answer(`orch.apply(exported(lambda text: ${edit}))`)).toEqual({
-      refused: has("nfs.n2 runs once on a host"),
+      refused: has("no member matches"),
       changes: [],
     });
   });
