@@ -11,6 +11,9 @@ import type { runProgram } from "../../src/process/run-program.ts";
 import { SimulatedMonitors } from "./simulated-monitors.ts";
 import { simulatedPrograms } from "./simulated-programs.ts";
 
+/** Above any that Linux gives (pid_max in proc(5)): what is done to it reaches no process of the machine. */
+const noPid = 2 ** 22 + 1;
+
 /** Who asks: told of each step before and after it takes effect. */
 export interface Caller {
   step(what: string): Promise<void>;
@@ -86,7 +89,7 @@ export class SimulatedCeph {
     const mine = this.#specs.get(host) ?? new Map<string, UnitSpec>();
     this.#specs.set(host, mine);
     const status = (unit: string): UnitStatus => ({
-      ...{ unit, state: this.running.has(unit) ? "running" : "stopped", pid: 1, supervisorPid: 1 },
+      ...{ unit, state: this.running.has(unit) ? "running" : "stopped", pid: noPid, supervisorPid: noPid },
       ...{ restarts: 0, lastExit: null, reason: "", since: 0 },
     });
     return {
