@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
-import { constants } from "node:fs";
-import { open, readdir, readFile, rename, unlink } from "node:fs/promises";
+import { constants, readFileSync } from "node:fs";
+import { open, readdir, rename, unlink } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 
 /** Sync a directory, so that a name made or renamed in it survives power loss. */
@@ -54,10 +54,13 @@ export async function removeTemporaries(root: string): Promise<number> {
   return left.length;
 }
 
-/** The content of a file, or undefined when there is none. */
+/**
+ * The content of a local file, or undefined when there is none. It is read in this thread, like the local store: the
+ * way over Node's thread pool costs several times as much as a small file.
+ */
 export async function readFileIfPresent(path: string): Promise<string | undefined> {
   try {
-    return await readFile(path, "utf8");
+    return readFileSync(path, "utf8");
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
     throw error;
