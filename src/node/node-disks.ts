@@ -2,6 +2,7 @@ import type { Logger } from "pino";
 import type { DeviceOwner } from "../ceph/disks/device-owners.ts";
 import { DiskWatch } from "../ceph/disks/disk-watch.ts";
 import { type SurveyedDisk, surveyDisks } from "../ceph/disks/disks.ts";
+import { sharedLook } from "../ceph/disks/shared-look.ts";
 import { messageOf } from "../errors/microceph-error.ts";
 import type { AvailableDisk, InventoryDisk } from "../features/disks/contract.ts";
 
@@ -20,8 +21,8 @@ export class NodeDisks {
   readonly #deps: NodeDisksDeps;
   readonly #watch: DiskWatch;
   #disks: readonly InventoryDisk[] = [];
+  readonly #sharedLook = sharedLook(() => this.#look());
   #looking: Promise<void> | null = null;
-  #again = false;
   #seen = false;
 
   constructor(deps: NodeDisksDeps) {
@@ -56,19 +57,8 @@ export class NodeDisks {
 
   /** Look again; a look that begins after this call is what is returned. */
   async look(): Promise<void> {
-    if (this.#looking !== null) {
-      this.#again = true;
-      return this.#looking;
-    }
-    this.#looking = (async () => {
-      do {
-        this.#again = false;
-        await this.#look();
-      } while (this.#again);
-    })().finally(() => {
-      this.#looking = null;
-    });
-    return this.#looking;
+    this.#looking = this.#sharedLook();
+    await this.#looking;
   }
 
   async #look(): Promise<void> {

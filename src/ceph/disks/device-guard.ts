@@ -3,6 +3,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import { type DeviceOwner, locateOwners, ownersElsewhere, type RegisteredOsd } from "./device-owners.ts";
 import { type BlockDevice, deviceNumber, isClaimed, listBlockDevices } from "./inventory.ts";
 import { type DiskDeps, judge, type Surroundings } from "./judgement.ts";
+import { sharedLook } from "./shared-look.ts";
 import { identifyStore, isOwn, type OwnStore } from "./store-identity.ts";
 import type { WritableDevice } from "./writable-device.ts";
 
@@ -28,6 +29,8 @@ const programDeadlineMs = 30_000;
  */
 export class DeviceGuard {
   readonly #deps: GuardDeps;
+  /** Many disks are asked about at once, and each answer needs all devices. */
+  readonly #devices = sharedLook(() => listBlockDevices(this.#deps.roots));
 
   constructor(deps: GuardDeps) {
     this.#deps = deps;
@@ -118,7 +121,7 @@ export class DeviceGuard {
   }
 
   async #find(path: string): Promise<{ device: BlockDevice; around: Surroundings }> {
-    const devices = await listBlockDevices(this.#deps.roots);
+    const devices = await this.#devices();
     const device = await findDevice(path, devices);
     return { device, around: { devices, owners: await locateOwners(await this.#deps.owners()) } };
   }

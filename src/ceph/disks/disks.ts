@@ -1,9 +1,10 @@
+import { stat } from "node:fs/promises";
 import { runProgram } from "../../process/run-program.ts";
 import { smallestOsdBytes } from "../daemons/osd-size.ts";
 import { labelPlaces } from "./bluestore-label.ts";
 import { findDevice } from "./device-guard.ts";
 import { type DeviceOwner, locateOwners } from "./device-owners.ts";
-import { type BlockDevice, listBlockDevices, systemRoots } from "./inventory.ts";
+import { type BlockDevice, deviceNumber, listBlockDevices, systemRoots } from "./inventory.ts";
 import { type DiskDeps, type Judgement, judge } from "./judgement.ts";
 import { byName } from "./match/plan.ts";
 import type { WritableDevice } from "./writable-device.ts";
@@ -47,10 +48,9 @@ export interface StatedDisk {
 
 /** A block device, or what links to it. Throws NOT_FOUND, USAGE. */
 export async function statDisk(path: string, deps: DiskDeps = systemDeps): Promise<StatedDisk> {
-  const { stablePath, bytes, name, partOf, backingFile } = await findDevice(
-    path,
-    await listBlockDevices(deps.roots),
-  );
+  const device = deviceNumber((await stat(path).catch(() => undefined))?.rdev ?? 0);
+  const listed = await listBlockDevices(deps.roots, { device });
+  const { stablePath, bytes, name, partOf, backingFile } = await findDevice(path, listed);
   return { path: stablePath, bytes, disk: partOf?.disk ?? name, backingFile };
 }
 

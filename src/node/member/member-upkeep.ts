@@ -4,6 +4,7 @@ import { electWithout } from "../../ceph/daemons/elect-without.ts";
 import { endMgrStart } from "../../ceph/daemons/mgr.ts";
 import { listLocalOsds } from "../../ceph/daemons/osd.ts";
 import { OsdReports } from "../../ceph/daemons/osd-reports.ts";
+import { sharedLook } from "../../ceph/disks/shared-look.ts";
 import { decidedMonitors } from "../../control/ceph-planner.ts";
 import { kinds } from "../../control/decisions.ts";
 import { wholeMaps } from "../../control/renumber.ts";
@@ -49,8 +50,11 @@ export class MemberUpkeep {
   #daemons: DaemonFacts | null = null;
   /** Periods since they were read. */
   #daemonsAge = 0;
-  #facts: Promise<void> = Promise.resolve();
-  #nextFacts: Promise<void> | null = null;
+  readonly #publishSoon = sharedLook(() =>
+    this.#gatherFacts().catch((error) =>
+      this.#runtime.deps.log.warn({ error: messageOf(error) }, "own facts cannot be published"),
+    ),
+  );
 
   constructor(runtime: MemberContext) {
     this.#runtime = runtime;
@@ -154,17 +158,6 @@ export class MemberUpkeep {
   publishFacts(): Promise<void> {
     this.#daemonsAge = daemonsEvery;
     return this.#publishSoon();
-  }
-
-  #publishSoon(): Promise<void> {
-    this.#nextFacts ??= this.#facts.then(() => {
-      this.#nextFacts = null;
-      this.#facts = this.#gatherFacts().catch((error) =>
-        this.#runtime.deps.log.warn({ error: messageOf(error) }, "own facts cannot be published"),
-      );
-      return this.#facts;
-    });
-    return this.#nextFacts;
   }
 
   /** As `publishFacts`, and what was gathered is in the document when it resolves: at the end of a job. */
