@@ -7,7 +7,6 @@ import { decidedMonitors } from "../../control/ceph-planner.ts";
 import type { CephAccess } from "../../control/decisions.ts";
 import { shownExports } from "../../control/nfs-exports.ts";
 import { cephSteps, cephUndo } from "../../control/steps.ts";
-import { messageOf } from "../../errors/microceph-error.ts";
 import type { Handle, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { maxGossipBytes } from "../../mesh/host/gossip.ts";
@@ -82,7 +81,6 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
   readonly clusterEvents: ClusterEvents;
   readonly #pulse: CephPulse;
   readonly #news: MemberNews;
-  #hasMonitor = false;
 
   constructor(options: ClusterOptions, deps: ClusterDeps) {
     super();
@@ -170,7 +168,8 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
       },
     });
     this.#pulse = new CephPulse({
-      monSocket: () => (this.#hasMonitor ? deps.cephNode.deps.paths.adminSocket("mon", this.handle) : null),
+      monSocket: () =>
+        deps.cephNode.monAddress() === null ? null : deps.cephNode.deps.paths.adminSocket("mon", this.handle),
       ask: askAdminSocket,
       onBeat: () => {
         this.#news.hint("ceph");
@@ -201,7 +200,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
       this.mesh.onConnection((peer, up) => this.#connection(peer, up)),
       this.mesh.onEnded((peer) => this.voter.memberFailed(peer)),
       this.presence.on("change", (peer, state) => this.#presenceChanged(peer, state)),
-      this.deps.cephNode.deps.runner.onChange(() => this.#unitsChanged()),
+      this.deps.cephNode.deps.runner.onChange(() => this.upkeep.publishFacts()),
     );
     await this.mesh.start();
     this.#followExpulsions();
@@ -216,7 +215,6 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     this.cephView.start();
     this.upkeep.start();
     this.#renewal.start();
-    this.#unitsChanged();
     this.#pulse.start();
     log.info({ cluster: this.options.cluster.id, handle: this.handle }, "member of the cluster");
   }
@@ -375,15 +373,5 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
   #sightsChanged(): void {
     const reports = [...this.lobby.reports(() => true).values()];
     this.deps.sights.update(reports.flatMap(({ neighbours }) => neighbours));
-  }
-
-  #unitsChanged(): void {
-    this.upkeep.publishFacts();
-    this.deps.cephNode.deps.runner
-      .list()
-      .then((units) => {
-        this.#hasMonitor = units.some(({ unit }) => unit.startsWith("mon."));
-      })
-      .catch((error) => this.deps.log.warn({ error: messageOf(error) }, "own daemons not listed"));
   }
 }

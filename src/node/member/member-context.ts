@@ -160,7 +160,7 @@ export interface VoterContext {
 /** What others have of the work that each member does on itself. */
 export interface UpkeepContext {
   /** Tell the others again what this node is and carries. */
-  publishFacts(): Promise<void>;
+  publishFacts(): void;
   /** The same, and resolves once it is said. */
   settleFacts(): Promise<void>;
 }

@@ -1,3 +1,4 @@
+import { setTimeout as delay } from "node:timers/promises";
 import { askAdminSocket } from "../../ceph/command/admin-socket.ts";
 import { BuildPace, slowDown } from "../../ceph/daemons/build-pace.ts";
 import { electWithout } from "../../ceph/daemons/elect-without.ts";
@@ -25,6 +26,8 @@ import { TaskRunner } from "./upkeep-task.ts";
 const periodMs = 10_000;
 /** Periods between two readings of daemons that are well: the runner and the watch of the disks tell of changes. */
 const daemonsEvery = 6;
+/** Milliseconds between two such readings at least: each of many OSDs that start tells of several changes. */
+const factsGapMs = 400;
 const callMs = 15_000;
 /** Milliseconds without a decision after which the cluster counts as built. */
 const builtMs = 30_000;
@@ -55,6 +58,12 @@ export class MemberUpkeep {
       this.#runtime.deps.log.warn({ error: messageOf(error) }, "own facts cannot be published"),
     ),
   );
+  readonly #publishInTurn = sharedLook(async () => {
+    if (this.#stop.signal.aborted) return;
+    this.#daemonsAge = daemonsEvery;
+    await this.#publishSoon();
+    await delay(factsGapMs, undefined, { ref: false });
+  });
 
   constructor(runtime: MemberContext) {
     this.#runtime = runtime;
@@ -151,18 +160,15 @@ export class MemberUpkeep {
     for (const one of this.#tasks) if (one.task.follows.includes(change)) one.look(this.#stop.signal);
   }
 
-  /**
-   * Say in the document what this node is now, within a second. Never rejects. Asked again while it gathers, as
-   * for each of many OSDs that come up, it gathers once more for all who asked.
-   */
-  publishFacts(): Promise<void> {
-    this.#daemonsAge = daemonsEvery;
-    return this.#publishSoon();
+  /** Say in the document what this node is now, within a second. */
+  publishFacts(): void {
+    void this.#publishInTurn();
   }
 
   /** As `publishFacts`, and what was gathered is in the document when it resolves: at the end of a job. */
   async settleFacts(): Promise<void> {
-    await this.publishFacts();
+    this.#daemonsAge = daemonsEvery;
+    await this.#publishSoon();
     try {
       this.#runtime.document.flushFacts();
     } catch (error) {
