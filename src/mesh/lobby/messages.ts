@@ -220,7 +220,9 @@ export const refusalCodes = [
 ] as const;
 export type RefusalCode = (typeof refusalCodes)[number];
 
-const refusal = z.object({ v: version, refused: z.enum(refusalCodes) });
+/** How long a node goes on listening, where it knows. A hint: one that makes no sense is left aside. */
+export const retryInMs = z.number().positive().max(3_000).optional().catch(undefined);
+const refusal = z.object({ v: version, refused: z.enum(refusalCodes), retryInMs });
 export type Refusal = z.infer<typeof refusal>;
 const failure = z.object({ error: z.string().max(64) });
 

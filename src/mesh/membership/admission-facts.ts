@@ -23,11 +23,11 @@ export interface Reservation {
 
 /**
  * What came of delivering a claim: the lease holder remembers it while it holds the lease. `later`: the node is
- * still finding out who is there, and takes no claim before it has.
+ * still finding out who is there, and takes no claim before it has: in so many milliseconds, if it says so.
  */
 export type ClaimOutcome =
   | { readonly outcome: "accepted" }
-  | { readonly outcome: "later" }
+  | { readonly outcome: "later"; readonly inMs: number | null }
   | { readonly outcome: "refused"; readonly code: string }
   | { readonly outcome: "unreachable"; readonly detail: string };
 

@@ -29,7 +29,12 @@ export interface ClaimFacts {
 export type ClaimDecision =
   | { readonly answer: "hold"; readonly claim: HeldClaim }
   | { readonly answer: "repeat" }
-  | { readonly answer: "refuse"; readonly code: RefusalCode; readonly reason: string };
+  | {
+      readonly answer: "refuse";
+      readonly code: RefusalCode;
+      readonly reason: string;
+      readonly retryInMs?: number;
+    };
 
 /** Whether to accept a claim: a node holds one, and only when it cannot be the wrong one. */
 export function decideClaim(facts: ClaimFacts, claim: HeldClaim): ClaimDecision {
@@ -87,9 +92,11 @@ function decideWhileFresh(facts: ClaimFacts, claim: HeldClaim): ClaimDecision {
     if (others.length > 0) {
       return refuse("two-clusters", "it sees more than one cluster and was not told which to join");
     }
-    return isLookingAround(facts)
-      ? refuse("listening", "it is still finding out who is there")
-      : { answer: "hold", claim };
+    // There may be a second cluster that it has not heard of yet: the quickest to claim it is not to win.
+    const left = (facts.sightedAt ?? facts.startedAt) + protocolTimes.lookAroundMs - facts.now;
+    if (left <= 0 && facts.untried === 0) return { answer: "hold", claim };
+    const retryInMs = Math.min(left, protocolTimes.lookAroundMs);
+    return { ...refuse("listening", "it is still finding out who is there"), ...(left > 0 && { retryInMs }) };
   }
   if (facts.clusters.length > 0) return refuse("other-cluster", "it sees a cluster that exists already");
   // Its view is the ground of the majority, so it listens before it lends its weight.
@@ -104,11 +111,6 @@ function decideWhileFresh(facts: ClaimFacts, claim: HeldClaim): ClaimDecision {
   return { answer: "hold", claim };
 }
 
-/** Whether there may be a second cluster that it has not heard of yet: the quickest to claim it is not to win. */
-function isLookingAround({ now, startedAt, sightedAt, untried }: ClaimFacts): boolean {
-  return now - (sightedAt ?? startedAt) < protocolTimes.lookAroundMs || untried > 0;
-}
-
 function isLater(a: Extract<HeldClaim, { by: "member" }>, b: Extract<HeldClaim, { by: "member" }>): boolean {
   return (
     a.number.generation > b.number.generation ||
@@ -116,7 +118,7 @@ function isLater(a: Extract<HeldClaim, { by: "member" }>, b: Extract<HeldClaim, 
   );
 }
 
-function refuse(code: RefusalCode, reason: string): ClaimDecision {
+function refuse(code: RefusalCode, reason: string): Extract<ClaimDecision, { answer: "refuse" }> {
   return { answer: "refuse", code, reason };
 }
 

@@ -131,7 +131,7 @@ export class LobbyDoor {
     switch (decision.answer) {
       case "refuse":
         log.debug({ cluster: claim.cluster, by: claim.by, code: decision.code }, "claim refused");
-        return refused(decision.code);
+        return refused(decision.code, decision.retryInMs);
       case "hold":
         this.#events.foundingOvertaken(claim);
         this.#context.become({ state: "claimed", claim }, `claimed by a ${claim.by}`);
@@ -231,8 +231,8 @@ function toJson(value: object): Json {
   return value as unknown as Json;
 }
 
-function refused(code: RefusalCode): Json {
-  return { v: lobbyVersion, refused: code };
+function refused(code: RefusalCode, retryInMs?: number): Json {
+  return { v: lobbyVersion, refused: code, ...(retryInMs !== undefined && { retryInMs }) };
 }
 
 function done(): Json {

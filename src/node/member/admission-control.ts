@@ -28,7 +28,7 @@ export interface AdmissionControlDeps {
   readonly log: Logger;
 }
 
-/** Pause before a node that was finding out who is there is claimed again. */
+/** Pause before a node that was finding out who is there is claimed again, unless it names one. */
 const laterMs = 300;
 
 /**
@@ -39,6 +39,8 @@ export class AdmissionControl {
   readonly #deps: AdmissionControlDeps;
   readonly #outcomes = new Map<EntryId, ClaimOutcome>();
   readonly #refusals = new Map<PeerId, { readonly code: string; readonly at: number }>();
+  /** When a node that was finding out who is there is claimed again, on the steady clock. */
+  readonly #notBefore = new Map<EntryId, number>();
 
   constructor(deps: AdmissionControlDeps) {
     this.#deps = deps;
@@ -80,10 +82,18 @@ export class AdmissionControl {
         return true;
       }
       case "claim": {
+        const wait = (this.#notBefore.get(step.entry) ?? 0) - this.#deps.facts().steadyNow;
+        if (wait > 0) {
+          this.#deps.later(wait);
+          return false;
+        }
+        this.#notBefore.delete(step.entry);
         const before = this.#outcomes.get(step.entry)?.outcome;
         const outcome = await this.#deps.claim(step.via, step.peer, step.entry, step.number);
         if (outcome.outcome === "later") {
-          this.#deps.later(laterMs);
+          const pauseMs = outcome.inMs ?? laterMs;
+          this.#notBefore.set(step.entry, this.#deps.facts().steadyNow + pauseMs);
+          this.#deps.later(pauseMs);
           return false;
         }
         this.#outcomes.set(step.entry, outcome);
@@ -103,6 +113,7 @@ export class AdmissionControl {
       }
       case "abandon":
         await writer.close(step.entry, "abandoned", { reason: step.reason });
+        this.#notBefore.delete(step.entry);
         this.#outcomes.delete(step.entry);
         return true;
       case "admit":

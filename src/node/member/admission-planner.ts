@@ -3,6 +3,7 @@ import { handle, isHandle, isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { fieldsOf } from "../../ids/json.ts";
 import type { ClusterKey } from "../../mesh/identity/cluster-key.ts";
+import { retryInMs } from "../../mesh/lobby/messages.ts";
 import type {
   AdmissionFacts,
   ClaimOutcome,
@@ -33,7 +34,7 @@ export function admissionControl(
   async function through(via: PeerId, method: string, body: Json): Promise<ClaimOutcome> {
     const reply = fieldsOf(await mesh.request(via, method, body, { deadlineMs: deliverMs }));
     if (reply.outcome === "accepted") return { outcome: "accepted" };
-    if (reply.outcome === "later") return { outcome: "later" };
+    if (reply.outcome === "later") return { outcome: "later", inMs: retryInMs.parse(reply.inMs) ?? null };
     if (reply.outcome === "refused") return { outcome: "refused", code: String(reply.code) };
     return { outcome: "unreachable", detail: "no answer" };
   }

@@ -122,6 +122,14 @@ describe("decideClaim", () => {
     const decision = decideClaim({ ...facts, ...changes }, claim);
     expect(decision.answer === "refuse" ? decision.code : decision.answer).toBe(expected);
   });
+
+  it.each<[string, Partial<ClaimFacts>, number | undefined]>([
+    ["what is left of its look around", { sightedAt: now - 200 }, 550],
+    ["no more than a whole one after the clock was set back", { sightedAt: now + 60_000 }, 750],
+    ["nothing while it waits for a lobby", { untried: 1 }, undefined],
+  ])("tells a member %s", (_, changes, retryInMs) => {
+    expect(Reflect.get(decideClaim({ ...facts, ...changes }, byMember()), "retryInMs")).toBe(retryInMs);
+  });
 });
 
 describe("isClaimForsaken", () => {

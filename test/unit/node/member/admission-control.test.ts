@@ -194,10 +194,22 @@ describe("AdmissionControl", () => {
 
   it("asks a node that is still finding out who is there again, after a while", async () => {
     const of = facts([report(stranger)], { reservations: [reservation(stranger)] });
-    const made = control(() => of, { claim: async () => ({ outcome: "later" }) });
+    const made = control(() => of, { claim: async () => ({ outcome: "later", inMs: null }) });
     expect(await made.control.step(never, 1)).toBe(false);
     expect(made.calls).toEqual(["later 300"]);
     expect(made.control.plan().steps).toMatchObject([{ do: "claim", peer: stranger }]);
+  });
+
+  it("leaves such a node alone for as long as it says, however often it is woken", async () => {
+    let passed = 0;
+    const claims: number[] = [];
+    const of = facts([report(stranger)], { reservations: [reservation(stranger)] });
+    const made = control(() => ({ ...of, steadyNow: of.steadyNow + passed }), {
+      claim: async () => (claims.push(passed) === 1 ? { outcome: "later", inMs: 500 } : accepted),
+    });
+    for (passed of [0, 200, 500]) await made.control.step(never, 1);
+    expect(claims).toEqual([0, 500]);
+    expect(made.calls).toEqual(["later 500", "later 300"]);
   });
 
   it("remembers a refusal: the reservation ends, and the node is left alone for a while", async () => {
