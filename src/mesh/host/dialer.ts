@@ -30,6 +30,8 @@ export interface DialerDeps {
   readonly isLinked: (peer: PeerId) => boolean;
   /** The peer's host answers at every address, and nothing listens there. */
   readonly onRefused: (peer: PeerId) => void;
+  /** The others have no address of this node yet, so none of them dials it. */
+  readonly isNewcomer: () => boolean;
   readonly now: () => number;
   readonly random: () => number;
   readonly log: Logger;
@@ -136,7 +138,7 @@ export class Dialer {
   }
 
   #dialSoon(target: Target): void {
-    const courtesy = this.#options.self < target.peer ? 0 : courtesyMs;
+    const courtesy = this.#options.self < target.peer || this.#deps.isNewcomer() ? 0 : courtesyMs;
     this.#schedule(target, courtesy + this.#deps.random() * 50);
   }
 

@@ -36,6 +36,8 @@ export interface MeshHostOptions {
 
 export interface MeshHostDeps {
   readonly log: Logger;
+  /** Whether the others have no address of this node yet; default no. */
+  readonly isNewcomer?: () => boolean;
   /** Milliseconds; only differences count. */
   readonly now?: () => number;
   readonly random?: () => number;
@@ -115,6 +117,7 @@ export class MeshHost {
         dial: ({ address, port }, peer, signal) => this.#door.dial(address, port, peer, signal),
         isLinked: (peer) => this.#links.has(peer),
         onRefused: (peer) => this.#refused(peer),
+        isNewcomer: deps.isNewcomer ?? (() => false),
         now,
         random,
         log,

@@ -102,6 +102,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
       {
         log,
         now: steadyNow,
+        isNewcomer: () => !this.journal.members().has(this.self),
         namesMemory: (peer) => this.document.view().nodes[peer]?.namesMemory === true,
       },
     );
