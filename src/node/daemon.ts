@@ -49,7 +49,7 @@ import { SnapRefresh } from "./snap-refresh.ts";
 import type { StaticPeers } from "./static-peers.ts";
 
 /** Milliseconds after its start in which a fresh node looks for others before it uses the time until it has. */
-const warmUpAfterMs = 250;
+const warmUpAfterMs = 600;
 /** Milliseconds that a `ceph` waits to be needed: it takes fifteen megabytes of memory. */
 const cephAheadMs = 60_000;
 
