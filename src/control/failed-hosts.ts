@@ -16,23 +16,12 @@ const callMs = 10_000;
 const lookMs = 1_000;
 /** Milliseconds between two looks at one host that stays away: each starts processes, and it may be away for days. */
 const pauseMs = 300_000;
-/** An OSD that is marked down and lives comes back, but gives up after five times within this (osd_max_markdown_period). */
-const markdownMs = 600_000;
-/** Of those five; the others are left to Ceph. */
-const mostMarkdowns = 3;
 
-const vector = z.object({
-  addrvec: z.array(z.object({ addr: z.string().max(64), nonce: z.number().optional() })).max(8),
-});
-const firstAddress = ({ addrvec }: z.infer<typeof vector>): string => addrvec[0]?.addr ?? "";
-const addresses = vector.transform(firstAddress);
+const addresses = z
+  .object({ addrvec: z.array(z.object({ addr: z.string().max(64) })).max(8) })
+  .transform(({ addrvec }) => addrvec[0]?.addr ?? "");
 const name = z.string().max(256);
-/** `run` names one process of an OSD: each has another nonce. */
-const osdPlace = z.object({ osd: z.int(), up: z.int(), public_addrs: vector }).transform((one) => ({
-  ...one,
-  public_addrs: firstAddress(one.public_addrs),
-  run: `${one.osd}/${one.public_addrs.addrvec[0]?.nonce}`,
-}));
+const osdPlace = z.object({ osd: z.int(), up: z.int(), public_addrs: addresses });
 type OsdPlace = z.infer<typeof osdPlace>;
 /** Where OSDs are, by `osd dump`. */
 export const osdPlaces = z.object({ osds: z.array(osdPlace).max(100_000) });
@@ -58,8 +47,6 @@ export interface FailedHostsDeps
 export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
   /** When a host is looked at again. */
   const next = new Map<Handle, number>();
-  /** Which runs of OSDs were marked down lately: one that starts anew has forgotten the former's. */
-  let marked: readonly { readonly run: string; readonly at: number }[] = [];
   /** What Ceph was told, until the host is back. */
   const told = new Map<Handle, string>();
   /** Until when a metadata server may wait for the mounts of a host's lost manager. */
@@ -104,14 +91,9 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
     // Looked for meanwhile, and told after the OSDs, which all writes wait for.
     const looking = lostServers(host, ceph, call);
     looking.catch(() => undefined);
-    marked = marked.filter(({ at }) => deps.now() - at < markdownMs);
-    const osds = (await lostOsds(host, ceph, call)).filter(
-      ({ run }) => marked.filter((one) => one.run === run).length < mostMarkdowns,
-    );
-    if (osds.length > 0) {
-      await ceph.run(["osd", "down", ...osds.map(({ osd }) => String(osd))], call);
-      marked = [...marked, ...osds.map(({ run }) => ({ run, at: deps.now() }))];
-    }
+    const osds = await lostOsds(host, ceph, call);
+    // One that lives ends at the sixth time in ten minutes (osd_max_markdown_count); its supervisor starts it again.
+    if (osds.length > 0) await ceph.run(["osd", "down", ...osds.map(({ osd }) => String(osd))], call);
     const servers = await looking;
     // Ceph shuts out only those mounts that the manager had reported.
     if (servers.includes("mgr")) awaited.set(handle, deps.now() + reconnectMs);

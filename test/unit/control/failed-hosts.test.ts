@@ -21,7 +21,6 @@ let isBlocked: boolean;
 /** There is a client.n1. */
 let hasNamesake: boolean;
 /** Of the OSDs' processes. */
-let nonce: number;
 
 const at = (port: number) => ({ addrvec: [{ type: "v2", addr: `192.0.2.1:${port}`, nonce: 1 }] });
 
@@ -37,7 +36,7 @@ const ceph = {
     if (what === "osd" && verb === "dump") {
       const osds = [0, 1, 2, 3, 4, 5].map((osd) => ({
         ...{ osd, up: up.has(osd) ? 1 : 0 },
-        public_addrs: { addrvec: [{ type: "v2", addr: `192.0.2.${(osd % 3) + 1}:${6800 + osd}`, nonce }] },
+        public_addrs: { addrvec: [{ type: "v2", addr: `192.0.2.${(osd % 3) + 1}:${6800 + osd}`, nonce: 1 }] },
       }));
       return { osds };
     }
@@ -89,7 +88,6 @@ beforeEach(() => {
   later = 0;
   isBlocked = false;
   hasNamesake = true;
-  nonce = 1;
   explained = new Map();
 });
 
@@ -127,20 +125,17 @@ describe("a host that has failed", () => {
     expect(commands).toEqual(["mds stat", "mds fail n1"]);
   });
 
-  it.each([
-    ["thrice in ten minutes while its OSDs live on: they give up after five times", 0, [0, 1, 2, 10]],
-    ["each time that its OSDs have started anew", 1, [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10]],
-  ])("is told of %s", async (_, restarts, expected) => {
+  it("is told of each time that it fails again", async () => {
     const made = planner();
     const markedDown: number[] = [];
     for (let minute = 0; minute <= 10; minute += 1, now += 60_000) {
-      [away, up, nonce] = [[], new Set([0, 3]), nonce + restarts];
+      [away, up] = [[], new Set([0, 3])];
       await plan(made);
       away = ["n1"];
       await plan(made);
       if (up.size === 0) markedDown.push(minute);
     }
-    expect(markedDown).toEqual(expected);
+    expect(markedDown).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
   });
 
   it("is looked at once in five minutes while it stays away", async () => {
