@@ -31,9 +31,10 @@ export interface CephViewDeps {
 
 /**
  * Milliseconds between two looks when nothing says that there is something to see: for what no event tells of
- * (used bytes, the clocks of the monitors), and while Ceph does not answer or has no manager.
+ * (used bytes, the clocks of the monitors), and while Ceph does not answer, has no manager, or has just changed: its
+ * health follows its maps by some seconds.
  */
-const periodMs = { answering: 15_000, silent: 3_000 };
+const periodMs = { calm: 15_000, unsure: 3_000 };
 /** Milliseconds between two looks at least: while a cluster is built, there is something to see all the time. */
 const gapMs = 250;
 const callMs = 15_000;
@@ -59,6 +60,10 @@ export class CephView {
   #mapOf: number | null = null;
   #defaultSize = 3;
   #answersNow = false;
+  /** The last look found something else than the one before it. */
+  #hasChanged = false;
+  /** Ceph has the check MON_DOWN, muted or not. */
+  #missesMonitor = false;
   #timer: NodeJS.Timeout | undefined;
   #asking: Promise<void> | null = null;
   #again = false;
@@ -94,7 +99,8 @@ export class CephView {
     // Monitors that are left notice seconds later than the members that others are gone.
     const inQuorum = this.#quorum.filter((name) => !this.#deps.isLost(name)).length;
     if (inQuorum * 2 <= last.monitors.total) return silentHealth(last);
-    return inQuorum === last.monitors.inQuorum ? last : { ...last, monitors: { ...last.monitors, inQuorum } };
+    const counted = { ...last, monitors: { ...last.monitors, inQuorum } };
+    return inQuorum >= last.monitors.total || this.#missesMonitor ? counted : withMonitorDown(counted);
   }
 
   /** Names of the monitors in quorum, as they last said. */
@@ -195,7 +201,7 @@ export class CephView {
         }
         this.#lookedAt = this.#deps.steadyNow();
         const isKnown = this.#answersNow && !this.#health?.checks.some(({ code }) => code === "MGR_DOWN");
-        const period = isKnown ? periodMs.answering : periodMs.silent;
+        const period = isKnown && !this.#hasChanged ? periodMs.calm : periodMs.unsure;
         this.#lookIn(this.#again ? this.#gapMs() : period);
       });
   }
@@ -220,6 +226,7 @@ export class CephView {
       this.#olderKeys = complains ? await olderKeyHolders(ceph, call) : null;
       this.#health = healthOf(status, this.#deps.now());
       this.#quorum = status.quorum;
+      this.#missesMonitor = status.health.checks.some(({ code }) => code === "MON_DOWN");
       this.#answersNow = true;
       this.#misses = 0;
       this.#deps.onLook({ snapshot: { osds: osdsOf(tree), quorum: status.quorum }, epochs: status.epochs });
@@ -234,7 +241,9 @@ export class CephView {
       clearTimeout(impatience);
       this.#askedAt = null;
     }
-    if (this.#seen() !== before) this.#deps.onChange();
+    const differs = this.#seen() !== before;
+    this.#hasChanged = differs && this.#looks > 1;
+    if (differs) this.#deps.onChange();
   }
 
   /** What is worth telling of when it changes. */
@@ -275,6 +284,17 @@ function silentHealth({ recovery: _, ...last }: CephHealth): CephHealth {
     ...{ ...last, answers: false, status: "HEALTH_ERR" },
     checks: [{ code: "NO_ANSWER", severity: "HEALTH_ERR", summary }, ...last.checks],
     monitors: { ...last.monitors, inQuorum: 0 },
+  };
+}
+
+/** Ceph misses no monitor in the first minute of its leader's run (mon_down_uptime_grace), as after a power cut. */
+function withMonitorDown(health: CephHealth): CephHealth {
+  const { total, inQuorum } = health.monitors;
+  const summary = `${total - inQuorum}/${total} mons down`;
+  return {
+    ...health,
+    status: health.status === "HEALTH_OK" ? "HEALTH_WARN" : health.status,
+    checks: [{ code: "MON_DOWN", severity: "HEALTH_WARN", summary }, ...health.checks],
   };
 }
 

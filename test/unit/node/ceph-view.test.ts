@@ -14,15 +14,18 @@ let quorum: string[];
 let lost: string[];
 let changes: number;
 let up: number;
+/** Monitors of the map that are not in quorum. */
+let outside: number;
+let checks: object[];
 let hasManager: boolean;
 let looks: unknown[];
 let view: CephView;
 
 const status = () => ({
   fsid: "5c9f0d3c-9b1e-4c57-8d0b-0e0e3c1f8a11",
-  health: { status: "HEALTH_OK", checks: [] },
+  health: { status: "HEALTH_OK", checks },
   quorum,
-  monitors: quorum.length,
+  monitors: quorum.length + outside,
   epochs: { monitors: 4, osds: epoch },
   osds: { total: 1, up, in: 1 },
   pgs: { total: 1, states: {}, pools: 1, objects: 0 },
@@ -51,6 +54,7 @@ beforeEach(() => {
   vi.useFakeTimers();
   asked = [];
   looks = [];
+  [outside, checks] = [0, []];
   [epoch, answers, up, hasManager] = [7, true, 1, true];
   [hangs, changes, quorum, minSize, lost] = [false, 0, ["n1"], 1, []];
   view = new CephView({
@@ -193,7 +197,11 @@ it("counts no monitor whose host has failed, though the others have not noticed 
   await settle();
   expect(view.health).toMatchObject({ status: "HEALTH_OK", monitors: { total: 3, inQuorum: 3 } });
   lost = ["n2"];
-  expect(view.health).toMatchObject({ status: "HEALTH_OK", monitors: { total: 3, inQuorum: 2 } });
+  expect(view.health).toMatchObject({
+    status: "HEALTH_WARN",
+    checks: [{ code: "MON_DOWN" }],
+    monitors: { total: 3, inQuorum: 2 },
+  });
   lost = ["n2", "n3"];
   expect(view.health).toMatchObject({ status: "HEALTH_ERR", answers: false, monitors: { inQuorum: 0 } });
 });
@@ -206,4 +214,31 @@ it("does not repeat a HEALTH_OK that no manager has checked", async () => {
   hasManager = true;
   await vi.advanceTimersByTimeAsync(3_000);
   expect(view.health).toMatchObject({ status: "HEALTH_OK", checks: [] });
+});
+
+it.each([
+  ["says so before Ceph does", [], "HEALTH_WARN", ["1/3 mons down"]],
+  ["keeps an operator's mute of it", [{ code: "MON_DOWN", muted: true }], "HEALTH_OK", []],
+])("where a monitor is out of quorum it %s", async (_, said, status, summaries) => {
+  [quorum, outside, checks] = [["n1", "n2"], 1, said];
+  view.start();
+  await settle();
+  expect([view.health?.status, view.health?.checks.map(({ summary }) => summary)]).toEqual([
+    status,
+    summaries,
+  ]);
+});
+
+it("looks again soon after a change, which Ceph's health follows later, and seldom once all stays the same", async () => {
+  view.start();
+  await settle();
+  up = 0;
+  await vi.advanceTimersByTimeAsync(15_000);
+  checks = [{ code: "OSD_DOWN", severity: "HEALTH_WARN", message: "1 osds down" }];
+  await vi.advanceTimersByTimeAsync(3_000);
+  expect(view.health?.checks).toMatchObject([{ code: "OSD_DOWN" }]);
+  await vi.advanceTimersByTimeAsync(3_000);
+  asked = [];
+  await vi.advanceTimersByTimeAsync(14_999);
+  expect(asked).toEqual([]);
 });
