@@ -13,6 +13,7 @@ import { specOf } from "../services/placed-report.ts";
 import { statusConditions } from "./conditions.ts";
 import type { Readiness, Service } from "./contract.ts";
 import { statusEndpoints } from "./contract.ts";
+import { shownHealth } from "./shown-health.ts";
 
 /** Milliseconds between two looks for those who wait until the node is ready; an event wakes them sooner. */
 const readyLookMs = 100;
@@ -44,12 +45,13 @@ export const feature: Feature<typeof statusEndpoints> = {
     status: (_, { daemon }) => {
       const mesh = meshStatusOf(daemon);
       const { cluster } = daemon;
+      const conditions = daemon.conditions(mesh);
       return {
         ...mesh,
-        health: cluster?.cephView.health ?? null,
+        health: shownHealth(cluster?.cephView.health ?? null, conditions),
         disks: cluster === null ? [] : configuredDisks(cluster),
         services: services(daemon, cluster),
-        conditions: daemon.conditions(mesh),
+        conditions,
       };
     },
     health: (_, { daemon }) => ({ conditions: daemon.conditions(meshStatusOf(daemon)) }),
