@@ -1,3 +1,8 @@
+const slowPings = {
+  text: "OSDs have waited long for each other's pings; Ceph reports an outage for up to a quarter of an hour afterwards",
+  remedy: "if the network had an outage, wait; otherwise ceph health detail names the OSDs",
+};
+
 /** Ceph's health checks (doc/rados/operations/health-checks.rst) that people meet, in plain words, and what helps. */
 export const cephChecks: Readonly<Record<string, { readonly text: string; readonly remedy: string }>> = {
   NO_ANSWER: {
@@ -77,8 +82,11 @@ export const cephChecks: Readonly<Record<string, { readonly text: string; readon
   },
   SLOW_OPS: {
     text: "requests take over half a minute: a disk or a network is slow, or fails",
-    remedy: "ceph health detail names the OSDs; then look at their disks",
+    remedy:
+      "ceph health detail names the daemons; look at their disks, and at the public and cluster networks",
   },
+  OSD_SLOW_PING_TIME_FRONT: slowPings,
+  OSD_SLOW_PING_TIME_BACK: slowPings,
   DEVICE_HEALTH: {
     text: "a disk is expected to fail soon",
     remedy: "microceph disk replace OSD PATH, after ceph device ls",

@@ -70,7 +70,7 @@ export function checkNetworksChange(cluster: MemberContext, change: Change): Net
     if (clusterNetwork !== null && hasOsds && addressIn(addresses, clusterNetwork) === null) {
       throw new MicrocephError(
         "SETTING_REFUSED",
-        `${name} has OSDs and no address in ${clusterNetwork} (it has ${addresses.join(", ") || "none"})`,
+        `${name} has OSDs and no address in ${clusterNetwork} (it has ${addresses.join(", ") || "none"}); members learn of a new address within ten seconds`,
         { data: { node: name } },
       );
     }
