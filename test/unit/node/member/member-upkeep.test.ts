@@ -110,6 +110,7 @@ function runtime(): ClusterRuntime {
     presence: { unreached: () => [...unreached] },
     journal: { entries: () => entries },
     document: {
+      flushFacts: () => undefined,
       setFacts: (said: { addresses: string[] }) => void facts.push(said),
       view: () => ({
         nodes: { self: facts.at(-1) },
@@ -200,15 +201,27 @@ describe("what a member says of its daemons", () => {
     expect((await saidAfter(50_000))?.services).toEqual([]);
     expect((await saidAfter(10_000))?.services).toEqual(["rgw"]);
     units = [];
-    await upkeep.publishFacts();
+    upkeep.publishFacts();
+    await settle();
     expect(facts.at(-1)?.services).toEqual([]);
+  });
+
+  it("is read once more, after a pause, for many changes in a row", async () => {
+    for (const unit of ["rgw.n1", "mds.n1", "mgr.n1"]) {
+      units = [{ ...gateway, unit }];
+      upkeep.publishFacts();
+      await settle();
+    }
+    await expect
+      .poll(() => facts.map(({ services }) => services), { timeout: 10_000 })
+      .toEqual([["rgw"], ["mgr"]]);
   });
 
   it("stays the same through the turns of a crash loop, until the daemon has run for a while", async () => {
     upkeep.start();
     for (const state of ["waiting", "running"]) {
       units = [{ ...gateway, state, restarts: 2 }];
-      await upkeep.publishFacts();
+      await upkeep.settleFacts();
       expect(facts.at(-1)?.failing, state).toEqual(["rgw"]);
     }
     units = [{ ...gateway, restarts: 2, since: -10_000 }];
@@ -219,7 +232,7 @@ describe("what a member says of its daemons", () => {
 describe("what a member sees to", () => {
   it("names a member that it does not reach, and takes that back when it answers", async () => {
     unreached = [voter];
-    await upkeep.publishFacts();
+    await upkeep.settleFacts();
     expect(facts.at(-1)).toMatchObject({ unreached: [voter] });
     unreached = [];
     upkeep.memberAnswers(voter);
