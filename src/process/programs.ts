@@ -4,7 +4,7 @@ export const programs = [
   ...["ceph", "ceph-mon", "crushtool", "monmaptool", "rados", "radosgw-admin", "rbd"],
   ...["cephfs-mirror", "ganesha.nfsd", "haproxy", "keepalived", "rbd-mirror"],
   ...["etcd", "etcdctl", "etcdutl"],
-  ...["ip", "openssl", "ping", "smartctl"],
+  ...["ip", "openssl", "ping", "smartctl", "ss"],
   ...["setpriv", "snapctl", "systemd-run"],
 ] as const;
 export type Program = (typeof programs)[number];

@@ -5,6 +5,7 @@ import { electWithout } from "../../ceph/daemons/elect-without.ts";
 import { endMgrStart } from "../../ceph/daemons/mgr.ts";
 import { listLocalOsds } from "../../ceph/daemons/osd.ts";
 import { OsdReports } from "../../ceph/daemons/osd-reports.ts";
+import { resetStuckConnections } from "../../ceph/daemons/stuck-connections.ts";
 import { sharedLook } from "../../ceph/disks/shared-look.ts";
 import { decidedMonitors } from "../../control/ceph-planner.ts";
 import { kinds } from "../../control/decisions.ts";
@@ -47,6 +48,8 @@ export class MemberUpkeep {
   /** Epoch of the monitors' map that ceph.conf has followed; forgotten now and then, as files can change. */
   #followed: number | null = null;
   #monitorsDecided = 0;
+  /** Members with a monitor that were silent while this node had one, until they answer. */
+  readonly #silentMonitors = new Set<PeerId>();
   readonly #pace: BuildPace;
   readonly #reports: OsdReports;
   #stop = new AbortController();
@@ -126,6 +129,7 @@ export class MemberUpkeep {
     const { cephNode, log } = deps;
     const silent = journal.members().get(peer)?.handle;
     if (silent === undefined || !decidedMonitors(journal.entries()).has(handle)) return;
+    if (decidedMonitors(journal.entries()).has(silent)) this.#silentMonitors.add(peer);
     const socket = cephNode.deps.paths.adminSocket("mon", handle);
     electWithout(silent, { ask: (request) => askAdminSocket(socket, request), signal: this.#stop.signal })
       .then((called) => {
@@ -134,10 +138,17 @@ export class MemberUpkeep {
       .catch((error) => log.debug({ error: messageOf(error) }, "no election was called"));
   }
 
-  /** What this node has said of its link to the member is taken back at once. */
+  /** What this node has said of its link to the member is taken back at once, and monitors wait no longer. */
   memberAnswers(peer: PeerId): void {
-    const { document, self } = this.#runtime;
-    if (document.view().nodes[self]?.unreached?.includes(peer)) this.#publishSoon();
+    const { document, self, deps } = this.#runtime;
+    const { nodes } = document.view();
+    if (nodes[self]?.unreached?.includes(peer)) this.#publishSoon();
+    if (!this.#silentMonitors.delete(peer)) return;
+    resetStuckConnections(deps.cephNode.deps, nodes[peer]?.addresses ?? [], this.#stop.signal)
+      .then((stuck) => {
+        if (stuck > 0) deps.log.info({ peer, stuck }, "monitors connect anew to a host that is back");
+      })
+      .catch((error) => deps.log.debug({ error: messageOf(error) }, "monitors wait for TCP to try again"));
   }
 
   documentChanged(): void {
