@@ -80,7 +80,7 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
       { entity: "client.admin", key: adminKey, capabilities: adminCapabilities },
     ];
     // The first manager starts beside the first monitor, which knows its key from the beginning.
-    const managerKey = await firstManagerKey(node);
+    const managerKey = await firstManagerKey(node, adminKey);
     if (managerKey !== undefined) {
       await prepareMgr(deps, { handle, key: managerKey });
       keys.push({ entity: `mgr.${handle}`, key: managerKey, capabilities: mgrCapabilities });
@@ -214,11 +214,10 @@ export function cephUndo(node: CephNode): Record<string, Undo> {
 }
 
 /** The key that the first manager has, or gets; undefined when a monitor was made already that does not know it. */
-async function firstManagerKey(node: CephNode): Promise<string | undefined> {
-  const { deps, handle } = node;
+async function firstManagerKey({ deps, handle }: CephNode, adminKey: string): Promise<string | undefined> {
   const kept = await keptKey(deps, "mgr", handle);
   if (kept !== undefined || (await storeFsid(deps, handle)) !== undefined) return kept;
-  return makeKeyLike(node.access?.adminKey);
+  return makeKeyLike(adminKey);
 }
 
 async function hasOsd(node: CephNode, osd: OsdId, uuid: string): Promise<boolean> {

@@ -1,5 +1,6 @@
 import { notInitialized } from "../api/not-initialized.ts";
 import type { CephCommands } from "../ceph/command/commands.ts";
+import type { CephAccess } from "../control/decisions.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import type { JobTools } from "./jobs.ts";
 import type { MemberContext } from "./member/member-context.ts";
@@ -31,6 +32,17 @@ export async function commandsOnceKnown(
 /** Throws NOT_INITIALIZED while this node knows no Ceph. */
 export function commandsOf(cluster: MemberContext): CephCommands {
   const { commands } = cluster.deps.cephNode;
-  if (commands === null) throw new MicrocephError("NOT_INITIALIZED", "Ceph is not bootstrapped yet");
+  if (commands === null) throw noCeph();
   return commands;
+}
+
+/** Throws NOT_INITIALIZED while this node knows no Ceph. */
+export function accessOf(cluster: MemberContext): CephAccess {
+  const { access } = cluster.deps.cephNode;
+  if (access === null) throw noCeph();
+  return access;
+}
+
+function noCeph(): MicrocephError {
+  return new MicrocephError("NOT_INITIALIZED", "Ceph is not bootstrapped yet");
 }

@@ -21,6 +21,6 @@ export async function cipherOptions(deps: Pick<DaemonDeps, "run">, key: string):
 }
 
 /** A new key of the kind that `known`, a key of the same cluster, is of. */
-export function makeKeyLike(known: string | undefined): string {
+export function makeKeyLike(known: string): string {
   return makeCephKey(randomBytes, Date.now(), cephKeyKind(known) ?? "aes");
 }

@@ -16,7 +16,7 @@ import type { OsdId } from "../../ids/ids.ts";
 import { defineJob } from "../../node/define-job.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
-import { commandsOf, commandsOnceKnown } from "../../node/runtime-of.ts";
+import { accessOf, commandsOf, commandsOnceKnown } from "../../node/runtime-of.ts";
 import { runProgram } from "../../process/run-program.ts";
 import type { AdoptedDisk } from "./contract.ts";
 
@@ -39,7 +39,9 @@ export const adoptDisksJob = defineJob({
     if (withoutMonitors && cluster.cephView.answers) {
       throw new MicrocephError("RECOVERY_REFUSED", "the monitors answer: adopt without --without-monitors");
     }
-    const ceph = withoutMonitors ? null : await commandsOnceKnown(cluster, tools);
+    // Also without monitors: the OSDs need ceph.conf, and keys of the cluster's kind.
+    const commands = await commandsOnceKnown(cluster, tools);
+    const ceph = withoutMonitors ? null : commands;
     const { deps } = cluster.deps.cephNode;
     const call: CallOptions = { deadlineMs: callMs, signal: tools.signal };
     tools.report(5, "looking for OSDs on the disks of this node");
@@ -107,7 +109,7 @@ async function adopt(
   const { osd, uuid } = found;
   // Monitors that are made of what OSDs have learn their keys from them, too.
   const key = withoutMonitors
-    ? makeKeyLike(cluster.deps.cephNode.access?.adminKey)
+    ? makeKeyLike(accessOf(cluster).adminKey)
     : await commandsOf(cluster).authGetOrCreate(`osd.${osd}`, osdCapabilities, call);
   await adoptOsd(deps, found, { key, partitionOf: (device) => ownPartition(device, devices) });
   // It was to go with its former host; with its disk here it stays.
