@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { constants, readFileSync } from "node:fs";
-import { open, readdir, rename, unlink } from "node:fs/promises";
+import { open, readdir, readFile, rename, unlink } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 
 /** Sync a directory, so that a name made or renamed in it survives power loss. */
@@ -55,8 +55,8 @@ export async function removeTemporaries(root: string): Promise<number> {
 }
 
 /**
- * The content of a local file, or undefined when there is none. It is read in this thread, like the local store: the
- * way over Node's thread pool costs several times as much as a small file.
+ * The content of a small local file, or undefined when there is none. It is read in this thread, like the local
+ * store: the way over Node's thread pool costs several times as much as a small file.
  */
 export async function readFileIfPresent(path: string): Promise<string | undefined> {
   try {
@@ -65,4 +65,12 @@ export async function readFileIfPresent(path: string): Promise<string | undefine
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
     throw error;
   }
+}
+
+/** The same for a file that may be large or slow, such as a log: other work goes on meanwhile. */
+export async function readLargeFileIfPresent(path: string): Promise<string | undefined> {
+  return readFile(path, "utf8").catch((error: NodeJS.ErrnoException) => {
+    if (error.code === "ENOENT") return undefined;
+    throw error;
+  });
 }

@@ -1,11 +1,11 @@
 import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
-import { readFileIfPresent } from "../../files/atomic-file.ts";
+import { readLargeFileIfPresent } from "../../files/atomic-file.ts";
 import type { DaemonDeps } from "./deps.ts";
 
 /** Why a daemon ended, by its own words at the end of its supervisor's log; null when nothing stands out. */
 export async function lastComplaint(deps: Pick<DaemonDeps, "paths">, unit: string): Promise<string | null> {
-  const log = await readFileIfPresent(join(deps.paths.supervisors, unit, "log"));
+  const log = await readLargeFileIfPresent(join(deps.paths.supervisors, unit, "log"));
   return log === undefined ? null : complaintIn(log.slice(-logTail));
 }
 

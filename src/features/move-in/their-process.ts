@@ -1,7 +1,7 @@
 import { stat } from "node:fs/promises";
 import { connect } from "node:net";
 import { join } from "node:path";
-import { readFileIfPresent } from "../../files/atomic-file.ts";
+import { readLargeFileIfPresent } from "../../files/atomic-file.ts";
 
 /** What an OSD and a monitor keep locked in their data directories while they run. */
 const lockFiles = ["fsid", join("store.db", "LOCK")];
@@ -38,5 +38,5 @@ async function isLocked(path: string): Promise<boolean> {
   const { dev, ino } = file;
   const device = [(dev >> 8n) & 0xfffn, (dev & 0xffn) | ((dev >> 12n) & 0xfff00n)];
   const name = [...device.map((part) => part.toString(16).padStart(2, "0")), ino].join(":");
-  return (await readFileIfPresent("/proc/locks"))?.includes(` ${name} `) ?? false;
+  return (await readLargeFileIfPresent("/proc/locks"))?.includes(` ${name} `) ?? false;
 }

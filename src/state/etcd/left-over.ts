@@ -1,6 +1,11 @@
 import { mkdir, readdir, rename, rm, unlink } from "node:fs/promises";
 import { join } from "node:path";
-import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../../files/atomic-file.ts";
+import {
+  readFileIfPresent,
+  readLargeFileIfPresent,
+  syncDirectory,
+  writeFileAtomic,
+} from "../../files/atomic-file.ts";
 import { dataFolder } from "./etcd-arguments.ts";
 import { killProcess, type ProcessIdentity } from "./proc-identity.ts";
 
@@ -61,7 +66,7 @@ export class LeftOver {
   async ranWith(): Promise<string | undefined> {
     const recorded = await readFileIfPresent(join(this.#dir, startedFile));
     if (recorded !== undefined && recorded !== "") return recorded;
-    const log = (await readFileIfPresent(join(this.#dir, logFile))) ?? "";
+    const log = (await readLargeFileIfPresent(join(this.#dir, logFile))) ?? "";
     return [...log.matchAll(/"etcd-version":"([^"]{1,40})"/g)].at(-1)?.[1];
   }
 
