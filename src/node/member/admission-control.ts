@@ -11,6 +11,7 @@ import { admitKind } from "../../state/journal/members.ts";
 export interface AdmissionControlDeps {
   /** Everything but what this control remembers itself. */
   readonly facts: () => Omit<AdmissionFacts, "outcomes" | "refusals">;
+  readonly steadyNow: () => number;
   readonly writer: Pick<DecisionWriter, "open" | "close">;
   readonly sign: (peer: PeerId, handle: Handle, number: DecisionNumber) => Promise<MemberCertificate>;
   readonly openedNumber: (entry: EntryId) => DecisionNumber;
@@ -82,7 +83,7 @@ export class AdmissionControl {
         return true;
       }
       case "claim": {
-        const wait = (this.#notBefore.get(step.entry) ?? 0) - this.#deps.facts().steadyNow;
+        const wait = (this.#notBefore.get(step.entry) ?? 0) - this.#deps.steadyNow();
         if (wait > 0) {
           this.#deps.later(wait);
           return false;
@@ -92,13 +93,13 @@ export class AdmissionControl {
         const outcome = await this.#deps.claim(step.via, step.peer, step.entry, step.number);
         if (outcome.outcome === "later") {
           const pauseMs = outcome.inMs ?? laterMs;
-          this.#notBefore.set(step.entry, this.#deps.facts().steadyNow + pauseMs);
+          this.#notBefore.set(step.entry, this.#deps.steadyNow() + pauseMs);
           this.#deps.later(pauseMs);
           return false;
         }
         this.#outcomes.set(step.entry, outcome);
         if (outcome.outcome === "refused") {
-          this.#refusals.set(step.peer, { code: outcome.code, at: this.#deps.facts().steadyNow });
+          this.#refusals.set(step.peer, { code: outcome.code, at: this.#deps.steadyNow() });
         }
         // The same answer leads to the same plan: a node that was asked again at once would be asked without end.
         return outcome.outcome !== "unreachable" && outcome.outcome !== before;

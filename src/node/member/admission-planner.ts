@@ -41,6 +41,7 @@ export function admissionControl(
 
   return new AdmissionControl({
     facts: () => admissionFacts(runtime),
+    steadyNow: deps.steadyNow,
     writer,
     sign: async (peer, name, number) => {
       const { generation, revision } = number;

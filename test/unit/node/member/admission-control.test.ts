@@ -90,6 +90,7 @@ function control(of: () => Facts, change: Partial<AdmissionControlDeps> = {}): M
   };
   const deps: AdmissionControlDeps = {
     facts: of,
+    steadyNow: () => of().steadyNow,
     writer: {
       open: (draft) => note(`open ${draft.kind} ${JSON.stringify(draft.body)}`, undefined as never),
       close: (id, state, { result, reason }) =>
