@@ -1,9 +1,9 @@
 import { realpath, stat } from "node:fs/promises";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import { sharedLook } from "../../process/shared-look.ts";
 import { type DeviceOwner, locateOwners, ownersElsewhere, type RegisteredOsd } from "./device-owners.ts";
 import { type BlockDevice, deviceNumber, isClaimed, listBlockDevices } from "./inventory.ts";
 import { type DiskDeps, judge, type Surroundings } from "./judgement.ts";
-import { sharedLook } from "./shared-look.ts";
 import { identifyStore, isOwn, type OwnStore } from "./store-identity.ts";
 import type { WritableDevice } from "./writable-device.ts";
 

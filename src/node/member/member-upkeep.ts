@@ -6,13 +6,13 @@ import { endMgrStart } from "../../ceph/daemons/mgr.ts";
 import { listLocalOsds } from "../../ceph/daemons/osd.ts";
 import { OsdReports } from "../../ceph/daemons/osd-reports.ts";
 import { resetStuckConnections } from "../../ceph/daemons/stuck-connections.ts";
-import { sharedLook } from "../../ceph/disks/shared-look.ts";
 import { decidedMonitors } from "../../control/ceph-planner.ts";
 import { kinds } from "../../control/decisions.ts";
 import { wholeMaps } from "../../control/renumber.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import { giveMemoryBack } from "../../process/give-memory-back.ts";
+import { sharedLook } from "../../process/shared-look.ts";
 import type { NodeFacts } from "../../state/document/cluster-document.ts";
 import { mostOfFacts } from "../../state/document/entry-schemas.ts";
 import { fitFacts } from "../../state/document/fit-facts.ts";
@@ -128,8 +128,9 @@ export class MemberUpkeep {
     const { journal, deps, handle } = this.#runtime;
     const { cephNode, log } = deps;
     const silent = journal.members().get(peer)?.handle;
-    if (silent === undefined || !decidedMonitors(journal.entries()).has(handle)) return;
-    if (decidedMonitors(journal.entries()).has(silent)) this.#silentMonitors.add(peer);
+    const monitors = decidedMonitors(journal.entries());
+    if (silent === undefined || !monitors.has(handle)) return;
+    if (monitors.has(silent)) this.#silentMonitors.add(peer);
     const socket = cephNode.deps.paths.adminSocket("mon", handle);
     electWithout(silent, { ask: (request) => askAdminSocket(socket, request), signal: this.#stop.signal })
       .then((called) => {

@@ -1,6 +1,6 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
-import { sharedLook } from "../../../../src/ceph/disks/shared-look.ts";
+import { sharedLook } from "../../../src/process/shared-look.ts";
 
 /** Looks that end when the test says so. */
 function slow() {
