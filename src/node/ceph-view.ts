@@ -7,6 +7,7 @@ import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import type { CephHealth, Recovery } from "../features/status/contract.ts";
 import type { CephSnapshot } from "./events/ceph-events.ts";
 import { placesOf } from "./pool-places.ts";
+import { withWarning } from "./shown-health.ts";
 
 export interface CephLook {
   /** What events follow from. */
@@ -290,12 +291,7 @@ function silentHealth({ recovery: _, ...last }: CephHealth): CephHealth {
 /** Ceph misses no monitor in the first minute of its leader's run (mon_down_uptime_grace), as after a power cut. */
 function withMonitorDown(health: CephHealth): CephHealth {
   const { total, inQuorum } = health.monitors;
-  const summary = `${total - inQuorum}/${total} mons down`;
-  return {
-    ...health,
-    status: health.status === "HEALTH_OK" ? "HEALTH_WARN" : health.status,
-    checks: [{ code: "MON_DOWN", severity: "HEALTH_WARN", summary }, ...health.checks],
-  };
+  return withWarning(health, "MON_DOWN", `${total - inQuorum}/${total} mons down`);
 }
 
 /** For two minutes new monitors do not miss a manager, and nobody else looks at OSDs and placement groups. */

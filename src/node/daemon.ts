@@ -45,6 +45,7 @@ import { checkReset, finishReset } from "./node-reset.ts";
 import { type ProgramVersions, recentVersions } from "./program-versions.ts";
 import { Residents } from "./residents.ts";
 import type { DaemonSettings } from "./settings.ts";
+import { shownHealth } from "./shown-health.ts";
 import { SnapRefresh } from "./snap-refresh.ts";
 import type { StaticPeers } from "./static-peers.ts";
 
@@ -354,11 +355,12 @@ export class Daemon implements NodeContext {
   }
 
   #health(): EventData<"health.changed"> {
-    const ceph = this.cluster?.cephView.health ?? null;
+    const conditions = this.conditions(meshStatusOf(this));
+    const ceph = shownHealth(this.cluster?.cephView.health ?? null, conditions);
     return {
       ceph: ceph?.status ?? null,
       checks: ceph?.checks.map(({ code }) => code) ?? [],
-      conditions: this.conditions(meshStatusOf(this)).map(({ code }) => code),
+      conditions: conditions.map(({ code }) => code),
     };
   }
 

@@ -64,7 +64,9 @@ export type Recovery = Shape<typeof recovery>;
 
 /** What Ceph says of itself, with the time of its saying. */
 const cephHealth = z.object({
-  status: z.enum(["HEALTH_OK", "HEALTH_WARN", "HEALTH_ERR"]),
+  status: z
+    .enum(["HEALTH_OK", "HEALTH_WARN", "HEALTH_ERR"])
+    .describe("Ceph's, or worse where the members know of a fault before Ceph does"),
   checks: z.array(z.object({ code: z.string(), severity: z.string(), summary: text })),
   asOf: time,
   answers: z

@@ -8,12 +8,12 @@ import { checkSetting } from "../../node/member/losses.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { meshStatusOf } from "../../node/mesh-status.ts";
 import type { NodeContext } from "../../node/node-context.ts";
+import { shownHealth } from "../../node/shown-health.ts";
 import { productVersion } from "../../version/version.ts";
 import { specOf } from "../services/placed-report.ts";
 import { statusConditions } from "./conditions.ts";
 import type { Readiness, Service } from "./contract.ts";
 import { statusEndpoints } from "./contract.ts";
-import { shownHealth } from "./shown-health.ts";
 
 /** Milliseconds between two looks for those who wait until the node is ready; an event wakes them sooner. */
 const readyLookMs = 100;

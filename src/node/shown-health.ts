@@ -1,0 +1,24 @@
+import type { CephHealth, Condition } from "../features/status/contract.ts";
+
+/** Conditions under which writes wait or lose a copy, and which Ceph tells of later or never; with a check's words. */
+const beforeCeph = new Map([
+  ["LINK_BROKEN", "some members do not reach each other"],
+  ["OSD_DOWN", "an OSD does not run"],
+]);
+
+/** Ceph's health as `status` and events give it: not HEALTH_OK while the members know better. */
+export function shownHealth(health: CephHealth | null, conditions: readonly Condition[]): CephHealth | null {
+  if (health?.status !== "HEALTH_OK") return health;
+  return [...beforeCeph]
+    .filter(([code]) => conditions.some((condition) => condition.code === code))
+    .reduce((shown, [code, summary]) => withWarning(shown, code, summary), health);
+}
+
+/** With a check that Ceph has not raised yet. */
+export function withWarning(health: CephHealth, code: string, summary: string): CephHealth {
+  return {
+    ...health,
+    status: health.status === "HEALTH_OK" ? "HEALTH_WARN" : health.status,
+    checks: [{ code, severity: "HEALTH_WARN", summary }, ...health.checks],
+  };
+}
