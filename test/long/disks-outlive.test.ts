@@ -87,7 +87,7 @@ labSuite("OSDs that outlive their hosts", () => {
     const restore = (words = right): Promise<RunResult> =>
       cluster.cli("n1", "cluster", "restore", file ?? "", "--passphrase-file", words ?? "");
     const alice = await cluster.ceph("n1", "auth", "get-or-create-key", "client.alice", "mon", "allow r");
-    await cluster.ceph("n1", "config", "set", "osd", "osd_max_backfills", "3");
+    await cluster.ceph("n1", "config", "set", "osd", "osd_max_trimming_pgs", "3");
     const osds = (await inMap()).length;
     expect(await backup()).toMatchObject({ exitCode: 0, stdout: expect.stringContaining(file ?? "") });
     expect(await backup()).toMatchObject({
@@ -150,7 +150,7 @@ labSuite("OSDs that outlive their hosts", () => {
       "what the monitors knew to be with them again",
       async (note) => {
         const key = await cluster.ceph("n1", "auth", "get-key", "client.alice").catch(() => "");
-        const setting = await cluster.ceph("n1", "config", "get", "osd", "osd_max_backfills");
+        const setting = await cluster.ceph("n1", "config", "get", "osd", "osd_max_trimming_pgs");
         note({ setting });
         return key.trim() === alice.trim() && setting.trim() === "3";
       },
