@@ -9,6 +9,7 @@ import { labSuite } from "../lab/support/lab-suite.ts";
 import { type Watched, watchWhile } from "../lab/support/watch-lease.ts";
 
 const lossMs = 15_000;
+const patiently = { timeout: 90_000, interval: 1000 };
 
 labSuite("three hosts on a bad network", () => {
   let lab: Lab;
@@ -54,6 +55,20 @@ labSuite("three hosts on a bad network", () => {
         (await statusOf(node)).conditions.flatMap(({ code, text }) => (code === "LINK_BROKEN" ? text : []));
       await expect.poll(said, { timeout: 60_000, interval: 500, message: node }).toEqual(texts);
     }
+  }
+
+  /** What a broken link changes in Ceph, and what it must not. */
+  async function detour(node: string) {
+    type Monitors = { quorum: number[]; monmap: { election_strategy: number } };
+    type Osds = { osds: { up: number; primary_affinity: number }[] };
+    const { quorum, monmap } = await cluster.cephJson<Monitors>(node, "quorum_status");
+    const { osds } = await cluster.cephJson<Osds>(node, "osd", "dump");
+    return {
+      quorum: quorum.length,
+      byRank: monmap.election_strategy === 1,
+      up: osds.filter(({ up }) => up === 1).length,
+      primaries: osds.filter(({ primary_affinity }) => primary_affinity === 1).length,
+    };
   }
 
   async function decide(node: string, key: string): Promise<void> {
@@ -117,7 +132,7 @@ labSuite("three hosts on a bad network", () => {
     expect(await cluster.object("n4", "data", "lossy")).toBe("written while packets were lost");
   });
 
-  it("have one holder at any time while the holder reaches another one way only", async () => {
+  it("have one holder at any time, and write every copy, while the holder reaches another one way only", async () => {
     const { name: holder } = await cluster.holder("n1");
     const [deaf = "", third = ""] = othersThan(holder);
     await lab.cutOneWay(holder, deaf);
@@ -140,12 +155,23 @@ labSuite("three hosts on a bad network", () => {
     });
     expectOne(watched);
     await untilLinks(trio, [expect.stringContaining([holder, deaf].sort().join(" does not reach "))]);
-    // The remedy that the condition names.
-    await lab.cut(deaf);
+    // Enough objects for each OSD to be the usual primary of one, and from each host.
+    for (const node of trio) {
+      for (let index = 0; index < 5; index += 1)
+        await cluster.put(node, "data", `${node}-${index}`, "around");
+    }
     await cluster.put(third, "data", "one-way", "written meanwhile");
-    await untilLinks([holder, third], []);
+    await expect
+      .poll(() => detour(third), patiently)
+      .toEqual({ quorum: 3, byRank: false, up: 3, primaries: 1 });
+    // It has to know from its disk what to take back.
+    await lab.kill(deaf, "daemon");
     await lab.heal();
+    await lab.start(deaf);
     await untilLinks(trio, []);
+    await expect
+      .poll(() => detour(third), patiently)
+      .toEqual({ quorum: 3, byRank: true, up: 3, primaries: 3 });
     await whole([...trio, "n4"]);
     await oneJournal(trio);
     expect(await cluster.object(deaf, "data", "one-way")).toBe("written meanwhile");

@@ -44,6 +44,8 @@ export interface MonStatus {
   readonly rank: number;
   readonly state: MonitorState;
   readonly electionEpoch: number;
+  /** Whether the lowest rank wins an election, as it does unless another strategy is set. */
+  readonly electsByRank: boolean;
   /** Names of the monitors in quorum, as this one sees it; empty without one. */
   readonly quorum: readonly string[];
   readonly monMap: MonMap;

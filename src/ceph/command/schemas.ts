@@ -51,6 +51,8 @@ export const monMapSchema = monMapShape.transform(
   }),
 );
 
+/** Ceph: MonMap.h. */
+const classicElections = 1;
 const monitorStates = ["probing", "synchronizing", "electing", "leader", "peon", "shutdown"] as const;
 
 const monStatusSchema = z
@@ -60,7 +62,7 @@ const monStatusSchema = z
     state: z.string().max(64),
     election_epoch: z.int(),
     quorum: z.array(z.int()).max(1024),
-    monmap: monMapShape,
+    monmap: monMapShape.extend({ election_strategy: z.int().default(classicElections) }),
   })
   .transform((status): MonStatus => {
     const names = new Map(status.monmap.mons.map((mon) => [mon.rank, mon.name]));
@@ -69,6 +71,7 @@ const monStatusSchema = z
       rank: status.rank,
       state: monitorStates.find((state) => state === status.state) ?? "unknown",
       electionEpoch: status.election_epoch,
+      electsByRank: status.monmap.election_strategy === classicElections,
       quorum: status.quorum.flatMap((rank) => names.get(rank) ?? []),
       monMap: monMapSchema.parse(status.monmap),
     };

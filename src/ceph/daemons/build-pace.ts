@@ -91,9 +91,11 @@ export function useBootTimers(
   const told = async (): Promise<boolean> => {
     const status = await look();
     if (status === undefined || status.rank < 0) return false;
-    hasTimers ||= await set(socket, { ...bootTimers, ...(status.rank === 0 && shortElection) });
+    const leads = status.rank === 0 && status.electsByRank;
+    hasTimers ||= await set(socket, { ...bootTimers, ...(leads && shortElection) });
     if (!hasTimers) return false;
-    if (status.rank === 0) {
+    if (!status.electsByRank) return true;
+    if (leads) {
       // An election that began before that has the usual five seconds.
       if (await isElecting()) await callElection(ask);
       return true;

@@ -65,8 +65,9 @@ function isWithout({ quorum }: MonStatus, failed: string): boolean {
   return quorum.length > 0 && !quorum.includes(failed);
 }
 
-/** Whether no monitor answers that would win against this one. `failed` is not tried. */
+/** Whether no monitor answers that would win against this one; by connectivity any may win. `failed` is not tried. */
 export async function wouldLead(status: MonStatus, listens: Listens, failed?: string): Promise<boolean> {
+  if (!status.electsByRank) return true;
   const rivals = rankedBefore(status).filter(({ name }) => name !== failed);
   return !(await Promise.all(rivals.map((rival) => lives(rival, listens)))).includes(true);
 }

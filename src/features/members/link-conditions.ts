@@ -6,8 +6,8 @@ import type { Condition } from "../status/contract.ts";
 type Linked = Pick<MemberStatus, "id" | "name" | "presence"> & { readonly unreached: readonly string[] };
 
 /**
- * Members that live and do not reach each other, each pair once. Ceph marks an OSD down only when two hosts accuse it,
- * and monitors of which one misses the leader elect without end: writes wait for as long as this lasts.
+ * Members that live and do not reach each other, each pair once. Their detour needs a third host with a copy: writes of
+ * data that lies on these two alone wait for as long as this lasts.
  */
 export function linkConditions(members: readonly Linked[]): Condition[] {
   // What a member said before it fell silent may be true no longer.

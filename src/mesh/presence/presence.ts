@@ -70,11 +70,14 @@ export class Presence {
   readonly #deps: PresenceDeps;
   readonly #core: PresenceCore;
   readonly #listeners = new Set<PresenceListener>();
+  readonly #unreachedListeners = new Set<() => void>();
   readonly #pings: PingSchedule;
   readonly #work = new Set<Promise<unknown>>();
   readonly #stopped = new AbortController();
   #overlay: Overlay | undefined;
   #comparedAt = 0;
+  /** Who was unreached at the last tick. */
+  #unreached = "";
   #ticker: NodeJS.Timeout | undefined;
   #unlisten: (() => void) | undefined;
 
@@ -173,6 +176,12 @@ export class Presence {
     return () => this.#listeners.delete(listener);
   }
 
+  /** Called when `unreached` has changed. @returns stops listening */
+  onUnreached(listener: () => void): () => void {
+    this.#unreachedListeners.add(listener);
+    return () => this.#unreachedListeners.delete(listener);
+  }
+
   /** Say goodbye to those that are connected, before the host stops; takes half an interval at most. */
   async leave(): Promise<void> {
     clearInterval(this.#ticker);
@@ -195,6 +204,13 @@ export class Presence {
     }
     for (const other of this.#deps.mesh.connected()) this.#pingIfDue(other);
     this.#compare(now);
+    this.#tellUnreached();
+  }
+
+  #tellUnreached(): void {
+    const before = this.#unreached;
+    this.#unreached = this.#core.unreached().join();
+    if (this.#unreached !== before) for (const listener of this.#unreachedListeners) listener();
   }
 
   #pingIfDue(other: PeerId): void {

@@ -201,6 +201,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
       this.mesh.onConnection((peer, up) => this.#connection(peer, up)),
       this.mesh.onEnded((peer) => this.voter.memberFailed(peer)),
       this.presence.on("change", (peer, state) => this.#presenceChanged(peer, state)),
+      this.presence.onUnreached(() => this.upkeep.unreachedChanged()),
       this.deps.cephNode.deps.runner.onChange(() => this.upkeep.publishFacts()),
     );
     await this.mesh.start();
@@ -350,8 +351,8 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     this.quorum.refresh();
     this.#noteLosses();
     if (state === "failed") this.voter.memberFailed(peer);
-    if (state === "suspect") this.upkeep.memberSilent(peer);
-    if (state === "alive") this.upkeep.memberAnswers(peer);
+    if (state === "suspect") this.upkeep.links.memberSilent(peer);
+    if (state === "alive") this.upkeep.links.memberAnswers(peer);
     // A monitor may have gone with it, or this node from all of them.
     this.cephView.refresh();
     if (state !== "suspect") this.#links.link();

@@ -1,16 +1,11 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { askAdminSocket } from "../../ceph/command/admin-socket.ts";
 import { BuildPace, slowDown } from "../../ceph/daemons/build-pace.ts";
-import { electWithout } from "../../ceph/daemons/elect-without.ts";
 import { endMgrStart } from "../../ceph/daemons/mgr.ts";
 import { listLocalOsds } from "../../ceph/daemons/osd.ts";
 import { OsdReports } from "../../ceph/daemons/osd-reports.ts";
-import { resetStuckConnections } from "../../ceph/daemons/stuck-connections.ts";
-import { decidedMonitors } from "../../control/ceph-planner.ts";
 import { kinds } from "../../control/decisions.ts";
 import { wholeMaps } from "../../control/renumber.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
-import type { PeerId } from "../../ids/ids.ts";
 import { giveMemoryBack } from "../../process/give-memory-back.ts";
 import { sharedLook } from "../../process/shared-look.ts";
 import type { NodeFacts } from "../../state/document/cluster-document.ts";
@@ -20,6 +15,7 @@ import { productVersion } from "../../version/version.ts";
 import { publishedAddresses } from "../interface-facts.ts";
 import { fetchAccess } from "./ceph-access.ts";
 import { type DaemonFacts, readDaemonFacts } from "./daemon-facts.ts";
+import { LinkUpkeep } from "./link-upkeep.ts";
 import type { MemberContext } from "./member-context.ts";
 import { dropMonitor } from "./own-monitor.ts";
 import { TaskRunner } from "./upkeep-task.ts";
@@ -41,6 +37,7 @@ const mostHurriedOsds = 32;
  * changes without a word.
  */
 export class MemberUpkeep {
+  readonly links: LinkUpkeep;
   readonly #runtime: MemberContext;
   readonly #tasks: readonly TaskRunner[];
   #timer: NodeJS.Timeout | undefined;
@@ -48,8 +45,6 @@ export class MemberUpkeep {
   /** Epoch of the monitors' map that ceph.conf has followed; forgotten now and then, as files can change. */
   #followed: number | null = null;
   #monitorsDecided = 0;
-  /** Members with a monitor that were silent while this node had one, until they answer. */
-  readonly #silentMonitors = new Set<PeerId>();
   readonly #pace: BuildPace;
   readonly #reports: OsdReports;
   #stop = new AbortController();
@@ -70,6 +65,7 @@ export class MemberUpkeep {
 
   constructor(runtime: MemberContext) {
     this.#runtime = runtime;
+    this.links = new LinkUpkeep(runtime);
     const { cephNode, log, upkeep } = runtime.deps;
     const tasks = [fetchAccess, dropMonitor, ...upkeep].flatMap((make) => make(runtime));
     this.#tasks = tasks.map((task) => new TaskRunner(task, log));
@@ -112,6 +108,7 @@ export class MemberUpkeep {
     clearInterval(this.#timer);
     this.#pace.stop();
     this.#reports.stop();
+    this.links.stop();
     this.#stop.abort();
   }
 
@@ -120,40 +117,19 @@ export class MemberUpkeep {
     // Addresses change without a word, and of two tellings at once the older may come last.
     this.#daemonsAge += 1;
     this.#publishSoon();
+    this.links.look();
     for (const task of this.#tasks) task.look(this.#stop.signal);
   }
 
-  /** Its monitor, if it had one and that is silent, too, is not waited for: an election does no harm. */
-  memberSilent(peer: PeerId): void {
-    const { journal, deps, handle } = this.#runtime;
-    const { cephNode, log } = deps;
-    const silent = journal.members().get(peer)?.handle;
-    const monitors = decidedMonitors(journal.entries());
-    if (silent === undefined || !monitors.has(handle)) return;
-    if (monitors.has(silent)) this.#silentMonitors.add(peer);
-    const socket = cephNode.deps.paths.adminSocket("mon", handle);
-    electWithout(silent, { ask: (request) => askAdminSocket(socket, request), signal: this.#stop.signal })
-      .then((called) => {
-        if (called) log.info({ silent }, "the monitors have elected without a host that is silent");
-      })
-      .catch((error) => log.debug({ error: messageOf(error) }, "no election was called"));
-  }
-
-  /** What this node has said of its link to the member is taken back at once, and monitors wait no longer. */
-  memberAnswers(peer: PeerId): void {
-    const { document, self, deps } = this.#runtime;
-    const { nodes } = document.view();
-    if (nodes[self]?.unreached?.includes(peer)) this.#publishSoon();
-    if (!this.#silentMonitors.delete(peer)) return;
-    resetStuckConnections(deps.cephNode.deps, nodes[peer]?.addresses ?? [], this.#stop.signal)
-      .then((stuck) => {
-        if (stuck > 0) deps.log.info({ peer, stuck }, "monitors connect anew to a host that is back");
-      })
-      .catch((error) => deps.log.debug({ error: messageOf(error) }, "monitors wait for TCP to try again"));
+  /** Who is missed from here alone has changed: the others are told, and Ceph is led around it. */
+  unreachedChanged(): void {
+    this.#publishSoon();
+    this.links.look();
   }
 
   documentChanged(): void {
     this.#follow("document");
+    this.links.look();
   }
 
   journalChanged(): void {

@@ -42,6 +42,7 @@ describe("mon_status", () => {
       rank: 1,
       state: "peon",
       electionEpoch: 8,
+      electsByRank: true,
       quorum: ["n2", "n1"],
       monMap: {
         epoch: 3,

@@ -23,7 +23,7 @@ let ofFile: Map<string, string>;
 /** What an OSD says of its state. */
 let state: () => string;
 /** What a monitor says of itself, and its timer at each election that it was told to call. */
-let standing: { rank: number; state: string };
+let standing: { rank: number; state: string; monmap?: object };
 let elections: (string | undefined)[];
 const mons = ["n1", "n2", "n3"].map((name, rank) => ({
   ...{ rank, name },
@@ -45,10 +45,10 @@ async function daemon(name: string): Promise<void> {
         "config get": () => ({ [request.var]: value }),
         mon_status: () => ({
           name: `n${standing.rank + 1}`,
-          ...standing,
           election_epoch: 3,
           quorum: [],
           monmap,
+          ...standing,
         }),
         status: () => ({ state: state() }),
       };
@@ -102,6 +102,13 @@ describe("timers after a boot", () => {
       listens: async ({ host }) => living.includes(host),
     });
     expect([set.get("mon_election_timeout"), elections]).toEqual([undefined, called]);
+  });
+
+  it("rank 0 keeps its timer where monitors elect by connectivity: it may be a peon", async () => {
+    standing = { rank: 0, state: "electing", monmap: { ...monmap, election_strategy: 3 } };
+    await daemon("mon.n1");
+    await useBootTimers(paths, "n1", { deadlineMs: 10_000, listens: async () => true });
+    expect([set.get("mon_election_timeout"), elections]).toEqual([undefined, []]);
   });
 
   it("rank 1 waits for the election to begin", async () => {

@@ -12,6 +12,7 @@ let tried: string[];
 let listening: boolean[];
 /** Whether n1 answers; `listening` is for n3. */
 let firstLives: boolean;
+let strategy: number;
 
 const timers = (verb: string): string[] =>
   ["mon_election_timeout", "paxos_propose_interval"].map((name) => `config ${verb} ${name}`);
@@ -26,7 +27,7 @@ const elect = (self = "n1", elected = [0, 1]) =>
       }
       const state = quorum.length === 0 ? "electing" : "leader";
       const fsid = "00000000-0000-4000-8000-000000000000";
-      const monmap = { epoch: 3, fsid, created: "", mons };
+      const monmap = { epoch: 3, fsid, created: "", mons, election_strategy: strategy };
       return { name: self, rank: 0, state, election_epoch: 4, quorum, monmap };
     },
     listens: async ({ host, port }) => {
@@ -44,6 +45,7 @@ beforeEach(() => {
   tried = [];
   listening = [];
   firstLives = true;
+  strategy = 1;
 });
 
 it("has the monitor elect at once, and gives it its usual time back", async () => {
@@ -62,6 +64,12 @@ it("does nothing about one that the others have gone on without", async () => {
   quorum = [0, 1];
   expect(await elect()).toBe(false);
   expect([asked, tried]).toEqual([[], []]);
+});
+
+it("shortens the timer of each monitor where they elect by connectivity: any may lead", async () => {
+  strategy = 3;
+  expect(await elect("n2")).toBe(true);
+  expect(asked).toEqual([...timers("set"), "quorum enter", ...timers("unset")]);
 });
 
 it("leaves a peon its timer, which must not fire before the leader's", async () => {

@@ -19,6 +19,7 @@ describe("a connection with a host that is back", () => {
   it.each([
     ["192.0.2.1:49258", "192.0.2.3:3300", "timer:(on,1min14sec,9)"],
     ["192.0.2.1:6789", "192.0.2.3:54522", "timer:(on,,4)   "],
+    ["192.0.2.1:49258", "192.0.2.3:6802", "timer:(on,25sec,7)"],
     ["[fd00::1]:3300", "[fd00::3]:54522", "timer:(on,1.916sec,22)"],
   ])("is reset from %s to %s with %s", async (own, other, timer) => {
     expect(await reset(`0      111360    ${own}   ${other} ${timer}`)).toEqual([`src ${own} dst ${other}`]);

@@ -235,7 +235,7 @@ describe("what a member sees to", () => {
     await upkeep.settleFacts();
     expect(facts.at(-1)).toMatchObject({ unreached: [voter] });
     unreached = [];
-    upkeep.memberAnswers(voter);
+    upkeep.unreachedChanged();
     await settle();
     expect(facts.at(-1)).not.toHaveProperty("unreached");
   });

@@ -1,0 +1,127 @@
+import { askAdminSocket } from "../../ceph/command/admin-socket.ts";
+import { electWithout } from "../../ceph/daemons/elect-without.ts";
+import { listLocalOsds } from "../../ceph/daemons/osd.ts";
+import { resetStuckConnections } from "../../ceph/daemons/stuck-connections.ts";
+import { decidedMonitors } from "../../control/ceph-planner.ts";
+import { messageOf } from "../../errors/microceph-error.ts";
+import type { PeerId } from "../../ids/ids.ts";
+import { sharedLook } from "../../process/shared-look.ts";
+import { Detour } from "./detour.ts";
+import type { MemberContext } from "./member-context.ts";
+import { SoonestTimer } from "./soonest-timer.ts";
+import { TaskRunner } from "./upkeep-task.ts";
+
+/** Milliseconds until a detour is tried again that Ceph did not take. */
+const againMs = 1_000;
+
+/** Tells this node's Ceph daemons what the mesh knows sooner: a member is silent, is missed from here alone, is back. */
+export class LinkUpkeep {
+  readonly #member: MemberContext;
+  readonly #detour: TaskRunner;
+  readonly #timer = new SoonestTimer(() => this.look());
+  readonly #stop = new AbortController();
+  /** Members that fell silent, until they answer; each with what ends the short elections that it led to. */
+  readonly #silent = new Map<PeerId, AbortController>();
+  /** Those that have answered again since connections were last looked at. */
+  readonly #back = new Set<PeerId>();
+  readonly #resetSoon = sharedLook(() => this.#reset());
+
+  constructor(member: MemberContext) {
+    this.#member = member;
+    const { cephNode, store, steadyNow, log } = member.deps;
+    const detour = new Detour({
+      ...{ store, steadyNow, log },
+      ceph: () => cephNode.commands,
+      osds: async () => (await listLocalOsds(cephNode.deps)).map(({ osd }) => osd),
+      broken: () => this.#broken(),
+      needsConnectivity: () => this.#needsConnectivity(),
+      later: (ms) => this.#timer.after(ms),
+    });
+    const run = (signal: AbortSignal): Promise<void> =>
+      detour.look(signal).catch((error: unknown) => {
+        if (this.#broken().here) this.#timer.after(againMs);
+        throw error;
+      });
+    this.#detour = new TaskRunner(
+      { follows: ["document"], trouble: "Ceph does not follow the links yet", run },
+      log,
+    );
+  }
+
+  stop(): void {
+    this.#stop.abort();
+  }
+
+  look(): void {
+    if (!this.#stop.signal.aborted) this.#detour.look(this.#stop.signal);
+  }
+
+  /** Its monitor, if it had one and that is silent, too, is not waited for: an election does no harm. */
+  memberSilent(peer: PeerId): void {
+    const { journal, deps, handle } = this.#member;
+    const { cephNode, log } = deps;
+    this.#silent.get(peer)?.abort();
+    const over = new AbortController();
+    this.#silent.set(peer, over);
+    const silent = journal.members().get(peer)?.handle;
+    if (silent === undefined || !decidedMonitors(journal.entries()).has(handle)) return;
+    const socket = cephNode.deps.paths.adminSocket("mon", handle);
+    const signal = AbortSignal.any([this.#stop.signal, over.signal]);
+    electWithout(silent, { ask: (request) => askAdminSocket(socket, request), signal })
+      .then((called) => {
+        if (called) log.info({ silent }, "the monitors have elected without a host that is silent");
+      })
+      .catch((error) => log.debug({ error: messageOf(error) }, "no election was called"))
+      .finally(() => over.abort());
+  }
+
+  memberAnswers(peer: PeerId): void {
+    if (!this.#silent.delete(peer)) return;
+    this.#back.add(peer);
+    void this.#resetSoon();
+  }
+
+  async #reset(): Promise<void> {
+    const { cephNode, log } = this.#member.deps;
+    const peers = [...this.#back];
+    this.#back.clear();
+    try {
+      const addresses = peers.flatMap((peer) => this.#member.addressesOf(peer));
+      const stuck = await resetStuckConnections(cephNode.deps, addresses, this.#stop.signal);
+      if (stuck > 0) log.info({ peers, stuck }, "Ceph is to connect anew to hosts that are back");
+    } catch (error) {
+      log.debug({ error: messageOf(error) }, "Ceph waits for TCP to try again");
+    }
+  }
+
+  #broken(): { here: boolean; elsewhere: boolean } {
+    const { presence, document, self } = this.#member;
+    const elsewhere = Object.entries(document.view().nodes).some(
+      ([peer, { unreached = [] }]) =>
+        // What a member said before it fell silent may be true no longer.
+        unreached.some((other) => other !== self) && presence.stateOf(peer as PeerId) === "alive",
+    );
+    return { here: presence.unreached().length > 0, elsewhere };
+  }
+
+  /**
+   * Two monitors that miss each other undo each other's elections. Until that is changed the one of the lower rank ends
+   * its elections early, and the other one waits: so there are some seconds of quorum.
+   */
+  async #needsConnectivity(): Promise<boolean> {
+    const { journal, presence, handle, deps } = this.#member;
+    if (!decidedMonitors(journal.entries()).has(handle)) return false;
+    const status = await deps.cephNode.commands?.monStatus(handle).catch(() => undefined);
+    if (!status?.electsByRank) return false;
+    const missed = presence.unreached().flatMap((peer) => {
+      const monitor = status.monMap.monitors.find(({ name }) => name === journal.members().get(peer)?.handle);
+      return monitor === undefined ? [] : [{ peer, rank: monitor.rank }];
+    });
+    for (const { peer, rank } of missed) {
+      const hurry = this.#silent.get(peer);
+      if (rank < status.rank) hurry?.abort();
+      else if (hurry === undefined || hurry.signal.aborted) this.memberSilent(peer);
+    }
+    return missed.length > 0;
+  }
+}

@@ -1,0 +1,131 @@
+import { pino } from "pino";
+import { beforeEach, expect, it } from "vitest";
+import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
+import { osdId } from "../../../../src/ids/ids.ts";
+import type { Json } from "../../../../src/ids/json.ts";
+import { Detour, type DetourDeps } from "../../../../src/node/member/detour.ts";
+
+/** As Ceph 20 prints the least step. */
+const least = 0.0000152587890625;
+/** Of osd.0 to osd.2, which are this node's, and of osd.3. */
+let affinities: number[];
+let strategy: string;
+let commands: string[];
+/** The answer to the command with this number is lost, after Ceph has done it. */
+let lostAnswer: number;
+let broken: { here: boolean; elsewhere: boolean };
+let stored: Map<string, Json>;
+let clock: number;
+let wakes: number[];
+
+async function run(words: readonly string[]): Promise<Json> {
+  const command = words.join(" ");
+  commands.push(command);
+  const [, osd, value] = /^osd primary-affinity osd\.(\d+) (\S+)$/.exec(command) ?? [];
+  if (osd !== undefined) affinities[Number(osd)] = Math.floor(Number(value) * 65536) / 65536;
+  if (command.startsWith("mon set election_strategy")) {
+    if (strategy === "stretch") throw new MicrocephError("CEPH_REFUSED", "stretch mode is on");
+    strategy = words[3] ?? "";
+  }
+  if (commands.length === lostAnswer) throw new MicrocephError("DEADLINE_EXCEEDED", "no answer");
+  return { osds: affinities.map((primary_affinity, id) => ({ osd: id, primary_affinity })) };
+}
+
+/** A run of the daemon; the result looks once. */
+function started(): () => Promise<void> {
+  const detour = new Detour({
+    ceph: () => ({ run }),
+    osds: async () => [0, 1, 2].map(osdId),
+    broken: () => broken,
+    needsConnectivity: async () => strategy === "classic",
+    store: {
+      get: (key: string) => stored.get(key),
+      put: (key: string, value: Json) => void stored.set(key, value),
+      delete: (key: string) => void stored.delete(key),
+    } as DetourDeps["store"],
+    steadyNow: () => clock,
+    later: (ms) => void wakes.push(ms),
+    log: pino({ level: "silent" }),
+  });
+  return () => detour.look(new AbortController().signal);
+}
+
+/** The link is whole from now on; `ms` later it is looked at again. */
+async function whole(look: () => Promise<void>, ms: number): Promise<void> {
+  broken = { here: false, elsewhere: false };
+  await look();
+  clock += ms;
+  await look();
+}
+
+beforeEach(() => {
+  affinities = [1, 0.5, 0, 1];
+  strategy = "classic";
+  commands = [];
+  lostAnswer = 0;
+  broken = { here: true, elsewhere: false };
+  stored = new Map();
+  clock = 0;
+  wakes = [];
+});
+
+it("asks Ceph nothing while this node's links are whole", async () => {
+  const look = started();
+  for (const elsewhere of [true, false]) {
+    broken = { here: false, elsewhere };
+    clock += 60_000;
+    await look();
+  }
+  expect([commands, wakes]).toEqual([[], []]);
+});
+
+it("changes the elections first, then this node's OSDs, and none that a person has set", async () => {
+  await started()();
+  expect(commands[0]).toBe("mon set election_strategy connectivity");
+  expect(affinities).toEqual([least, 0.5, 0, 1]);
+});
+
+it("takes both back twenty seconds after the link is whole, however long it was broken", async () => {
+  const look = started();
+  await look();
+  clock += 600_000;
+  await whole(look, 19_999);
+  expect([strategy, affinities[0], wakes.at(-1)]).toEqual(["connectivity", least, 1]);
+  await whole(look, 1);
+  expect([strategy, affinities, stored.size]).toEqual(["classic", [1, 0.5, 0, 1], 0]);
+});
+
+it("leaves what a person has set meanwhile", async () => {
+  const look = started();
+  await look();
+  [strategy, affinities[0]] = ["stretch", 0.25];
+  await whole(look, 20_000);
+  expect([strategy, affinities[0], stored.size]).toEqual(["stretch", 0.25, 0]);
+});
+
+it("leaves monitors that elected by connectivity before", async () => {
+  strategy = "connectivity";
+  const look = started();
+  await look();
+  await whole(look, 20_000);
+  expect(strategy).toBe("connectivity");
+});
+
+it("is primary again at once when two others miss each other, and leaves their elections alone", async () => {
+  const look = started();
+  await look();
+  broken = { here: false, elsewhere: true };
+  await look();
+  expect(affinities[0]).toBe(1);
+  clock += 60_000;
+  await look();
+  expect(strategy).toBe("connectivity");
+});
+
+it.each([1, 2, 3, 4, 5, 6])("leaves nothing behind when the daemon ends at command %i", async (at) => {
+  lostAnswer = at;
+  const look = started();
+  await expect(look().then(() => whole(look, 20_000))).rejects.toThrow("no answer");
+  await whole(started(), 20_000);
+  expect([strategy, affinities, stored.size]).toEqual(["classic", [1, 0.5, 0, 1], 0]);
+});

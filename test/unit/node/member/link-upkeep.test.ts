@@ -1,0 +1,40 @@
+import { pino } from "pino";
+import { beforeEach, expect, it, vi } from "vitest";
+import { peerId } from "../../../../src/ids/ids.ts";
+import { LinkUpkeep } from "../../../../src/node/member/link-upkeep.ts";
+import type { MemberContext } from "../../../../src/node/member/member-context.ts";
+
+const second = peerId(`12D3KooW${"b".repeat(44)}`);
+const third = peerId(`12D3KooW${"c".repeat(44)}`);
+const addresses: Record<string, string[]> = { [second]: ["192.0.2.2"], [third]: ["192.0.2.3"] };
+const stuck = ["192.0.2.2:6802", "192.0.2.3:3300"]
+  .map((other) => `0 96 192.0.2.1:49258 ${other} timer:(on,53sec,9)\n`)
+  .join("");
+let calls: string[];
+let links: LinkUpkeep;
+
+beforeEach(() => {
+  calls = [];
+  const run = async (_program: string, args: readonly string[]) => {
+    calls.push(args.at(-1) ?? "");
+    return { exitCode: 0, stdout: stuck, stderr: "" };
+  };
+  links = new LinkUpkeep({
+    journal: { members: () => new Map() },
+    addressesOf: (peer: string) => addresses[peer] ?? [],
+    deps: { cephNode: { deps: { run } }, steadyNow: () => 0, log: pino({ level: "silent" }) },
+  } as unknown as MemberContext);
+});
+
+it("resets what is stuck to a member that was silent, and to no other", async () => {
+  links.memberSilent(second);
+  links.memberAnswers(second);
+  links.memberAnswers(third);
+  await vi.waitFor(() => expect(calls).toEqual(["established", "192.0.2.2:6802"]));
+});
+
+it("lists the connections once for members that are back at the same time", async () => {
+  for (const peer of [second, third]) links.memberSilent(peer);
+  for (const peer of [second, third]) links.memberAnswers(peer);
+  await vi.waitFor(() => expect(calls).toEqual(["established", "192.0.2.2:6802", "192.0.2.3:3300"]));
+});
