@@ -297,6 +297,8 @@ class Changes(Orchestrator):
         """Exactly these hosts, or so many anywhere. As in cephadm, a lower count chooses among the hosts."""
         placement, name = spec.placement, spec.service_name()
         count = placement.count
+        if (placement.count_per_host or 1) > 1:
+            raise OrchestratorError(f"a host runs one daemon of {name}: leave count-per-host out")
         pattern = getattr(placement.host_pattern, "pattern", placement.host_pattern)
         if placement.hosts:
             targets = [host.hostname for host in placement.hosts]

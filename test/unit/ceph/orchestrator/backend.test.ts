@@ -114,6 +114,13 @@ describe.skipIf(!existsSync(system))("ceph orch", { timeout: 120_000 }, () => {
     expect(await answer(`placed(${placement})`)).toMatchObject({ said });
   });
 
+  it("refuses more than one daemon of a service on a host", async () => {
+    expect(await answer("placed('nfs', host_pattern='*', count_per_host=2)")).toEqual({
+      refused: has("leave count-per-host out"),
+      changes: [],
+    });
+  });
+
   it("changes no service of a file that has a placement which no member matches", async () => {
     const edit = "text.replace('.10/', '.11/').replace('hosts:\\n  - n2', 'label: none')";
     expect(await answer(`orch.apply(exported(lambda text: ${edit}))`)).toEqual({
