@@ -5,6 +5,7 @@ import { type SharedHosts, sharedHosts } from "../ceph/plan/shared-hosts.ts";
 import { liveOsds, poolDefault } from "../control/crush-facts.ts";
 import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import type { CephHealth, Recovery } from "../features/status/contract.ts";
+import type { OsdId } from "../ids/ids.ts";
 import type { CephSnapshot } from "./events/ceph-events.ts";
 import { placesOf } from "./pool-places.ts";
 import { withWarning } from "./shown-health.ts";
@@ -118,6 +119,11 @@ export class CephView {
   /** By number, as Ceph last said; null while nobody can tell. */
   get osds(): CephSnapshot["osds"] | null {
     return this.#tree === null || this.silent ? null : osdsOf(this.#tree);
+  }
+
+  /** OSDs in whose place others are primary, as Ceph last said. */
+  get bypassed(): readonly OsdId[] {
+    return this.#tree?.osds.flatMap(({ id, isBypassed }) => (isBypassed ? [id] : [])) ?? [];
   }
 
   /** Pools whose copies may lie on one host, although others have disks, too. */

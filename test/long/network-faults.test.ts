@@ -11,6 +11,12 @@ import { type Watched, watchWhile } from "../lab/support/watch-lease.ts";
 const lossMs = 15_000;
 const patiently = { timeout: 90_000, interval: 1000 };
 
+interface Monitors {
+  readonly quorum: readonly number[];
+  readonly quorum_leader_name: string;
+  readonly monmap: { readonly election_strategy: number };
+}
+
 labSuite("three hosts on a bad network", () => {
   let lab: Lab;
   let cluster: LabCluster;
@@ -59,7 +65,6 @@ labSuite("three hosts on a bad network", () => {
 
   /** What a broken link changes in Ceph, and what it must not. */
   async function detour(node: string) {
-    type Monitors = { quorum: number[]; monmap: { election_strategy: number } };
     type Osds = { osds: { up: number; primary_affinity: number }[] };
     const { quorum, monmap } = await cluster.cephJson<Monitors>(node, "quorum_status");
     const { osds } = await cluster.cephJson<Osds>(node, "osd", "dump");
@@ -134,7 +139,11 @@ labSuite("three hosts on a bad network", () => {
 
   it("have one holder at any time, and write every copy, while the holder reaches another one way only", async () => {
     const { name: holder } = await cluster.holder("n1");
-    const [deaf = "", third = ""] = othersThan(holder);
+    // One end is the monitors' leader.
+    const { quorum_leader_name: leader } = await cluster.cephJson<Monitors>(holder, "quorum_status");
+    const [deaf = "", third = ""] = othersThan(holder).sort(
+      (a, b) => Number(b === leader) - Number(a === leader),
+    );
     await lab.cutOneWay(holder, deaf);
     const { watched } = await watchWhile(lab, trio, async () => {
       await decide(third, "test.one-way");

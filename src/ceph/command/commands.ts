@@ -127,6 +127,8 @@ export interface OsdNode {
   readonly up: boolean;
   /** Share of data it is to hold, 0 (out) to 1. */
   readonly reweight: number;
+  /** Others are primary in its place, because a link of its host was broken. */
+  readonly isBypassed?: true;
   readonly crushWeight: number;
   readonly deviceClass: string | null;
   /** Name of its host bucket; null while it is nowhere in the tree. */

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import type { OsdId } from "../../ids/ids.ts";
 import type { CallOptions, CephCommands } from "./commands.ts";
-import { parseAnswer } from "./schemas.ts";
+import { electionStrategies, parseAnswer } from "./schemas.ts";
 
 type Ceph = Pick<CephCommands, "run">;
 
@@ -39,15 +39,37 @@ export async function setAffinity(
   return changed;
 }
 
+/** Whether `setAffinity` has lowered it. */
+export function isLeastAffinity(affinity: number): boolean {
+  return inSteps(affinity) === 1;
+}
+
 function inSteps(affinity: number): number {
   return Math.round(affinity / affinities.least);
 }
 
-/** `classic`: the lowest rank leads. `connectivity`: the monitor that most others reach (Ceph doc: change-mon-elections). */
-export async function setElections(
-  ceph: Ceph,
-  strategy: "classic" | "connectivity",
-  call: CallOptions,
-): Promise<void> {
-  await ceph.run(["mon", "set", "election_strategy", strategy], call);
+/** The monitor that most others reach is to lead, and not the lowest rank (Ceph doc: change-mon-elections). */
+export async function electByConnectivity(ceph: Ceph, call: CallOptions): Promise<void> {
+  await ceph.run(["mon", "set", "election_strategy", "connectivity"], call);
+}
+
+const names = z.string().default("");
+/** Older releases print the key of disallowed leaders with a colon. */
+const electionsSchema = z.object({
+  election_strategy: z.int(),
+  stretch_mode: z.boolean().default(false),
+  disallowed_leaders: names,
+  "disallowed_leaders: ": names,
+});
+
+/**
+ * Takes `electByConnectivity` back, unless somebody has built on it or has chosen another strategy: not every release
+ * refuses that, even in stretch mode. Idempotent. @returns whether it was taken back
+ */
+export async function electByRank(ceph: Ceph, call: CallOptions): Promise<boolean> {
+  const map = parseAnswer("mon dump", electionsSchema, await ceph.run(["mon", "dump"], call));
+  const isUsed = map.stretch_mode || `${map.disallowed_leaders}${map["disallowed_leaders: "]}` !== "";
+  if (isUsed || map.election_strategy !== electionStrategies.connectivity) return false;
+  await ceph.run(["mon", "set", "election_strategy", "classic"], call);
+  return true;
 }

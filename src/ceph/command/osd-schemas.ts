@@ -10,6 +10,7 @@ import type {
   PlacementGroup,
   Pool,
 } from "./commands.ts";
+import { isLeastAffinity } from "./detour.ts";
 
 const name = z.string().max(1024);
 /** Most entries of any list; far over what a cluster of this product has. */
@@ -36,6 +37,7 @@ const treeNode = z.object({
   device_class: z.string().max(64).optional(),
   crush_weight: z.number().optional(),
   reweight: z.number().optional(),
+  primary_affinity: z.number().optional(),
   status: z.string().max(64).optional(),
 });
 
@@ -62,6 +64,7 @@ export const osdTreeSchema = z
             name: node.name,
             up: node.status === "up",
             reweight: node.reweight ?? 0,
+            ...(isLeastAffinity(node.primary_affinity ?? 1) && { isBypassed: true }),
             crushWeight: node.crush_weight ?? 0,
             deviceClass: node.device_class ?? null,
             host: above(node.id, "host"),

@@ -52,7 +52,7 @@ export const monMapSchema = monMapShape.transform(
 );
 
 /** Ceph: MonMap.h. */
-const classicElections = 1;
+export const electionStrategies = { classic: 1, connectivity: 3 } as const;
 const monitorStates = ["probing", "synchronizing", "electing", "leader", "peon", "shutdown"] as const;
 
 const monStatusSchema = z
@@ -62,7 +62,7 @@ const monStatusSchema = z
     state: z.string().max(64),
     election_epoch: z.int(),
     quorum: z.array(z.int()).max(1024),
-    monmap: monMapShape.extend({ election_strategy: z.int().default(classicElections) }),
+    monmap: monMapShape.extend({ election_strategy: z.int().default(electionStrategies.classic) }),
   })
   .transform((status): MonStatus => {
     const names = new Map(status.monmap.mons.map((mon) => [mon.rank, mon.name]));
@@ -71,7 +71,7 @@ const monStatusSchema = z
       rank: status.rank,
       state: monitorStates.find((state) => state === status.state) ?? "unknown",
       electionEpoch: status.election_epoch,
-      electsByRank: status.monmap.election_strategy === classicElections,
+      electsByRank: status.monmap.election_strategy === electionStrategies.classic,
       quorum: status.quorum.flatMap((rank) => names.get(rank) ?? []),
       monMap: monMapSchema.parse(status.monmap),
     };

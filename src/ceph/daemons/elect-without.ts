@@ -72,6 +72,12 @@ export async function wouldLead(status: MonStatus, listens: Listens, failed?: st
   return !(await Promise.all(rivals.map((rival) => lives(rival, listens)))).includes(true);
 }
 
+/** Whether a monitor of a lower rank than this answers. */
+export async function isOutranked({ monMap }: MonStatus, rank: number): Promise<boolean> {
+  const lower = monMap.monitors.filter((monitor) => monitor.rank < rank);
+  return (await Promise.all(lower.map((monitor) => lives(monitor, greets)))).includes(true);
+}
+
 function lives({ addresses }: Monitor, listens: Listens): Promise<boolean> {
   return answersAt(addresses[0]?.address ?? "", listens);
 }

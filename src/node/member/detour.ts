@@ -1,17 +1,24 @@
 import type { Logger } from "pino";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
-import { setAffinity, setElections } from "../../ceph/command/detour.ts";
-import { isMicrocephError } from "../../errors/microceph-error.ts";
-import type { OsdId } from "../../ids/ids.ts";
+import { electByConnectivity, electByRank, setAffinity } from "../../ceph/command/detour.ts";
+import type { OsdId, PeerId } from "../../ids/ids.ts";
 import type { LocalStore } from "../../state/store/local-store.ts";
 
+type Ceph = Pick<CephCommands, "run">;
+
 export interface DetourDeps {
-  readonly ceph: () => Pick<CephCommands, "run"> | null;
+  readonly ceph: () => Ceph | null;
   /** Those of this node. */
   readonly osds: () => Promise<readonly OsdId[]>;
-  /** Whether this node misses a member that others reach; whether two other members miss each other. */
-  readonly broken: () => { readonly here: boolean; readonly elsewhere: boolean };
-  /** Whether this node's monitor misses another one while the lowest rank wins their elections. */
+  /** Whether Ceph last showed one of them with our affinity: it may have come here with it. */
+  readonly isBypassed: () => boolean;
+  /** Members that this node misses while others reach them. */
+  readonly unreached: () => readonly PeerId[];
+  /** Whether this is a member that does not answer, for whatever reason. */
+  readonly isSilent: (peer: PeerId) => boolean;
+  /** Whether two other members miss each other. */
+  readonly isBrokenElsewhere: () => boolean;
+  /** Whether this node's monitor and one that it misses undo each other's elections. */
   readonly needsConnectivity: () => Promise<boolean>;
   readonly store: Pick<LocalStore, "get" | "put" | "delete">;
   readonly steadyNow: () => number;
@@ -21,7 +28,11 @@ export interface DetourDeps {
 }
 
 /** What this node may have changed in Ceph. Each is stored before the change, and deleted after it is taken back. */
-const keys = { primaries: "detour/primaries", elections: "detour/elections" };
+const keys = {
+  /** The members for which its OSDs are not primary. */
+  missed: "detour/missed",
+  elections: "detour/elections",
+};
 /** Milliseconds for which a link is whole until Ceph relies on it again: its daemons try it every 15 s at least. */
 const calmMs = 20_000;
 const callMs = 10_000;
@@ -44,46 +55,50 @@ export class Detour {
 
   /** Idempotent; one at a time. */
   async look(signal: AbortSignal): Promise<void> {
-    const { broken, steadyNow } = this.#deps;
-    const [was, is] = [this.#was, broken()];
+    const { store, steadyNow, isSilent } = this.#deps;
+    const unreached = this.#deps.unreached();
+    const missed = store.get<PeerId[]>(keys.missed);
+    // Without a witness, or the other end's daemon, nobody can tell of the link: only an answer proves it whole.
+    const here = unreached.length > 0 || (missed?.some(isSilent) ?? false);
+    const [was, is] = [this.#was, { here, elsewhere: this.#deps.isBrokenElsewhere() }];
     this.#was = is;
     if (was.here || is.here) this.#brokenAt.here = steadyNow();
-    if ([was, is].some(({ here, elsewhere }) => here || elsewhere)) this.#brokenAt.anywhere = steadyNow();
+    if (was.here || is.here || was.elsewhere || is.elsewhere) this.#brokenAt.anywhere = steadyNow();
     const ceph = this.#deps.ceph();
     if (ceph === null) return;
     // The usual way to the monitors may lead over a broken link.
     const call = { deadlineMs: callMs, signal, urgent: is.here || is.elsewhere };
-    await (is.here ? this.#begin(ceph, call) : this.#end(ceph, call));
+    if (unreached.length > 0) {
+      const all = [...new Set([...(missed ?? []), ...unreached])];
+      if (all.length !== missed?.length) store.put(keys.missed, all);
+      return this.#begin(ceph, call);
+    }
+    // Where two others miss each other, this host is the way around.
+    if ((missed !== undefined || this.#deps.isBypassed()) && (is.elsewhere || this.#isCalm("here"))) {
+      await this.#takePrimariesBack(ceph, call);
+    }
+    if (store.get(keys.elections) !== undefined && this.#isCalm("anywhere")) {
+      if (await electByRank(ceph, call))
+        this.#deps.log.info("all links are whole: the lowest rank leads again");
+      store.delete(keys.elections);
+    }
   }
 
-  async #begin(ceph: Pick<CephCommands, "run">, call: CallOptions): Promise<void> {
+  async #begin(ceph: Ceph, call: CallOptions): Promise<void> {
     const { store, log } = this.#deps;
     if (await this.#deps.needsConnectivity()) {
       store.put(keys.elections, true);
-      await setElections(ceph, "connectivity", call);
+      await electByConnectivity(ceph, call);
       log.info("a link is broken: the monitor that reaches the others leads");
     }
-    if (store.get(keys.primaries) === undefined) store.put(keys.primaries, true);
     const osds = await setAffinity(ceph, await this.#deps.osds(), "least", call);
     if (osds.length > 0) log.info({ osds }, "a link is broken: OSDs of other hosts are primary");
   }
 
-  async #end(ceph: Pick<CephCommands, "run">, call: CallOptions): Promise<void> {
-    const { store, log } = this.#deps;
-    // Where two others miss each other, this host is the way around.
-    if (store.get(keys.primaries) !== undefined && (this.#was.elsewhere || this.#isCalm("here"))) {
-      const osds = await setAffinity(ceph, await this.#deps.osds(), "usual", call);
-      store.delete(keys.primaries);
-      if (osds.length > 0) log.info({ osds }, "this host's links are whole: its OSDs are primary again");
-    }
-    if (store.get(keys.elections) !== undefined && this.#isCalm("anywhere")) {
-      await setElections(ceph, "classic", call).catch((error: unknown) => {
-        // Somebody has turned stretch mode on meanwhile, which needs the other strategy.
-        if (!isMicrocephError(error, "CEPH_REFUSED")) throw error;
-      });
-      store.delete(keys.elections);
-      log.info("all links are whole: the monitor of the lowest rank leads again");
-    }
+  async #takePrimariesBack(ceph: Ceph, call: CallOptions): Promise<void> {
+    const osds = await setAffinity(ceph, await this.#deps.osds(), "usual", call);
+    this.#deps.store.delete(keys.missed);
+    if (osds.length > 0) this.#deps.log.info({ osds }, "this host's OSDs are primary again");
   }
 
   #isCalm(where: "here" | "anywhere"): boolean {

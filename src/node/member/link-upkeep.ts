@@ -1,5 +1,5 @@
 import { askAdminSocket } from "../../ceph/command/admin-socket.ts";
-import { electWithout } from "../../ceph/daemons/elect-without.ts";
+import { electWithout, isOutranked } from "../../ceph/daemons/elect-without.ts";
 import { listLocalOsds } from "../../ceph/daemons/osd.ts";
 import { resetStuckConnections } from "../../ceph/daemons/stuck-connections.ts";
 import { decidedMonitors } from "../../control/ceph-planner.ts";
@@ -33,13 +33,19 @@ export class LinkUpkeep {
       ...{ store, steadyNow, log },
       ceph: () => cephNode.commands,
       osds: async () => (await listLocalOsds(cephNode.deps)).map(({ osd }) => osd),
-      broken: () => this.#broken(),
+      isBypassed: () => {
+        const own = member.document.view().nodes[member.self]?.osds ?? [];
+        return member.cephView.bypassed.some((osd) => own.some((one) => one.osd === osd));
+      },
+      unreached: () => member.presence.unreached(),
+      isSilent: (peer) => member.journal.members().has(peer) && member.presence.stateOf(peer) !== "alive",
+      isBrokenElsewhere: () => this.#isBrokenElsewhere(),
       needsConnectivity: () => this.#needsConnectivity(),
       later: (ms) => this.#timer.after(ms),
     });
     const run = (signal: AbortSignal): Promise<void> =>
       detour.look(signal).catch((error: unknown) => {
-        if (this.#broken().here) this.#timer.after(againMs);
+        if (member.presence.unreached().length > 0) this.#timer.after(againMs);
         throw error;
       });
     this.#detour = new TaskRunner(
@@ -94,34 +100,34 @@ export class LinkUpkeep {
     }
   }
 
-  #broken(): { here: boolean; elsewhere: boolean } {
+  #isBrokenElsewhere(): boolean {
     const { presence, document, self } = this.#member;
-    const elsewhere = Object.entries(document.view().nodes).some(
+    return Object.entries(document.view().nodes).some(
       ([peer, { unreached = [] }]) =>
         // What a member said before it fell silent may be true no longer.
         unreached.some((other) => other !== self) && presence.stateOf(peer as PeerId) === "alive",
     );
-    return { here: presence.unreached().length > 0, elsewhere };
   }
 
   /**
-   * Two monitors that miss each other undo each other's elections. Until that is changed the one of the lower rank ends
-   * its elections early, and the other one waits: so there are some seconds of quorum.
+   * Two monitors that miss each other undo each other's elections, if one of them would lead. Until the strategy is
+   * changed that one ends its elections early, and the other one waits: so there are some seconds of quorum.
    */
   async #needsConnectivity(): Promise<boolean> {
     const { journal, presence, handle, deps } = this.#member;
     if (!decidedMonitors(journal.entries()).has(handle)) return false;
     const status = await deps.cephNode.commands?.monStatus(handle).catch(() => undefined);
-    if (!status?.electsByRank) return false;
-    const missed = presence.unreached().flatMap((peer) => {
-      const monitor = status.monMap.monitors.find(({ name }) => name === journal.members().get(peer)?.handle);
-      return monitor === undefined ? [] : [{ peer, rank: monitor.rank }];
-    });
-    for (const { peer, rank } of missed) {
+    if (status === undefined) return false;
+    let needs = false;
+    for (const peer of presence.unreached()) {
+      const other = status.monMap.monitors.find(({ name }) => name === journal.members().get(peer)?.handle);
+      if (other === undefined) continue;
+      const isTorn = status.electsByRank && !(await isOutranked(status, Math.min(status.rank, other.rank)));
+      needs ||= isTorn;
       const hurry = this.#silent.get(peer);
-      if (rank < status.rank) hurry?.abort();
+      if (!isTorn || other.rank < status.rank) hurry?.abort();
       else if (hurry === undefined || hurry.signal.aborted) this.memberSilent(peer);
     }
-    return missed.length > 0;
+    return needs;
   }
 }

@@ -1,7 +1,7 @@
 import { pino } from "pino";
 import { beforeEach, expect, it } from "vitest";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { osdId } from "../../../../src/ids/ids.ts";
+import { osdId, peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import { Detour, type DetourDeps } from "../../../../src/node/member/detour.ts";
 
@@ -10,10 +10,14 @@ const least = 0.0000152587890625;
 /** Of osd.0 to osd.2, which are this node's, and of osd.3. */
 let affinities: number[];
 let strategy: string;
+/** What else the monitors' map says. */
+let monmap: Record<string, Json>;
 let commands: string[];
 /** The answer to the command with this number is lost, after Ceph has done it. */
 let lostAnswer: number;
 let broken: { here: boolean; elsewhere: boolean };
+/** Whether the other end is silent although nobody tells that it lives. */
+let isSilent: boolean;
 let stored: Map<string, Json>;
 let clock: number;
 let wakes: number[];
@@ -23,11 +27,10 @@ async function run(words: readonly string[]): Promise<Json> {
   commands.push(command);
   const [, osd, value] = /^osd primary-affinity osd\.(\d+) (\S+)$/.exec(command) ?? [];
   if (osd !== undefined) affinities[Number(osd)] = Math.floor(Number(value) * 65536) / 65536;
-  if (command.startsWith("mon set election_strategy")) {
-    if (strategy === "stretch") throw new MicrocephError("CEPH_REFUSED", "stretch mode is on");
-    strategy = words[3] ?? "";
-  }
+  if (command.startsWith("mon set election_strategy")) strategy = words[3] ?? "";
   if (commands.length === lostAnswer) throw new MicrocephError("DEADLINE_EXCEEDED", "no answer");
+  const election_strategy = ["classic", "disallow", "connectivity"].indexOf(strategy) + 1;
+  if (command === "mon dump") return { election_strategy, ...monmap };
   return { osds: affinities.map((primary_affinity, id) => ({ osd: id, primary_affinity })) };
 }
 
@@ -36,7 +39,10 @@ function started(): () => Promise<void> {
   const detour = new Detour({
     ceph: () => ({ run }),
     osds: async () => [0, 1, 2].map(osdId),
-    broken: () => broken,
+    isBypassed: () => affinities.slice(0, 3).includes(least),
+    unreached: () => (broken.here ? [peerId(`12D3KooW${"b".repeat(44)}`)] : []),
+    isSilent: () => isSilent,
+    isBrokenElsewhere: () => broken.elsewhere,
     needsConnectivity: async () => strategy === "classic",
     store: {
       get: (key: string) => stored.get(key),
@@ -61,6 +67,8 @@ async function whole(look: () => Promise<void>, ms: number): Promise<void> {
 beforeEach(() => {
   affinities = [1, 0.5, 0, 1];
   strategy = "classic";
+  monmap = {};
+  isSilent = false;
   commands = [];
   lostAnswer = 0;
   broken = { here: true, elsewhere: false };
@@ -95,12 +103,34 @@ it("takes both back twenty seconds after the link is whole, however long it was 
   expect([strategy, affinities, stored.size]).toEqual(["classic", [1, 0.5, 0, 1], 0]);
 });
 
-it("leaves what a person has set meanwhile", async () => {
+it("keeps both while the other end is silent and no witness is there, also after a restart", async () => {
+  await started()();
+  isSilent = true;
+  const look = started();
+  await whole(look, 600_000);
+  expect([strategy, affinities[0]]).toEqual(["connectivity", least]);
+  isSilent = false;
+  await whole(look, 20_000);
+  expect([strategy, affinities[0]]).toEqual(["classic", 1]);
+});
+
+it("has an OSD be primary again that came here bypassed", async () => {
+  affinities = [least, 1, 1, least];
+  await whole(started(), 20_000);
+  expect(affinities).toEqual([1, 1, 1, least]);
+});
+
+it.each<[string, Record<string, Json>]>([
+  ["disallow", {}],
+  ["connectivity", { stretch_mode: true }],
+  ["connectivity", { disallowed_leaders: "n3" }],
+  ["connectivity", { "disallowed_leaders: ": "n3" }],
+])("leaves what a person has set meanwhile: %s %j", async (chosen, map) => {
   const look = started();
   await look();
-  [strategy, affinities[0]] = ["stretch", 0.25];
+  [strategy, monmap, affinities[0]] = [chosen, map, 0.25];
   await whole(look, 20_000);
-  expect([strategy, affinities[0], stored.size]).toEqual(["stretch", 0.25, 0]);
+  expect([strategy, affinities[0], stored.size]).toEqual([chosen, 0.25, 0]);
 });
 
 it("leaves monitors that elected by connectivity before", async () => {
@@ -122,7 +152,7 @@ it("is primary again at once when two others miss each other, and leaves their e
   expect(strategy).toBe("connectivity");
 });
 
-it.each([1, 2, 3, 4, 5, 6])("leaves nothing behind when the daemon ends at command %i", async (at) => {
+it.each([1, 2, 3, 4, 5, 6, 7])("leaves nothing behind when the daemon ends at command %i", async (at) => {
   lostAnswer = at;
   const look = started();
   await expect(look().then(() => whole(look, 20_000))).rejects.toThrow("no answer");
