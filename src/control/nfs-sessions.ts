@@ -64,12 +64,20 @@ export async function untilServed(
       const ceph = commands();
       const stat = await ceph?.mdsStat(call).catch(() => undefined);
       if (ceph === null || stat === undefined) return undefined;
-      if (isServed(stat, wanted)) return true;
+      // The map shows a server whose host has just died as active, still.
+      if (isServed(stat, wanted)) return (await allAnswer(ceph, stat.active)) || undefined;
       for (const name of stat.waiting)
         await evict(ceph, name, user, of === "all" ? () => true : isOwn).catch(() => undefined);
       return undefined;
     },
     { intervalMs: lookMs, ...wait },
+  );
+}
+
+function allAnswer(ceph: CephCommands, servers: readonly string[]): Promise<boolean> {
+  return Promise.all(servers.map((name) => ceph.run(["tell", `mds.${name}`, "status"], call))).then(
+    () => true,
+    () => false,
   );
 }
 

@@ -285,6 +285,16 @@ describe("the NFS gateway of a node", () => {
     expect([fake.units.size, confirm.mock.calls.length]).toEqual([0, 2]);
   });
 
+  it("does not start while the metadata server that the map shows as active is silent", async () => {
+    isSilent = true;
+    const placed = place(5);
+    await delay(700);
+    expect(fake.units.size).toBe(0);
+    isSilent = false;
+    await placed;
+    expect(fake.units.size).toBe(1);
+  });
+
   it("does not start at boot when it is taken off before its file systems are served", async () => {
     await place(5);
     fake.units.clear();
