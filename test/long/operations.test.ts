@@ -219,6 +219,9 @@ labSuite("a cluster in operation", () => {
   async function byNfs(withCeph: (words: string) => Promise<string>, mount: string): Promise<void> {
     const service = ["nfs", "--cluster-id", "share"];
     await cluster.run("n1", "nfs", "export", "create", "/shared", "--fs", "home", "--path", "/a");
+    await withCeph(`mkdir ${mount}/later`);
+    await cluster.run("n2", "nfs", "export", "create", "/later", "--fs", "home", "--path", "/later");
+    await withCeph(`rmdir ${mount}/later`);
     const targets = ["--target", "n1", "--target", "n2"];
     const placed = await cluster.run("n3", "enable", ...service, "--v4-min-version", "0", ...targets);
     const at = new Map(
@@ -259,6 +262,29 @@ labSuite("a cluster in operation", () => {
     expect(await byClient(["nfs-cat", url("n1", "/read/a/by-nfs")])).toBe(`${text}\n`);
     await cluster.run("n3", "nfs", "export", "remove", "/read");
     for (const node of ["n1", "n2"]) await refusedBy(node, "/read/x", "NFS4ERR_NOENT");
+
+    // Its folder was gone when the gateways started.
+    const untilMissing = (count: number): Promise<void> =>
+      expect
+        .poll(
+          async () =>
+            (await cluster.run("n3", "status", "--format", "json")).split("NFS_EXPORT_MISSING").length - 1,
+          {
+            timeout: 120_000,
+            interval: 1000,
+          },
+        )
+        .toBe(count);
+    await untilMissing(2);
+    await withCeph(`mkdir ${mount}/later`);
+    await untilMissing(0);
+    await lab.waitFor(
+      "the export to take a file",
+      async () =>
+        (await lab.exec("n3", ["nfs-cp", source, url("n2", "/later/file")], minutes(2))).exitCode === 0,
+      minutes(2),
+    );
+    await cluster.run("n3", "nfs", "export", "remove", "/later");
 
     const exported = await cluster.cli("n1", "fs", "remove", "home", "--yes-i-really-mean-it");
     expect([exported.exitCode, exported.stderr]).toEqual([

@@ -1,15 +1,15 @@
 import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
-import { readLargeFileIfPresent } from "../../files/atomic-file.ts";
+import { readTail } from "../../files/tail.ts";
 import type { DaemonDeps } from "./deps.ts";
 
 /** Why a daemon ended, by its own words at the end of its supervisor's log; null when nothing stands out. */
 export async function lastComplaint(deps: Pick<DaemonDeps, "paths">, unit: string): Promise<string | null> {
-  const log = await readLargeFileIfPresent(join(deps.paths.supervisors, unit, "log"));
-  return log === undefined ? null : complaintIn(log.slice(-logTail));
+  const log = await readTail(join(deps.paths.supervisors, unit, "log"), logTail);
+  return log === undefined ? null : complaintIn(log);
 }
 
-/** Characters; behind the last word of a crash comes a dump of what went before it. */
+/** Bytes; behind the last word of a crash comes a dump of what went before it. */
 const logTail = 1024 * 1024;
 /** Milliseconds before the last word in which its cause was told. */
 const causeMs = 10_000;

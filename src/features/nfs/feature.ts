@@ -4,6 +4,7 @@ import { servicePlanner } from "../services/planner.ts";
 import { serviceJob } from "../services/service-job.ts";
 import { assertPackages } from "../services/service-packages.ts";
 import { nfsEndpoints } from "./contract.ts";
+import { missingConditions } from "./missing-conditions.ts";
 import {
   configureNfsGateways,
   createExport,
@@ -12,13 +13,16 @@ import {
   listExports,
   removeExport,
 } from "./nfs.ts";
-import { followExports } from "./upkeep.ts";
+import { nfsUpkeep } from "./upkeep.ts";
 
 /** NFS gateways, and what they show. */
 export const feature: Feature<typeof nfsEndpoints> = {
   endpoints: nfsEndpoints,
-  conditions: ({ cluster }) => exportConditions(cluster?.document.view().services ?? {}),
-  upkeep: followExports,
+  conditions: ({ cluster }, { members }) => {
+    const { services = {}, nodes = {} } = cluster?.document.view() ?? {};
+    return [...exportConditions(services), ...missingConditions(members, nodes)];
+  },
+  upkeep: nfsUpkeep,
   decisions: (_, holder) => ({ planners: { nfs: servicePlanner("nfs", holder) } }),
   handlers: {
     nfs: (_, { cluster }) => placedReport(cluster, "nfs"),

@@ -1,8 +1,15 @@
-import type { Upkeep } from "../../node/member/upkeep-task.ts";
+import { missingExports, reloadNfs } from "../../ceph/daemons/nfs-missing.ts";
+import type { MemberContext } from "../../node/member/member-context.ts";
+import type { Upkeep, UpkeepTask } from "../../node/member/upkeep-task.ts";
+
+/** Milliseconds between two tries to mount an export, at first and in the end: its folder may be gone for good. */
+const pauseMs = { first: 5_000, last: 120_000 };
+
+export const nfsUpkeep: Upkeep = (member) => [followExports(member), mountMissing(member)];
 
 /** The NFS gateway of this node, if it has one, shows what is exported now. */
-export const followExports: Upkeep = (member) => [
-  {
+function followExports(member: MemberContext): UpkeepTask {
+  return {
     follows: ["document"],
     trouble: "the NFS gateway does not follow yet",
     run: async () => {
@@ -10,5 +17,27 @@ export const followExports: Upkeep = (member) => [
       if (!cephNode.nfs.isHere) return;
       if (await cephNode.nfs.follow(member.exports())) log.info("the NFS gateway shows other exports");
     },
-  },
-];
+  };
+}
+
+/** It tries again what it could not mount, and the others learn what it lacks meanwhile. */
+function mountMissing(member: MemberContext): UpkeepTask {
+  const { cephNode, log, steadyNow } = member.deps;
+  let next = { at: 0, pause: pauseMs.first };
+  return {
+    follows: ["journal"],
+    trouble: "it is not known whether the NFS gateway shows all exports",
+    run: async () => {
+      if (!cephNode.nfs.isHere) return;
+      const missing = await missingExports(cephNode.deps, member.handle);
+      const told = member.document.view().nodes[member.self]?.missingExports ?? [];
+      if (missing.length > 0 !== told.length > 0) member.upkeep.publishFacts();
+      if (missing.length === 0) next = { at: 0, pause: pauseMs.first };
+      else if (steadyNow() >= next.at) {
+        next = { at: steadyNow() + next.pause, pause: Math.min(2 * next.pause, pauseMs.last) };
+        log.warn({ missing }, "the NFS gateway could not mount these exports, and tries again");
+        await reloadNfs(cephNode.deps, member.handle);
+      }
+    },
+  };
+}

@@ -1,9 +1,11 @@
+import { missingExports } from "../../ceph/daemons/nfs-missing.ts";
 import type { UnitStatus } from "../../ceph/runner/runner.ts";
 import type { CephNode } from "../../control/ceph-node.ts";
 import type { NodeFacts } from "../../state/document/cluster-document.ts";
+import { mostOfFacts } from "../../state/document/entry-schemas.ts";
 
 export interface DaemonFacts {
-  readonly facts: Pick<NodeFacts, "osds" | "services" | "failing">;
+  readonly facts: Pick<NodeFacts, "osds" | "services" | "failing" | "missingExports">;
   /** All run, and nothing is the matter with any. */
   readonly isWell: boolean;
 }
@@ -16,6 +18,7 @@ export async function readDaemonFacts(cephNode: CephNode, now: number): Promise<
   const osds = await cephNode.osds();
   const units = await cephNode.deps.runner.list();
   const failing = kindsOf(units.filter((unit) => isFailing(unit, now)));
+  const missing = kindsOf(units).includes("nfs") ? await missingExports(cephNode.deps, cephNode.handle) : [];
   const allRun = [...units, ...osds].every(({ state }) => state === "running");
   return {
     facts: {
@@ -25,8 +28,9 @@ export async function readDaemonFacts(cephNode: CephNode, now: number): Promise<
       })),
       services: kindsOf(units),
       failing,
+      ...(missing.length > 0 && { missingExports: missing.slice(0, mostOfFacts.missingExports) }),
     },
-    isWell: allRun && failing.length === 0 && osds.every(({ reason }) => reason === null),
+    isWell: allRun && failing.length + missing.length === 0 && osds.every(({ reason }) => reason === null),
   };
 }
 

@@ -27,6 +27,8 @@ export interface NodeFacts {
   readonly services: readonly string[];
   /** Those whose program has ended and waits to be started again; absent from nodes of an earlier version. */
   readonly failing?: readonly string[] | undefined;
+  /** Some of the exports that its NFS gateway could not mount; absent while there is none. */
+  readonly missingExports?: readonly string[] | undefined;
   /** Some of the members that it does not reach although others do; absent while there is none. */
   readonly unreached?: readonly string[] | undefined;
   /**

@@ -59,7 +59,13 @@ const port = z.int().min(0).max(65535);
 const version = z.string().max(128);
 
 /** Longest lists in what a node says of itself. */
-export const mostOfFacts = { addresses: 64, osds: 512, services: 128, unreached: 32 } as const;
+export const mostOfFacts = {
+  addresses: 64,
+  osds: 512,
+  services: 128,
+  unreached: 32,
+  missingExports: 4,
+} as const;
 
 /** Unknown fields are kept: a later version may say more of itself. */
 export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
@@ -85,6 +91,7 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
     .max(mostOfFacts.osds),
   services: z.array(z.string().max(128)).max(mostOfFacts.services),
   failing: z.array(z.string().max(128)).max(mostOfFacts.services).optional(),
+  missingExports: z.array(z.string().max(1024)).max(mostOfFacts.missingExports).optional(),
   unreached: z.array(z.string().max(128)).max(mostOfFacts.unreached).optional(),
   namesMemory: z.boolean().optional(),
   knowsOrigin: z.boolean().optional(),
