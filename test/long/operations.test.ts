@@ -349,6 +349,17 @@ labSuite("a cluster in operation", () => {
       );
     const server = (await until(/^ok /, "one", "open", "/shared/locked")).slice("ok ".length);
     const host = ranks().get(server) ?? "";
+    // The worst case: the active metadata server dies with the gateway.
+    await lab.waitFor(
+      `the metadata server of ${host} to be active`,
+      async () => {
+        const [{ active, standby }] = JSON.parse(await cluster.run(here, "fs", "list", "--format", "json"));
+        if (active.length === 1 && active[0] !== host && standby === 2)
+          await cluster.ceph(here, "mds", "fail", active[0]);
+        return active[0] === host && standby === 2;
+      },
+      minutes(3),
+    );
     expect([await client("one", "lock"), await client("one", "write", text)]).toEqual(["ok", "ok"]);
 
     await lab.cut(host);
