@@ -88,11 +88,13 @@ export function standDownPlanner(
   member: Pick<MemberContext, "self" | "journal" | "presence" | "voters">,
   resign: () => void,
 ): Planner {
-  const { self, journal, presence } = member;
   return async () => {
-    const isExpelled = expelledBy(journal.entries()).has(self);
-    if (isExpelled && member.voters().some((peer) => peer !== self && presence.stateOf(peer) === "alive"))
-      resign();
+    if (expelledBy(member.journal.entries()).has(member.self) && hasLivingFellow(member)) resign();
     return [];
   };
+}
+
+/** Whether another voter could take the lease. */
+export function hasLivingFellow(member: Pick<MemberContext, "self" | "presence" | "voters">): boolean {
+  return member.voters().some((peer) => peer !== member.self && member.presence.stateOf(peer) === "alive");
 }

@@ -11,6 +11,7 @@ import { JournalFeed } from "../../state/journal/journal-feed.ts";
 import { sealDomain } from "../../state/journal/seals.ts";
 import { LeaseKeeper } from "../../state/lease/lease-keeper.ts";
 import { votersToBe } from "./cluster-facts.ts";
+import { hasLivingFellow } from "./expulsions.ts";
 import type { MemberContext } from "./member-context.ts";
 import { VoterControl } from "./voter-control.ts";
 import type { VoterRecord } from "./voter-record.ts";
@@ -77,7 +78,11 @@ export async function openParts(
     { self: runtime.self, ttlSeconds: options.settings.leaseTtlSeconds },
     { etcd: client, now: () => performance.now(), log },
   );
-  const feed = new JournalFeed({ etcd: client, copy: runtime.journal, log });
+  // etcd may go on for long in the room that it has reserved, but a holder decides from its copy.
+  const onFull = (): void => {
+    if (hasLivingFellow(runtime)) lease.resign();
+  };
+  const feed = new JournalFeed({ etcd: client, copy: runtime.journal, onFull, log });
   const decider = new Decider<ClusterKey>(
     { cluster: options.cluster.id, generation: record.generation ?? 1 },
     {

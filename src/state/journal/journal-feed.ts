@@ -1,6 +1,6 @@
 import { setTimeout as realSleep } from "node:timers/promises";
 import type { Logger } from "pino";
-import { messageOf } from "../../errors/microceph-error.ts";
+import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { type EtcdApi, WatchCompacted } from "../etcd/etcd-api.ts";
 import { recordPrefix } from "./keys.ts";
 import { catchUp, type RecordSink } from "./read-records.ts";
@@ -9,6 +9,8 @@ export interface JournalFeedDeps {
   readonly etcd: EtcdApi;
   readonly copy: RecordSink;
   readonly log: Logger;
+  /** The copy has no room for what etcd has; called at each try, for as long as it is so. */
+  readonly onFull?: () => void;
   /** Resolves after that many milliseconds, or early when aborted. Default: timers. */
   readonly sleep?: (ms: number, signal: AbortSignal) => Promise<void>;
 }
@@ -46,6 +48,7 @@ export class JournalFeed {
       } catch (error) {
         if (signal.aborted) return;
         if (error instanceof WatchCompacted) continue;
+        if (isMicrocephError(error, "DISK_FULL")) this.#deps.onFull?.();
         this.#deps.log.debug({ error: messageOf(error) }, "feed of the journal interrupted");
         await sleep(pauseMs, signal);
         pauseMs = Math.min(pauseMs * 2, retryMs.longest);

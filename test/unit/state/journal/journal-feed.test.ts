@@ -1,4 +1,5 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { type EtcdApi, WatchCompacted } from "../../../../src/state/etcd/etcd-api.ts";
 import { JournalFeed } from "../../../../src/state/journal/journal-feed.ts";
 import { recordKey } from "../../../../src/state/journal/keys.ts";
@@ -43,6 +44,27 @@ test("brings what is there and then what comes, also when the writer was faster"
   }
   await voters.pass(200);
   expect(copy.records.length).toBe(5);
+  await voters.settle(feed.stop());
+});
+
+test("says again and again that the copy has no room, until it has", async () => {
+  const { voters, etcd, copy, sleep, write } = setUp();
+  const onFull = vi.fn();
+  const feed = new JournalFeed({ etcd, copy, onFull, log: silent, sleep });
+  feed.start();
+  await voters.pass(200);
+  const full = vi.spyOn(copy, "append").mockImplementation(() => {
+    throw new MicrocephError("DISK_FULL", "no room");
+  });
+  const chain = new RecordChain();
+  chain.open();
+  await write(chain.records[0] as JournalRecord);
+  await voters.pass(2000);
+  const said = onFull.mock.calls.length;
+  expect(said).toBeGreaterThan(1);
+  full.mockRestore();
+  await voters.pass(10_000);
+  expect([copy.records.length, onFull.mock.calls.length]).toEqual([1, said]);
   await voters.settle(feed.stop());
 });
 
