@@ -1,6 +1,6 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { Browser, Page } from "playwright-core";
+import type { Browser, Page, Request } from "playwright-core";
 import { checkout } from "../../../scripts/lab/layout.ts";
 import type { PanelReport } from "../../../src/features/panels/contract.ts";
 import { picture, visit } from "./browser.ts";
@@ -29,16 +29,21 @@ export async function openDashboard(cluster: LabCluster, browser: Browser): Prom
 
 /** The text of the table on one of its pages, once the word is in it. */
 export async function tableOn(page: Page, route: string, word: string): Promise<string> {
-  await page.goto(new URL(`#/${route}`, page.url()).href);
-  // Without it the table of the page before may have the word, too.
-  await page.reload();
+  const { href } = new URL(`#/${route}`, page.url());
+  // The table of the page before may have the word, too; a reload would cut off the question that guards the route.
+  await page.goto("about:blank");
+  const open = new Set<Request>();
+  const [begun, ended] = [(one: Request) => open.add(one), (one: Request) => open.delete(one)];
+  page.on("request", begun).on("requestfinished", ended);
   try {
+    await page.goto(href);
     return await page.locator("cd-table").filter({ hasText: word }).first().innerText({ timeout: 60_000 });
   } catch (cause) {
-    throw new Error(`no table with ${word}; the page says: ${await page.locator("body").innerText()}`, {
-      cause,
-    });
+    const requests = [...open].map((one) => `${one.url()}: ${one.failure()?.errorText ?? "no answer"}\n`);
+    const says = await page.locator("body").innerText();
+    throw new Error(`no table with ${word}\n${requests.join("")}the page says: ${says}`, { cause });
   } finally {
+    page.off("request", begun).off("requestfinished", ended);
     await picture(page, `dashboard-${route.replaceAll("/", "-")}`);
   }
 }
