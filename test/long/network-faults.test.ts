@@ -9,7 +9,7 @@ import { labSuite } from "../lab/support/lab-suite.ts";
 import { type Watched, watchWhile } from "../lab/support/watch-lease.ts";
 
 const lossMs = 15_000;
-const patiently = { timeout: 90_000, interval: 1000 };
+const patiently = { timeout: 150_000, interval: 1000 };
 
 interface Monitors {
   readonly quorum: readonly number[];

@@ -21,6 +21,8 @@ export interface ElectDeps {
   readonly ask: (request: AdminRequest) => Promise<Json>;
   /** Whether a daemon answers there; default by trying. */
   readonly listens?: Listens;
+  /** Whether others reach the silent host: then only the link to it is broken. Default: no. */
+  readonly isReached?: () => Promise<boolean>;
   /** Milliseconds after which later elections take as long as usual. */
   readonly takeOverMs?: number;
   readonly signal: AbortSignal;
@@ -39,6 +41,8 @@ export async function electWithout(failed: string, deps: ElectDeps): Promise<boo
   if (other === undefined || isWithout(before, failed)) return false;
   const [answers, leads] = await Promise.all([lives(other, listens), wouldLead(before, listens, failed)]);
   if (answers) return false;
+  // It lives, and wins against this one: two that hurry would undo each other's elections.
+  if ((!before.electsByRank || other.rank < before.rank) && (await deps.isReached?.())) return false;
   // A peon with a shorter timer than its leader gives up on each election before the leader ends it.
   const shortened = leads ? Object.entries(timers) : [];
   try {
@@ -51,6 +55,17 @@ export async function electWithout(failed: string, deps: ElectDeps): Promise<boo
   } finally {
     for (const [name] of shortened) await ask({ prefix: "config unset", var: name });
   }
+}
+
+/** Have this node's monitor, should it lead, make maps at once for so many milliseconds. */
+export async function hurryMaps(
+  { ask, signal }: Pick<ElectDeps, "ask" | "signal">,
+  forMs: number,
+): Promise<void> {
+  const name = "paxos_propose_interval";
+  await ask({ prefix: "config set", var: name, val: [timers[name]] });
+  await pause(forMs, undefined, { signal, ref: false }).catch(() => undefined);
+  await ask({ prefix: "config unset", var: name });
 }
 
 /** Have a monitor begin an election, with the timer that it has now. */

@@ -176,6 +176,16 @@ export class Presence {
     return () => this.#listeners.delete(listener);
   }
 
+  /** Ask a witness now whether it reaches a member that is silent here. False when none says so in time. */
+  async isReached(peer: PeerId): Promise<boolean> {
+    const { mesh } = this.#deps;
+    const witness = mesh.connected().find((other) => other !== peer && this.stateOf(other) === "alive");
+    if (witness === undefined) return false;
+    const options = { deadlineMs: this.#intervalMs / 4, signal: this.#stopped.signal };
+    const reply = await mesh.request(witness, methods.witness, { peer }, options).catch(() => null);
+    return testimonySchema.safeParse(reply).data?.reached ?? false;
+  }
+
   /** Called when `unreached` has changed. @returns stops listening */
   onUnreached(listener: () => void): () => void {
     this.#unreachedListeners.add(listener);

@@ -33,8 +33,11 @@ const keys = {
   missed: "detour/missed",
   elections: "detour/elections",
 };
-/** Milliseconds for which a link is whole until Ceph relies on it again: its daemons try it every 15 s at least. */
-const calmMs = 20_000;
+/**
+ * Milliseconds for which this host's links are whole until its OSDs rely on them: they try every 15 s at least. And all
+ * links until the monitors elect again: that must not meet the peering.
+ */
+const calmMs = { here: 20_000, anywhere: 60_000 };
 const callMs = 10_000;
 
 /**
@@ -102,7 +105,7 @@ export class Detour {
   }
 
   #isCalm(where: "here" | "anywhere"): boolean {
-    const leftMs = this.#brokenAt[where] + calmMs - this.#deps.steadyNow();
+    const leftMs = this.#brokenAt[where] + calmMs[where] - this.#deps.steadyNow();
     if (leftMs > 0) this.#deps.later(leftMs);
     return leftMs <= 0;
   }

@@ -1,10 +1,11 @@
-import { askAdminSocket } from "../../ceph/command/admin-socket.ts";
-import { electWithout, isOutranked } from "../../ceph/daemons/elect-without.ts";
+import { type AdminRequest, askAdminSocket } from "../../ceph/command/admin-socket.ts";
+import { electWithout, hurryMaps, isOutranked } from "../../ceph/daemons/elect-without.ts";
 import { listLocalOsds } from "../../ceph/daemons/osd.ts";
 import { resetStuckConnections } from "../../ceph/daemons/stuck-connections.ts";
 import { decidedMonitors } from "../../control/ceph-planner.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
+import type { Json } from "../../ids/json.ts";
 import { sharedLook } from "../../process/shared-look.ts";
 import { Detour } from "./detour.ts";
 import type { MemberContext } from "./member-context.ts";
@@ -13,6 +14,8 @@ import { TaskRunner } from "./upkeep-task.ts";
 
 /** Milliseconds until a detour is tried again that Ceph did not take. */
 const againMs = 1_000;
+/** Milliseconds in which two others have made their detour: a map for each of their OSDs. */
+const detourMs = 20_000;
 
 /** Tells this node's Ceph daemons what the mesh knows sooner: a member is silent, is missed from here alone, is back. */
 export class LinkUpkeep {
@@ -25,6 +28,11 @@ export class LinkUpkeep {
   /** Those that have answered again since connections were last looked at. */
   readonly #back = new Set<PeerId>();
   readonly #resetSoon = sharedLook(() => this.#reset());
+  readonly #askMonitor = (request: AdminRequest): Promise<Json> => {
+    const { deps, handle } = this.#member;
+    return askAdminSocket(deps.cephNode.deps.paths.adminSocket("mon", handle), request);
+  };
+  #wasBrokenElsewhere = false;
 
   constructor(member: MemberContext) {
     this.#member = member;
@@ -39,7 +47,7 @@ export class LinkUpkeep {
       },
       unreached: () => member.presence.unreached(),
       isSilent: (peer) => member.journal.members().has(peer) && member.presence.stateOf(peer) !== "alive",
-      isBrokenElsewhere: () => this.#isBrokenElsewhere(),
+      isBrokenElsewhere: () => this.#wasBrokenElsewhere,
       needsConnectivity: () => this.#needsConnectivity(),
       later: (ms) => this.#timer.after(ms),
     });
@@ -59,21 +67,30 @@ export class LinkUpkeep {
   }
 
   look(): void {
-    if (!this.#stop.signal.aborted) this.#detour.look(this.#stop.signal);
+    const { signal } = this.#stop;
+    if (signal.aborted) return;
+    const { journal, handle, deps } = this.#member;
+    const was = this.#wasBrokenElsewhere;
+    this.#wasBrokenElsewhere = this.#isBrokenElsewhere();
+    if (this.#wasBrokenElsewhere && !was && decidedMonitors(journal.entries()).has(handle)) {
+      hurryMaps({ ask: this.#askMonitor, signal }, detourMs).catch((error) =>
+        deps.log.debug({ error: messageOf(error) }, "the monitor makes maps at its usual pace"),
+      );
+    }
+    this.#detour.look(signal);
   }
 
   /** Its monitor, if it had one and that is silent, too, is not waited for: an election does no harm. */
   memberSilent(peer: PeerId): void {
-    const { journal, deps, handle } = this.#member;
-    const { cephNode, log } = deps;
+    const { journal, presence, handle } = this.#member;
+    const { log } = this.#member.deps;
     this.#silent.get(peer)?.abort();
     const over = new AbortController();
     this.#silent.set(peer, over);
     const silent = journal.members().get(peer)?.handle;
     if (silent === undefined || !decidedMonitors(journal.entries()).has(handle)) return;
-    const socket = cephNode.deps.paths.adminSocket("mon", handle);
     const signal = AbortSignal.any([this.#stop.signal, over.signal]);
-    electWithout(silent, { ask: (request) => askAdminSocket(socket, request), signal })
+    electWithout(silent, { ask: this.#askMonitor, isReached: () => presence.isReached(peer), signal })
       .then((called) => {
         if (called) log.info({ silent }, "the monitors have elected without a host that is silent");
       })

@@ -123,7 +123,7 @@ export class MemberUpkeep {
 
   /** Who is missed from here alone has changed: the others are told, and Ceph is led around it. */
   unreachedChanged(): void {
-    this.#publishSoon();
+    void this.settleFacts();
     this.links.look();
   }
 

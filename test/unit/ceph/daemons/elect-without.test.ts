@@ -13,12 +13,15 @@ let listening: boolean[];
 /** Whether n1 answers; `listening` is for n3. */
 let firstLives: boolean;
 let strategy: number;
+/** Whether a witness reaches the silent host. */
+let isReached: boolean;
 
 const timers = (verb: string): string[] =>
   ["mon_election_timeout", "paxos_propose_interval"].map((name) => `config ${verb} ${name}`);
 
-const elect = (self = "n1", elected = [0, 1]) =>
-  electWithout("n3", {
+const elect = (self = "n1", elected = [0, 1], silent = "n3") =>
+  electWithout(silent, {
+    isReached: async () => isReached,
     ask: async ({ prefix, var: name = "" }) => {
       if (prefix !== "mon_status") asked.push(`${prefix} ${name}`.trim());
       if (prefix === "quorum enter") {
@@ -28,7 +31,7 @@ const elect = (self = "n1", elected = [0, 1]) =>
       const state = quorum.length === 0 ? "electing" : "leader";
       const fsid = "00000000-0000-4000-8000-000000000000";
       const monmap = { epoch: 3, fsid, created: "", mons, election_strategy: strategy };
-      return { name: self, rank: 0, state, election_epoch: 4, quorum, monmap };
+      return { name: self, rank: Number(self[1]) - 1, state, election_epoch: 4, quorum, monmap };
     },
     listens: async ({ host, port }) => {
       if (host === "192.0.2.1") return firstLives;
@@ -46,6 +49,7 @@ beforeEach(() => {
   listening = [];
   firstLives = true;
   strategy = 1;
+  isReached = false;
 });
 
 it("has the monitor elect at once, and gives it its usual time back", async () => {
@@ -69,6 +73,13 @@ it("does nothing about one that the others have gone on without", async () => {
 it("shortens the timer of each monitor where they elect by connectivity: any may lead", async () => {
   strategy = 3;
   expect(await elect("n2")).toBe(true);
+  expect(asked).toEqual([...timers("set"), "quorum enter", ...timers("unset")]);
+});
+
+it("leaves the election to the lower rank where only the link is broken", async () => {
+  [isReached, firstLives] = [true, false];
+  expect([await elect("n2", [0, 2], "n1"), asked]).toEqual([false, []]);
+  expect(await elect("n1")).toBe(true);
   expect(asked).toEqual([...timers("set"), "quorum enter", ...timers("unset")]);
 });
 

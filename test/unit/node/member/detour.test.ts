@@ -93,13 +93,15 @@ it("changes the elections first, then this node's OSDs, and none that a person h
   expect(affinities).toEqual([least, 0.5, 0, 1]);
 });
 
-it("takes both back twenty seconds after the link is whole, however long it was broken", async () => {
+it("takes one back after the other once the link is whole, however long it was broken", async () => {
   const look = started();
   await look();
   clock += 600_000;
   await whole(look, 19_999);
-  expect([strategy, affinities[0], wakes.at(-1)]).toEqual(["connectivity", least, 1]);
+  expect([strategy, affinities[0], Math.min(...wakes)]).toEqual(["connectivity", least, 1]);
   await whole(look, 1);
+  expect([strategy, affinities[0], wakes.at(-1)]).toEqual(["connectivity", 1, 40_000]);
+  await whole(look, 40_000);
   expect([strategy, affinities, stored.size]).toEqual(["classic", [1, 0.5, 0, 1], 0]);
 });
 
@@ -110,7 +112,7 @@ it("keeps both while the other end is silent and no witness is there, also after
   await whole(look, 600_000);
   expect([strategy, affinities[0]]).toEqual(["connectivity", least]);
   isSilent = false;
-  await whole(look, 20_000);
+  await whole(look, 60_000);
   expect([strategy, affinities[0]]).toEqual(["classic", 1]);
 });
 
@@ -129,7 +131,7 @@ it.each<[string, Record<string, Json>]>([
   const look = started();
   await look();
   [strategy, monmap, affinities[0]] = [chosen, map, 0.25];
-  await whole(look, 20_000);
+  await whole(look, 60_000);
   expect([strategy, affinities[0], stored.size]).toEqual([chosen, 0.25, 0]);
 });
 
@@ -137,7 +139,7 @@ it("leaves monitors that elected by connectivity before", async () => {
   strategy = "connectivity";
   const look = started();
   await look();
-  await whole(look, 20_000);
+  await whole(look, 60_000);
   expect(strategy).toBe("connectivity");
 });
 
@@ -155,7 +157,7 @@ it("is primary again at once when two others miss each other, and leaves their e
 it.each([1, 2, 3, 4, 5, 6, 7])("leaves nothing behind when the daemon ends at command %i", async (at) => {
   lostAnswer = at;
   const look = started();
-  await expect(look().then(() => whole(look, 20_000))).rejects.toThrow("no answer");
-  await whole(started(), 20_000);
+  await expect(look().then(() => whole(look, 60_000))).rejects.toThrow("no answer");
+  await whole(started(), 60_000);
   expect([strategy, affinities, stored.size]).toEqual(["classic", [1, 0.5, 0, 1], 0]);
 });

@@ -107,13 +107,13 @@ function runtime(): ClusterRuntime {
       },
     },
     self: "self",
-    presence: { unreached: () => [...unreached] },
+    presence: { unreached: () => [...unreached], stateOf: () => undefined },
     journal: { entries: () => entries },
     document: {
       flushFacts: () => undefined,
       setFacts: (said: { addresses: string[] }) => void facts.push(said),
       view: () => ({
-        nodes: { self: facts.at(-1) },
+        nodes: facts.length === 0 ? {} : { self: facts.at(-1) },
         settings: { "client-config._all.rbd_cache": "true", "client-config.n2.rbd_cache": "false" },
       }),
     },
