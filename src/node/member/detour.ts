@@ -14,8 +14,8 @@ export interface DetourDeps {
   readonly isBypassed: () => boolean;
   /** Members that this node misses while others reach them. */
   readonly unreached: () => readonly PeerId[];
-  /** Whether this is a member that does not answer, for whatever reason. */
-  readonly isSilent: (peer: PeerId) => boolean;
+  /** Whether this is a member that does not answer, and is not known to be down. */
+  readonly mayBeCutOff: (peer: PeerId) => boolean;
   /** Whether two other members miss each other. */
   readonly isBrokenElsewhere: () => boolean;
   /** Whether this node's monitor and one that it misses undo each other's elections. */
@@ -58,11 +58,11 @@ export class Detour {
 
   /** Idempotent; one at a time. */
   async look(signal: AbortSignal): Promise<void> {
-    const { store, steadyNow, isSilent } = this.#deps;
+    const { store, steadyNow, mayBeCutOff } = this.#deps;
     const unreached = this.#deps.unreached();
     const missed = store.get<PeerId[]>(keys.missed);
     // Without a witness, or the other end's daemon, nobody can tell of the link: only an answer proves it whole.
-    const here = unreached.length > 0 || (missed?.some(isSilent) ?? false);
+    const here = unreached.length > 0 || (missed?.some(mayBeCutOff) ?? false);
     const [was, is] = [this.#was, { here, elsewhere: this.#deps.isBrokenElsewhere() }];
     this.#was = is;
     if (was.here || is.here) this.#brokenAt.here = steadyNow();

@@ -4,7 +4,7 @@ import { listLocalOsds } from "../../ceph/daemons/osd.ts";
 import { resetStuckConnections } from "../../ceph/daemons/stuck-connections.ts";
 import { decidedMonitors } from "../../control/ceph-planner.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
-import type { PeerId } from "../../ids/ids.ts";
+import type { OsdId, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { sharedLook } from "../../process/shared-look.ts";
 import { Detour } from "./detour.ts";
@@ -46,7 +46,7 @@ export class LinkUpkeep {
         return member.cephView.bypassed.some((osd) => own.some((one) => one.osd === osd));
       },
       unreached: () => member.presence.unreached(),
-      isSilent: (peer) => member.journal.members().has(peer) && member.presence.stateOf(peer) !== "alive",
+      mayBeCutOff: (peer) => this.#mayBeCutOff(peer),
       isBrokenElsewhere: () => this.#wasBrokenElsewhere,
       needsConnectivity: () => this.#needsConnectivity(),
       later: (ms) => this.#timer.after(ms),
@@ -115,6 +115,16 @@ export class LinkUpkeep {
     } catch (error) {
       log.debug({ error: messageOf(error) }, "Ceph waits for TCP to try again");
     }
+  }
+
+  /** One that counts as failed may have lost its daemon alone, or this node its witness: then its OSDs are up. */
+  #mayBeCutOff(peer: PeerId): boolean {
+    const { journal, presence, document, cephView } = this.#member;
+    const state = presence.stateOf(peer);
+    if (state === "alive" || !journal.members().has(peer)) return false;
+    const { osds } = cephView;
+    const its = document.view().nodes[peer]?.osds ?? [];
+    return state === "suspect" || osds === null || its.some(({ osd }) => osds.get(osd as OsdId)?.up);
   }
 
   #isBrokenElsewhere(): boolean {

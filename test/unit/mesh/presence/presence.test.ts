@@ -66,7 +66,8 @@ describe("presence over the mesh", () => {
     if (one === undefined || two === undefined || cut === undefined) throw new Error("three were started");
     // The two are members of each other's, but no connection comes about between them.
     one.mesh.deny(cut.mesh.self);
-    await becomes(one.presence, cut.mesh.self, "suspect");
+    await new Promise<void>((resolve) => one.presence.onUnreached(resolve));
+    await expect.poll(() => one.presence.isReached(cut.mesh.self)).toBe(true);
     await new Promise((resolve) => setTimeout(resolve, 1000));
     expect(one.presence.view().get(cut.mesh.self)?.state).toBe("suspect");
     expect(two.presence.view().get(cut.mesh.self)?.state).toBe("alive");

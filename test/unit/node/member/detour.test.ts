@@ -41,7 +41,7 @@ function started(): () => Promise<void> {
     osds: async () => [0, 1, 2].map(osdId),
     isBypassed: () => affinities.slice(0, 3).includes(least),
     unreached: () => (broken.here ? [peerId(`12D3KooW${"b".repeat(44)}`)] : []),
-    isSilent: () => isSilent,
+    mayBeCutOff: () => isSilent,
     isBrokenElsewhere: () => broken.elsewhere,
     needsConnectivity: async () => strategy === "classic",
     store: {
