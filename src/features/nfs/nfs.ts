@@ -172,8 +172,8 @@ const answer = z.object({ return_code: z.int() });
 const lookMs = 10_000;
 
 /**
- * Gateways leave out what is not there. Asked is the metadata server, which looks a path up
- * before it writes down what it knows of it; one that does not answer says nothing against it. Throws NOT_FOUND.
+ * Gateways leave out what is not there. Asked is the metadata server, which looks a path up before it writes down
+ * what it knows of it; one that does not answer says nothing against it. Throws NOT_FOUND.
  */
 async function checkFolder(
   ceph: CephCommands,

@@ -31,7 +31,8 @@ function mountMissing(member: MemberContext): UpkeepTask {
       if (!cephNode.nfs.isHere) return;
       const missing = await missingExports(cephNode.deps, member.handle);
       const told = member.document.view().nodes[member.self]?.missingExports ?? [];
-      if (missing.length > 0 !== told.length > 0) member.upkeep.publishFacts();
+      // Before the next try: while that runs, the log names nothing.
+      if (missing[0] !== told[0]) await member.upkeep.settleFacts();
       if (missing.length === 0) next = { at: 0, pause: pauseMs.first };
       else if (steadyNow() >= next.at) {
         next = { at: steadyNow() + next.pause, pause: Math.min(2 * next.pause, pauseMs.last) };
