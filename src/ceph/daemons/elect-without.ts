@@ -84,13 +84,17 @@ function isWithout({ quorum }: MonStatus, failed: string): boolean {
 export async function wouldLead(status: MonStatus, listens: Listens, failed?: string): Promise<boolean> {
   if (!status.electsByRank) return true;
   const rivals = rankedBefore(status).filter(({ name }) => name !== failed);
-  return !(await Promise.all(rivals.map((rival) => lives(rival, listens)))).includes(true);
+  return !(await anyLives(rivals, listens));
 }
 
 /** Whether a monitor of a lower rank than this answers. */
-export async function isOutranked({ monMap }: MonStatus, rank: number): Promise<boolean> {
+export function isOutranked({ monMap }: MonStatus, rank: number): Promise<boolean> {
   const lower = monMap.monitors.filter((monitor) => monitor.rank < rank);
-  return (await Promise.all(lower.map((monitor) => lives(monitor, greets)))).includes(true);
+  return anyLives(lower, greets);
+}
+
+async function anyLives(monitors: readonly Monitor[], listens: Listens): Promise<boolean> {
+  return (await Promise.all(monitors.map((monitor) => lives(monitor, listens)))).includes(true);
 }
 
 function lives({ addresses }: Monitor, listens: Listens): Promise<boolean> {

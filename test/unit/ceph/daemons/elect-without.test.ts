@@ -70,7 +70,7 @@ it("does nothing about one that the others have gone on without", async () => {
   expect([asked, tried]).toEqual([[], []]);
 });
 
-it("shortens the timer of each monitor where they elect by connectivity: any may lead", async () => {
+it("shortens the timer of a higher rank, too, where monitors elect by connectivity", async () => {
   strategy = 3;
   expect(await elect("n2")).toBe(true);
   expect(asked).toEqual([...timers("set"), "quorum enter", ...timers("unset")]);
