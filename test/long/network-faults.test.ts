@@ -169,10 +169,13 @@ labSuite("three hosts on a bad network", () => {
       for (let index = 0; index < 5; index += 1)
         await cluster.put(node, "data", `${node}-${index}`, "around");
     }
-    await cluster.put(third, "data", "one-way", "written meanwhile");
     await expect
       .poll(() => detour(third), patiently)
       .toEqual({ quorum: 3, byRank: false, up: 3, primaries: 1 });
+    // The remedy that the condition names.
+    await lab.cut(deaf);
+    await cluster.put(third, "data", "one-way", "written meanwhile");
+    await untilLinks([holder, third], []);
     // It has to know from its disk what to take back.
     await lab.kill(deaf, "daemon");
     await lab.heal();
