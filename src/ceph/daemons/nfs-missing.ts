@@ -26,9 +26,3 @@ export async function missingExports(
     .map(({ pseudo }) => pseudo)
     .filter((pseudo) => since.includes(`${complaint}${pseudo}) to (`));
 }
-
-/** Have the gateway read its exports again (ganesha.nfsd(8)); clients of those that it has notice nothing. */
-export async function reloadNfs({ runner }: Pick<DaemonDeps, "runner">, handle: Handle): Promise<void> {
-  const pid = (await runner.status(unitName("nfs", handle)))?.pid;
-  if (pid != null) process.kill(pid, "SIGHUP");
-}

@@ -70,11 +70,16 @@ export async function startNfs(deps: DaemonDeps, handle: Handle): Promise<void> 
   if (kept === null) return;
   const isNews = await configureNfs(deps, handle, kept);
   const unit = unitName("nfs", handle);
-  const { status, action } = await orDiskFull(unit, () =>
+  const { action } = await orDiskFull(unit, () =>
     deps.runner.ensure(unit, spec(deps.paths, handle, kept), { restartIfChanged: true }),
   );
-  // It reads its exports again (ganesha.nfsd(8)).
-  if (isNews && action === "unchanged" && status.pid !== null) process.kill(status.pid, "SIGHUP");
+  if (isNews && action === "unchanged") await reloadNfs(deps, handle);
+}
+
+/** Have the gateway read its exports again (ganesha.nfsd(8)); clients of those that it has notice nothing. */
+export async function reloadNfs({ runner }: Pick<DaemonDeps, "runner">, handle: Handle): Promise<void> {
+  const pid = (await runner.status(unitName("nfs", handle)))?.pid;
+  if (pid != null) process.kill(pid, "SIGHUP");
 }
 
 /** Write the configuration that the installed ganesha is to start with. @returns whether that was news */

@@ -1,4 +1,5 @@
-import { missingExports, reloadNfs } from "../../ceph/daemons/nfs-missing.ts";
+import { reloadNfs } from "../../ceph/daemons/nfs.ts";
+import { missingExports } from "../../ceph/daemons/nfs-missing.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { Upkeep, UpkeepTask } from "../../node/member/upkeep-task.ts";
 
