@@ -8,6 +8,7 @@ import type { Json } from "../../ids/json.ts";
 import type { Draft, Entry } from "../../state/journal/types.ts";
 import { askHolder } from "./ask-holder.ts";
 import { withdrawInvitations } from "./invitations.ts";
+import { hasLivingFellow } from "./living-fellow.ts";
 import type { MemberContext } from "./member-context.ts";
 import { methods } from "./member-rpc.ts";
 
@@ -92,9 +93,4 @@ export function standDownPlanner(
     if (expelledBy(member.journal.entries()).has(member.self) && hasLivingFellow(member)) resign();
     return [];
   };
-}
-
-/** Whether another voter could take the lease. */
-export function hasLivingFellow(member: Pick<MemberContext, "self" | "presence" | "voters">): boolean {
-  return member.voters().some((peer) => peer !== member.self && member.presence.stateOf(peer) === "alive");
 }

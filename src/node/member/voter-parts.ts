@@ -11,7 +11,7 @@ import { JournalFeed } from "../../state/journal/journal-feed.ts";
 import { sealDomain } from "../../state/journal/seals.ts";
 import { LeaseKeeper } from "../../state/lease/lease-keeper.ts";
 import { votersToBe } from "./cluster-facts.ts";
-import { hasLivingFellow } from "./expulsions.ts";
+import { hasLivingFellow } from "./living-fellow.ts";
 import type { MemberContext } from "./member-context.ts";
 import { VoterControl } from "./voter-control.ts";
 import type { VoterRecord } from "./voter-record.ts";
