@@ -87,10 +87,14 @@ export async function wouldLead(status: MonStatus, listens: Listens, failed?: st
   return !(await anyLives(rivals, listens));
 }
 
-/** Whether a monitor of a lower rank than this answers. */
-export function isOutranked({ monMap }: MonStatus, rank: number): Promise<boolean> {
-  const lower = monMap.monitors.filter((monitor) => monitor.rank < rank);
-  return anyLives(lower, greets);
+/** Whether this monitor and one that it misses undo each other's elections: they do if one of them would lead. */
+export async function areTorn(
+  status: MonStatus,
+  missed: Pick<Monitor, "rank">,
+  listens: Listens = greets,
+): Promise<boolean> {
+  const lower = status.monMap.monitors.filter(({ rank }) => rank < Math.min(status.rank, missed.rank));
+  return status.electsByRank && !(await anyLives(lower, listens));
 }
 
 async function anyLives(monitors: readonly Monitor[], listens: Listens): Promise<boolean> {

@@ -1,13 +1,14 @@
 import { type AdminRequest, askAdminSocket } from "../../ceph/command/admin-socket.ts";
-import { electWithout, hurryMaps, isOutranked } from "../../ceph/daemons/elect-without.ts";
+import { areTorn, electWithout, hurryMaps } from "../../ceph/daemons/elect-without.ts";
 import { listLocalOsds } from "../../ceph/daemons/osd.ts";
 import { resetStuckConnections } from "../../ceph/daemons/stuck-connections.ts";
 import { decidedMonitors } from "../../control/ceph-planner.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
-import type { OsdId, PeerId } from "../../ids/ids.ts";
+import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { sharedLook } from "../../process/shared-look.ts";
 import { Detour } from "./detour.ts";
+import { isBrokenElsewhere, mayBeCutOff } from "./link-facts.ts";
 import type { MemberContext } from "./member-context.ts";
 import { SoonestTimer } from "./soonest-timer.ts";
 import { TaskRunner } from "./upkeep-task.ts";
@@ -46,8 +47,8 @@ export class LinkUpkeep {
         return member.cephView.bypassed.some((osd) => own.some((one) => one.osd === osd));
       },
       unreached: () => member.presence.unreached(),
-      mayBeCutOff: (peer) => this.#mayBeCutOff(peer),
-      isBrokenElsewhere: () => this.#wasBrokenElsewhere,
+      mayBeCutOff: (peer) => mayBeCutOff(member, peer),
+      isBrokenElsewhere: () => isBrokenElsewhere(member),
       needsConnectivity: () => this.#needsConnectivity(),
       later: (ms) => this.#timer.after(ms),
     });
@@ -69,14 +70,7 @@ export class LinkUpkeep {
   look(): void {
     const { signal } = this.#stop;
     if (signal.aborted) return;
-    const { journal, handle, deps } = this.#member;
-    const was = this.#wasBrokenElsewhere;
-    this.#wasBrokenElsewhere = this.#isBrokenElsewhere();
-    if (this.#wasBrokenElsewhere && !was && decidedMonitors(journal.entries()).has(handle)) {
-      hurryMaps({ ask: this.#askMonitor, signal }, detourMs).catch((error) =>
-        deps.log.debug({ error: messageOf(error) }, "the monitor makes maps at its usual pace"),
-      );
-    }
+    this.#hurryForOthers(signal);
     this.#detour.look(signal);
   }
 
@@ -104,6 +98,17 @@ export class LinkUpkeep {
     void this.#resetSoon();
   }
 
+  /** Once for each time that two others come to miss each other. */
+  #hurryForOthers(signal: AbortSignal): void {
+    const { journal, handle, deps } = this.#member;
+    const was = this.#wasBrokenElsewhere;
+    this.#wasBrokenElsewhere = isBrokenElsewhere(this.#member);
+    if (was || !this.#wasBrokenElsewhere || !decidedMonitors(journal.entries()).has(handle)) return;
+    hurryMaps({ ask: this.#askMonitor, signal }, detourMs).catch((error) =>
+      deps.log.debug({ error: messageOf(error) }, "the monitor makes maps at its usual pace"),
+    );
+  }
+
   async #reset(): Promise<void> {
     const { cephNode, log } = this.#member.deps;
     const peers = [...this.#back];
@@ -117,28 +122,9 @@ export class LinkUpkeep {
     }
   }
 
-  /** One that counts as failed may have lost its daemon alone, or this node its witness: then its OSDs are up. */
-  #mayBeCutOff(peer: PeerId): boolean {
-    const { journal, presence, document, cephView } = this.#member;
-    const state = presence.stateOf(peer);
-    if (state === "alive" || !journal.members().has(peer)) return false;
-    const { osds } = cephView;
-    const its = document.view().nodes[peer]?.osds ?? [];
-    return state === "suspect" || osds === null || its.some(({ osd }) => osds.get(osd as OsdId)?.up);
-  }
-
-  #isBrokenElsewhere(): boolean {
-    const { presence, document, self } = this.#member;
-    return Object.entries(document.view().nodes).some(
-      ([peer, { unreached = [] }]) =>
-        // What a member said before it fell silent may be true no longer.
-        unreached.some((other) => other !== self) && presence.stateOf(peer as PeerId) === "alive",
-    );
-  }
-
   /**
-   * Two monitors that miss each other undo each other's elections, if one of them would lead. Until the strategy is
-   * changed that one ends its elections early, and the other one waits: so there are some seconds of quorum.
+   * Until the strategy is changed, the lower rank of two torn monitors ends its elections early, and the other one
+   * waits: so there are some seconds of quorum.
    */
   async #needsConnectivity(): Promise<boolean> {
     const { journal, presence, handle, deps } = this.#member;
@@ -149,7 +135,7 @@ export class LinkUpkeep {
     for (const peer of presence.unreached()) {
       const other = status.monMap.monitors.find(({ name }) => name === journal.members().get(peer)?.handle);
       if (other === undefined) continue;
-      const isTorn = status.electsByRank && !(await isOutranked(status, Math.min(status.rank, other.rank)));
+      const isTorn = await areTorn(status, other);
       needs ||= isTorn;
       const hurry = this.#silent.get(peer);
       if (!isTorn || other.rank < status.rank) hurry?.abort();

@@ -1,6 +1,8 @@
 import { beforeEach, expect, it } from "vitest";
-import { electWithout } from "../../../../src/ceph/daemons/elect-without.ts";
+import { parseMonStatus } from "../../../../src/ceph/command/schemas.ts";
+import { areTorn, electWithout, hurryMaps } from "../../../../src/ceph/daemons/elect-without.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
+import type { Json } from "../../../../src/ids/json.ts";
 
 const mons = ["n1", "n2", "n3"].map((name, rank) => ({
   ...{ rank, name },
@@ -19,6 +21,13 @@ let isReached: boolean;
 const timers = (verb: string): string[] =>
   ["mon_election_timeout", "paxos_propose_interval"].map((name) => `config ${verb} ${name}`);
 
+function statusOf(self: string): Json {
+  const state = quorum.length === 0 ? "electing" : "leader";
+  const fsid = "00000000-0000-4000-8000-000000000000";
+  const monmap = { epoch: 3, fsid, created: "", mons, election_strategy: strategy };
+  return { name: self, rank: Number(self[1]) - 1, state, election_epoch: 4, quorum, monmap };
+}
+
 const elect = (self = "n1", elected = [0, 1], silent = "n3") =>
   electWithout(silent, {
     isReached: async () => isReached,
@@ -28,10 +37,7 @@ const elect = (self = "n1", elected = [0, 1], silent = "n3") =>
         quorum = elected;
         throw new MicrocephError("CEPH_REFUSED", "answered with no JSON");
       }
-      const state = quorum.length === 0 ? "electing" : "leader";
-      const fsid = "00000000-0000-4000-8000-000000000000";
-      const monmap = { epoch: 3, fsid, created: "", mons, election_strategy: strategy };
-      return { name: self, rank: Number(self[1]) - 1, state, election_epoch: 4, quorum, monmap };
+      return statusOf(self);
     },
     listens: async ({ host, port }) => {
       if (host === "192.0.2.1") return firstLives;
@@ -105,4 +111,32 @@ it.each([
 
 it("reports no success without a quorum", async () => {
   expect(await elect("n1", [])).toBe(false);
+});
+
+it.each([
+  ["the leader and a peon", "n1", 2, 1, true, true],
+  ["a peon and the leader", "n3", 0, 1, true, true],
+  ["two peons whose leader answers", "n2", 2, 1, true, false],
+  ["two peons whose leader is gone", "n2", 2, 1, false, true],
+  ["the leader and a peon that elect by connectivity", "n1", 2, 3, true, false],
+])("knows whether monitors that miss each other are torn: %s", async (_case, self, rank, by, lives, torn) => {
+  strategy = by;
+  expect(await areTorn(parseMonStatus(statusOf(self)), { rank }, async () => lives)).toBe(torn);
+});
+
+it("hurries maps until the daemon stops, and then gives the monitor its pace back", async () => {
+  const stop = new AbortController();
+  const set = Promise.withResolvers<void>();
+  const ask = async ({ prefix, var: name, val = [] }: Record<string, Json>): Promise<Json> => {
+    asked.push(`${prefix} ${name} ${val}`.trim());
+    set.resolve();
+    return {};
+  };
+  const hurried = hurryMaps({ ask, signal: stop.signal }, 3_600_000);
+  await set.promise;
+  await new Promise(setImmediate);
+  expect(asked).toEqual(["config set paxos_propose_interval 0.1"]);
+  stop.abort();
+  await hurried;
+  expect(asked.slice(1)).toEqual(["config unset paxos_propose_interval"]);
 });
