@@ -1,46 +1,65 @@
 """Loaded by Python at the start of our long-lived `ceph`, and by nothing else (ceph-process.ts sets the path).
 
-`ceph` looks for the description of each command among all five hundred and more, and copies each of them twice to
-compare: 40 ms of processor time for a question that Ceph answers in one. Here it is given those alone that begin
-with the words of the command. What matches none is left to it as before, with all its help.
+`ceph` parses the descriptions of all nine hundred commands when it connects, and for each command copies all of them
+twice to compare: 40 ms of processor time for a question that Ceph answers in one. Here it parses and compares those
+alone that begin with the words of the command. What matches none is left to it as before, with all its help.
 
 One that is started before it is needed (MICROCEPH_CEPH_AHEAD) imports what `ceph` will use, and goes on when it reads a
 line.
 """
 
+import functools
+import itertools
+import json
 import os
+from collections.abc import Mapping
 
 
-def _words(description):
-    """The fixed words that a command begins with."""
-    words = []
-    for part in description["sig"]:
-        if part.t.__name__ != "CephPrefix":
-            break
-        words.append(part.instance.prefix)
-    return words
+class _Descriptions(Mapping):
+    """All descriptions to whoever reads it as a mapping; `beginning` parses no more than it returns."""
 
+    def __init__(self, text, parse):
+        self._parse = functools.lru_cache(maxsize=None)(parse)
+        self._text = text
+        self._by_words = {}
+        for name, one in json.loads(text).items():
+            words = tuple(itertools.takewhile(lambda part: isinstance(part, str), one["sig"]))
+            self._by_words.setdefault(words, {})[name] = one
 
-def _begins(description, args):
-    words = _words(description)
-    return bool(words) and list(args[: len(words)]) == words
+    def beginning(self, args):
+        few = {}
+        for length in range(1, len(args) + 1):
+            few.update(self._by_words.get(tuple(args[:length]), {}))
+        return self._parse(json.dumps(few))
+
+    def __getitem__(self, name):
+        return self._parse(self._text)[name]
+
+    def __iter__(self):
+        return iter(self._parse(self._text))
+
+    def __len__(self):
+        return len(self._parse(self._text))
 
 
 def _look_among_few(argparse):
-    whole = argparse.validate_command
+    parse, validate = argparse.parse_json_funcsigs, argparse.validate_command
+
+    def parse_json_funcsigs(text, *others, **options):
+        try:
+            return _Descriptions(text, lambda some: parse(some, *others, **options))
+        except Exception:  # Another release describes commands in another way: slower, and right.
+            return parse(text, *others, **options)
 
     def validate_command(descriptions, args, *others, **options):
-        try:
-            few = {name: one for name, one in descriptions.items() if _begins(one, args)}
-        except Exception:  # Another release describes commands in another way: slower, and right.
-            few = {}
-        return whole(few or descriptions, args, *others, **options)
+        few = descriptions.beginning(args) if isinstance(descriptions, _Descriptions) else None
+        return validate(few or descriptions, args, *others, **options)
 
-    argparse.validate_command = validate_command
+    argparse.parse_json_funcsigs, argparse.validate_command = parse_json_funcsigs, validate_command
 
 
 def _wait_until_needed():
-    for module in ("rados", "ceph_daemon", "argparse", "grp", "platform", "pwd", "shutil", "typing"):
+    for module in "rados ceph_daemon argparse grp platform pwd shlex shutil string subprocess uuid".split():
         try:
             __import__(module)
         except ImportError:  # `ceph` itself will say so, if it needs it.

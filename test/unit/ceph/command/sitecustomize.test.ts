@@ -8,19 +8,15 @@ import { pythonFinds } from "../../../../src/process/program-environment.ts";
 
 const source = join(import.meta.dirname, "../../../../src/ceph/command");
 
-/** As far as it is used: descriptions of fixed words and others, and a search that says what it was given. */
+/** As far as it is used: a parser that notes what it has parsed, and a search that says what it was given. */
 const argparse = `
-class CephPrefix:
-    def __init__(self, prefix): self.prefix = prefix
-class CephString:
-    pass
-class argdesc:
-    def __init__(self, word):
-        self.t = CephPrefix if word else CephString
-        self.instance = CephPrefix(word) if word else CephString()
-def describe(words): return {"sig": [argdesc(word) for word in words]}
+import json
+parsed = []
+def parse_json_funcsigs(text, consumer):
+    parsed.extend(json.loads(text))
+    return json.loads(text)
 def validate_command(descriptions, args, verbose=False):
-    return sorted(descriptions) + (["verbose"] if verbose else [])
+    return sorted(name for name, _ in descriptions.items()) + (["verbose"] if verbose else [])
 `;
 
 let folder: string;
@@ -62,11 +58,12 @@ describe("a Python that is started ahead", () => {
 describe("the search for a command's description", () => {
   const script = (call: string): string => `
 import json
-from ceph_argparse import describe, validate_command
-all = {"stat": describe(["osd", "stat"]), "rm": describe(["osd", "pool", "rm", None]),
-  "rmsnap": describe(["osd", "pool", "rmsnap", None]), "set": describe(["osd", "pool", "set", None, None]),
-  "words": describe([None])}
-print(json.dumps(validate_command(${call})))`;
+from ceph_argparse import parse_json_funcsigs, parsed, validate_command
+name = {"name": "pool", "type": "CephString"}
+sigs = {"stat": ["osd", "stat"], "rm": ["osd", "pool", "rm", name], "rmsnap": ["osd", "pool", "rmsnap", name],
+  "set": ["osd", "pool", "set", name, name], "words": [name]}
+all = parse_json_funcsigs(json.dumps({tag: {"sig": sig} for tag, sig in sigs.items()}), "cli")
+print(json.dumps(${call}))`;
 
   it.each([
     ['all, ["osd", "stat"]', ["stat"]],
@@ -77,7 +74,19 @@ print(json.dumps(validate_command(${call})))`;
     ['{"stat": {"sig": ["osd", "stat"]}}, ["osd", "stat"], verbose=False', ["stat"]],
   ])("is among those that begin with its words, or among all: %s", async (call, given) => {
     await writeFile(join(folder, "ceph_argparse.py"), argparse);
-    expect(await python(script(call))).toEqual(given);
+    expect(await python(script(`validate_command(${call})`))).toEqual(given);
+  });
+
+  it("parses a description when a command first needs it, and once", async () => {
+    await writeFile(join(folder, "ceph_argparse.py"), argparse);
+    const twice = '[validate_command(all, ["osd", "pool", "rm", pool]) for pool in "ab"] and parsed';
+    expect(await python(script(twice))).toEqual(["rm"]);
+  });
+
+  it("leaves descriptions of another shape to Ceph", async () => {
+    await writeFile(join(folder, "ceph_argparse.py"), argparse);
+    const other = `validate_command(parse_json_funcsigs('{"a": {}, "b": {}}', "cli"), ["a"])`;
+    expect(await python(script(other))).toEqual(["a", "b"]);
   });
 
   it("is of no concern to a Python without Ceph, or with a Ceph that searches in another way", async () => {
