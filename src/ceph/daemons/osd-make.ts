@@ -251,7 +251,8 @@ async function format(
       ...["--osd-data", work, "--osd-objectstore", "bluestore", "--no-mon-config"],
       // Checking an empty store takes as long as making it, and the OSD opens it next anyway.
       "--bluestore-fsck-on-mkfs=false",
-      // It closes its devices several times, and waits as long each time.
+      // It closes its devices several times, and waits as long each time. Not `--bdev-ioring`, which would close them at
+      // once: with it 20.2.4 damages its heap in one run of ten on a busy machine.
       "--bdev-aio-poll-ms=1",
     ],
     { deadlineMs: mkfsDeadlineMs, secrets: [key], ...(signal ? { signal } : {}) },
