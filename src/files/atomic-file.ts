@@ -1,20 +1,36 @@
 import { randomBytes } from "node:crypto";
-import { constants, readFileSync } from "node:fs";
-import { open, readdir, readFile, rename, unlink } from "node:fs/promises";
+import {
+  closeSync,
+  constants,
+  fchmodSync,
+  fsync,
+  openSync,
+  readFileSync,
+  renameSync,
+  writeFileSync,
+} from "node:fs";
+import { readdir, readFile, unlink } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
+import { promisify } from "node:util";
+
+/**
+ * The one step that waits for the disk, and so the one that leaves this thread: each way over Node's thread pool takes a
+ * turn of the event loop, which is long while a cluster is built.
+ */
+const sync = promisify(fsync);
 
 /** Sync a directory, so that a name made or renamed in it survives power loss. */
 export async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, constants.O_RDONLY | constants.O_DIRECTORY);
+  const directory = openSync(path, constants.O_RDONLY | constants.O_DIRECTORY);
   try {
-    await directory.sync();
+    await sync(directory);
   } finally {
-    await directory.close();
+    closeSync(directory);
   }
 }
 
 /**
- * Replace a file as a whole: write a temporary one beside it, sync it, rename it, sync the directory.
+ * Replace a small local file as a whole: write a temporary one beside it, sync it, rename it, sync the directory.
  * A reader sees the old or the new content, also after power loss.
  */
 export async function writeFileAtomic(
@@ -24,15 +40,15 @@ export async function writeFileAtomic(
 ): Promise<void> {
   const temporary = join(dirname(path), `.${basename(path)}.${randomBytes(6).toString("hex")}.tmp`);
   try {
-    const file = await open(temporary, "w", mode);
+    const file = openSync(temporary, "w", mode);
     try {
-      await file.chmod(mode);
-      await file.writeFile(content);
-      await file.sync();
+      fchmodSync(file, mode);
+      writeFileSync(file, content);
+      await sync(file);
     } finally {
-      await file.close();
+      closeSync(file);
     }
-    await rename(temporary, path);
+    renameSync(temporary, path);
   } catch (error) {
     await unlink(temporary).catch(() => undefined);
     throw error;

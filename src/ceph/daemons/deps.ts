@@ -1,4 +1,4 @@
-import { mkdir } from "node:fs/promises";
+import { mkdirSync } from "node:fs";
 import type { Logger } from "pino";
 import { programEnvironment } from "../../process/program-environment.ts";
 import type { runProgram } from "../../process/run-program.ts";
@@ -52,13 +52,13 @@ export function daemonSpec(
   };
 }
 
-/** Make the node's folders for Ceph; existing ones are left as they are. */
+/** Make the node's folders for Ceph; existing ones are left as they are. In this thread: most often all exist. */
 export async function ensureCephFolders(paths: CephPaths): Promise<void> {
   for (const path of [paths.conf, paths.data, paths.run, paths.logs, paths.crash, paths.supervisors]) {
-    await mkdir(path, { recursive: true, mode: 0o755 });
+    mkdirSync(path, { recursive: true, mode: 0o755 });
   }
   for (const type of ["mon", "mgr", "mds", "osd", "rgw", "nfs", "rbd-mirror", "cephfs-mirror", "ingress"]) {
-    await mkdir(`${paths.data}/${type}`, { recursive: true, mode: 0o755 });
+    mkdirSync(`${paths.data}/${type}`, { recursive: true, mode: 0o755 });
   }
 }
 

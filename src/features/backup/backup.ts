@@ -1,9 +1,9 @@
-import { link, rm } from "node:fs/promises";
+import { link, rm, writeFile } from "node:fs/promises";
 import { dirname, isAbsolute, join } from "node:path";
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import { syncDirectory, writeFileAtomic } from "../../files/atomic-file.ts";
+import { syncDirectory } from "../../files/atomic-file.ts";
 import { exists } from "../../files/exists.ts";
 import type { Handler } from "../../node/feature.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
@@ -120,7 +120,9 @@ async function checkTarget(path: string): Promise<void> {
 async function writeNew(path: string, content: Buffer): Promise<void> {
   const work = join(dirname(path), `.microceph-backup-${process.pid}`);
   try {
-    await writeFileAtomic(work, content, 0o600);
+    // Not in this thread: the place may be slow, or hang.
+    await rm(work, { force: true });
+    await writeFile(work, content, { flag: "wx", mode: 0o600, flush: true });
     await link(work, path).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== "EEXIST") throw error;
       throw new MicrocephError("BACKUP_REFUSED", `${path} is there already`);
