@@ -77,6 +77,7 @@ export class CephView {
   #misses = 0;
   /** Who waits for the end of which look. */
   readonly #waiting = new Set<{ readonly look: number; readonly resolve: () => void }>();
+  #looked = Promise.withResolvers<void>();
   #stop = new AbortController();
 
   constructor(deps: CephViewDeps) {
@@ -179,6 +180,11 @@ export class CephView {
     this.#waiting.delete(waiting);
   }
 
+  /** Resolves when the next look has ended, whenever that is. */
+  looked(): Promise<void> {
+    return this.#looked.promise;
+  }
+
   /** No pause before the first look, nor before one that somebody waits for. */
   #gapMs(): number {
     return this.#looks === 0 || [...this.#waiting].some(({ look }) => look > this.#looks) ? 0 : gapMs;
@@ -206,6 +212,8 @@ export class CephView {
         for (const { look, resolve } of this.#waiting) {
           if (this.#looks >= look) resolve();
         }
+        this.#looked.resolve();
+        this.#looked = Promise.withResolvers();
         this.#lookedAt = this.#deps.steadyNow();
         const isKnown = this.#answersNow && !this.#health?.checks.some(({ code }) => code === "MGR_DOWN");
         const period = isKnown && !this.#hasChanged ? periodMs.calm : periodMs.unsure;

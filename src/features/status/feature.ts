@@ -39,7 +39,8 @@ export const feature: Feature<typeof statusEndpoints> = {
         const isReady = now.ready && (now.storage || !storage);
         const left = end - performance.now();
         if (isReady || left <= 0 || now.waitingFor !== first.waitingFor) return now;
-        await daemon.events.next(signal, Math.min(left, readyLookMs));
+        const event = daemon.events.next(signal, Math.min(left, readyLookMs));
+        await (daemon.cluster ? Promise.race([event, daemon.cluster.cephView.looked()]) : event);
       }
     },
     status: (_, { daemon }) => {

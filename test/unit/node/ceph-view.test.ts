@@ -242,3 +242,14 @@ it("looks again soon after a change, which Ceph's health follows later, and seld
   await vi.advanceTimersByTimeAsync(14_999);
   expect(asked).toEqual([]);
 });
+
+it("wakes who waits for the next look when that has ended, and asks no sooner for it", async () => {
+  view.start();
+  await vi.advanceTimersByTimeAsync(0);
+  const woken = vi.fn();
+  void view.looked().then(woken);
+  await vi.advanceTimersByTimeAsync(14_999);
+  expect(woken).not.toHaveBeenCalled();
+  await vi.advanceTimersByTimeAsync(1);
+  expect(woken).toHaveBeenCalledOnce();
+});
