@@ -88,7 +88,14 @@ export type AdmissionStep =
       readonly entry: EntryId;
       readonly number: DecisionNumber;
     }
-  | { readonly do: "close"; readonly entry: EntryId; readonly peer: PeerId; readonly handle: Handle }
+  | {
+      readonly do: "close";
+      readonly entry: EntryId;
+      readonly peer: PeerId;
+      readonly handle: Handle;
+      /** It was last seen as fresh: nobody waits to see it claimed before it gets its certificate. */
+      readonly admitVia?: PeerId;
+    }
   | {
       readonly do: "abandon";
       readonly entry: EntryId;

@@ -78,7 +78,8 @@ function planReservation(
   }
   const held = node !== undefined && isOurs(node, facts) && node.report.claim?.entry === entry;
   if (held || facts.outcomes.get(entry)?.outcome === "accepted") {
-    draft.steps.push({ do: "close", entry, peer, handle });
+    const isOutdated = node?.report.state === "fresh";
+    draft.steps.push({ do: "close", entry, peer, handle, ...(isOutdated && { admitVia: node.via }) });
     if (node) show(draft, facts, node, "claimed", "has accepted the claim");
     return;
   }

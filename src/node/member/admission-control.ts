@@ -40,7 +40,7 @@ export class AdmissionControl {
   readonly #deps: AdmissionControlDeps;
   readonly #outcomes = new Map<EntryId, ClaimOutcome>();
   readonly #refusals = new Map<PeerId, { readonly code: string; readonly at: number }>();
-  /** When a node that was finding out who is there is claimed again, on the steady clock. */
+  /** Before when, on the steady clock, a node is not claimed again. */
   readonly #notBefore = new Map<EntryId, number>();
 
   constructor(deps: AdmissionControlDeps) {
@@ -55,6 +55,8 @@ export class AdmissionControl {
   /** Do every step of the plan; true when something has changed here, so that the plan may be another now. */
   async step(signal: AbortSignal, epoch: number): Promise<boolean> {
     const { steps } = this.plan();
+    for (const [entry, at] of this.#notBefore)
+      if (at <= this.#deps.steadyNow()) this.#notBefore.delete(entry);
     const results = await Promise.all(
       steps.map(async (step) => {
         if (signal.aborted) return false;
@@ -88,7 +90,6 @@ export class AdmissionControl {
           this.#deps.later(wait);
           return false;
         }
-        this.#notBefore.delete(step.entry);
         const before = this.#outcomes.get(step.entry)?.outcome;
         const outcome = await this.#deps.claim(step.via, step.peer, step.entry, step.number);
         if (outcome.outcome === "later") {
@@ -110,11 +111,15 @@ export class AdmissionControl {
         const result = { certificate: { ...certificate } };
         await writer.close(entry, "done", { result, reason: `${handle} is a member` });
         this.#outcomes.delete(entry);
+        if (step.admitVia !== undefined) {
+          // Until it is seen anew it looks like a member that was released, and would be claimed again.
+          this.#notBefore.set(entry, this.#deps.steadyNow() + laterMs);
+          await this.#deps.admit(step.admitVia, peer);
+        }
         return true;
       }
       case "abandon":
         await writer.close(step.entry, "abandoned", { reason: step.reason });
-        this.#notBefore.delete(step.entry);
         this.#outcomes.delete(step.entry);
         return true;
       case "admit":

@@ -184,9 +184,9 @@ describe("planAdmission, step by step", () => {
       [close],
     ],
     [
-      "closes when the claim was accepted",
+      "closes when the claim was accepted, and does not wait to see the node claimed",
       facts([report()], { ...reserved, outcomes: new Map([[reservation.entry, { outcome: "accepted" }]]) }),
-      [close],
+      [{ ...close, admitVia: holder }],
     ],
     [
       "closes also when no one sees it any more",

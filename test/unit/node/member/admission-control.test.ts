@@ -190,7 +190,19 @@ describe("AdmissionControl", () => {
     const made = control(() => of);
     await made.control.step(never, 1);
     await made.control.step(never, 1);
-    expect(made.calls.map((call) => call.split(" ")[0])).toEqual(["claim", "done"]);
+    expect(made.calls.map((call) => call.split(" ")[0])).toEqual(["claim", "done", "admit"]);
+  });
+
+  it("does not claim again a node that it has just admitted, and last saw as fresh", async () => {
+    let of = facts([report(stranger)], { reservations: [reservation(stranger)] });
+    const made = control(() => of);
+    await made.control.step(never, 1);
+    await made.control.step(never, 1);
+    for (const ms of [299, 300]) {
+      of = facts([report(stranger)], { members: new Map([[stranger, member]]) }, now + ms);
+      await made.control.step(never, 1);
+    }
+    expect(made.calls.slice(3)).toEqual(["later 1", "claim stranger via true"]);
   });
 
   it("asks a node that is still finding out who is there again, after a while", async () => {
