@@ -17,7 +17,7 @@ export class Prober {
   #sent = 0;
   #at: number;
 
-  /** @param startAt milliseconds: first probe, after a random wait of 0–250 ms at the start of a host. */
+  /** @param startAt milliseconds: first probe. */
   constructor(startAt: number) {
     this.#at = startAt;
   }

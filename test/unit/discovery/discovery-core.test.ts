@@ -63,12 +63,17 @@ describe("two hosts", () => {
     ]);
   });
 
-  it("lose one that crashed when its location record has lived", () => {
+  it("lose one that crashed when its location or its address has lived", () => {
     const one = lan.add("n1", { lan: "10.0.0.1" });
     const other = lan.add("n2", { lan: "10.0.0.2" });
     one.core.announce(announcement("n1"), lan.now);
     lan.run(300_000);
-    const heard = lan.from("n1").at(-1)?.at ?? 0;
+    const responses = lan.from("n1").filter(({ message }) => message.kind === "response");
+    const last = (wanted: string): number =>
+      responses.findLast(({ message }) =>
+        [...message.answers, ...message.additionals].some(({ type }) => type === wanted),
+      )?.at ?? 0;
+    const heard = Math.min(last("SRV"), last("A"));
     lan.crash("n1");
     lan.run(121_000);
     expect(told(other)).toEqual(["seen n1 abcdef", "lost n1 abcdef"]);

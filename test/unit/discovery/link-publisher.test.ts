@@ -67,13 +67,20 @@ describe("start", () => {
     rig.run(quiet);
     const all = "PTR PTR SRV TXT A AAAA";
     expect(rig.take()).toEqual([
-      [125, "query", ""],
-      [375, "query", ""],
-      [625, "query", ""],
-      [875, "response", all],
-      [1875, "response", all],
+      [0, "query", ""],
+      [250, "query", ""],
+      [500, "query", ""],
+      [750, "response", all],
+      [1750, "response", all],
     ]);
     expect(rig.publisher.due()).toBe(Number.POSITIVE_INFINITY);
+  });
+
+  it("waits a random time before it probes anew", () => {
+    rig.run(quiet);
+    rig.take();
+    rig.publisher.restart(quiet);
+    expect(rig.publisher.due()).toBe(quiet + 125);
   });
 
   it("sets the flush bit on unique records only", () => {
@@ -93,7 +100,7 @@ describe("start", () => {
     rig.run(700);
     rig.take();
     rig.query({ questions: [ptr, { name: "n1.local", type: "A" }] });
-    rig.run(874);
+    rig.run(749);
     expect(rig.take()).toEqual([]);
   });
 
@@ -111,7 +118,7 @@ describe("start", () => {
       authorities: [records.location("n1", "n1", 7001)],
     });
     rig.run(quiet);
-    expect(rig.take().map(([at]) => at)).toEqual([125, 1125, 1375, 1625, 1875, 2875]);
+    expect(rig.take().map(([at]) => at)).toEqual([0, 1125, 1375, 1625, 1875, 2875]);
   });
 });
 
