@@ -11,8 +11,8 @@ export interface ClaimFacts {
   readonly now: number;
   /** Epoch milliseconds of the start of this run. */
   readonly startedAt: number;
-  /** Since when there is anybody in sight, in epoch milliseconds; null while there never was. */
-  readonly sightedAt: number | null;
+  /** Since when it has a link on which others are, in epoch milliseconds; null while nobody was sighted. */
+  readonly lookingSince: number | null;
   /** Sighted lobbies that have neither answered nor failed yet. */
   readonly untried: number;
   readonly quietMs: number;
@@ -93,7 +93,7 @@ function decideWhileFresh(facts: ClaimFacts, claim: HeldClaim): ClaimDecision {
       return refuse("two-clusters", "it sees more than one cluster and was not told which to join");
     }
     // There may be a second cluster that it has not heard of yet: the quickest to claim it is not to win.
-    const left = (facts.sightedAt ?? facts.startedAt) + protocolTimes.lookAroundMs - facts.now;
+    const left = (facts.lookingSince ?? facts.startedAt) + protocolTimes.lookAroundMs - facts.now;
     if (left <= 0 && facts.untried === 0) return { answer: "hold", claim };
     const retryInMs = Math.min(left, protocolTimes.lookAroundMs);
     return { ...refuse("listening", "it is still finding out who is there"), ...(left > 0 && { retryInMs }) };

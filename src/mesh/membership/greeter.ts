@@ -67,7 +67,8 @@ export class Greeter {
   #unsubscribe: (() => void)[] = [];
   #cancelTimer: (() => void) | null = null;
   #started = false;
-  #sightedAt: number | null = null;
+  #startedAt = 0;
+  #lookingSince: number | null = null;
   /** Lobbies and knockers left out because too many are tracked, and answers that made no sense. */
   readonly counters = { leftOut: 0, malformed: 0 };
 
@@ -79,6 +80,7 @@ export class Greeter {
 
   start(): void {
     this.#started = true;
+    this.#startedAt = this.#deps.clock.now();
     this.#abort = new AbortController();
     const { discovery } = this.#deps;
     this.#unsubscribe = (["seen", "changed", "lost"] as const).map((event) =>
@@ -109,9 +111,12 @@ export class Greeter {
     return this.#neighbours.get(peer);
   }
 
-  /** When the first lobby was sighted by mDNS, or knocked; null while none was. */
-  get sightedAt(): number | null {
-    return this.#sightedAt;
+  /**
+   * Since when this node has a link that works: its start, if a lobby was sighted by mDNS or knocked before its second probe;
+   * else when the first one was. Null while none was.
+   */
+  get lookingSince(): number | null {
+    return this.#lookingSince;
   }
 
   /** Sighted lobbies that neither answered nor failed twice yet. */
@@ -168,7 +173,8 @@ export class Greeter {
 
   #track(key: string, addresses: readonly string[], port: number, hint: PeerId | null, txt: string): void {
     const now = this.#deps.clock.now();
-    if (!key.startsWith("static:")) this.#sightedAt ??= now;
+    const isProbing = now - this.#startedAt < protocolTimes.probeMs;
+    if (!key.startsWith("static:")) this.#lookingSince ??= isProbing ? this.#startedAt : now;
     const sorted = dialOrder(addresses, this.#deps.interfaces());
     const known = this.#targets.get(key);
     if (known !== undefined) {

@@ -38,11 +38,13 @@ export const protocolTimes = {
   fallbackMs: 10_000,
   /** A node known so recently that comes back does not restart the quiet time. */
   flapMs: 60_000,
+  /** Between two of the probes that a node sends after its start (RFC 6762 section 8.1). */
+  probeMs: 250,
   /**
-   * A fresh node takes no member's claim so shortly after the first sighting of anybody. By then its question by mDNS was
-   * answered, and each of its three probes (250 ms apart, RFC 6762 section 8.1) has had the others greet it.
+   * A fresh node takes no member's claim so shortly after it has a link. By then its question by mDNS was answered, and each
+   * of two probes has had the others greet it: three chances to sight a second cluster.
    */
-  lookAroundMs: 750,
+  lookAroundMs: 400,
   /** Deadline of one lobby request. */
   askMs: 3_000,
   /** Pause between two questions of a claimed node after its claim. */

@@ -38,3 +38,23 @@ it("forgets who was at an address once somebody else answers there: a node that 
   expect(greeter.neighbours().map((one) => one.peer)).toEqual([peer("b")]);
   await greeter.stop();
 });
+
+it.each([
+  ["its start, where somebody knocks before its second probe", 249, 0],
+  ["the first knock, where its first probe has met nobody", 250, 250],
+])("looks around since %s", async (_case, knockAfterMs, sinceMs) => {
+  let clock = now;
+  const greeter = new Greeter({ self: peer("s"), ownPort: () => 7443 }, {
+    discovery: { sightings: () => [], on: () => () => undefined },
+    staticPeers: () => [{ address: "10.0.0.9", port: 7443 }],
+    interfaces: () => [],
+    clock: { now: () => clock, after: () => () => undefined },
+    random: () => 0.5,
+  } as unknown as GreeterDeps);
+  greeter.start();
+  clock += knockAfterMs;
+  expect(greeter.lookingSince).toBeNull();
+  greeter.knocked({ peer: peer("a"), address: "10.0.0.1" }, 7443);
+  expect(greeter.lookingSince).toBe(now + sinceMs);
+  await greeter.stop();
+});
