@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify";
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
 import type { Logger } from "pino";
@@ -48,6 +49,9 @@ export interface RoutesDeps extends Served {
   readonly log: Logger;
 }
 
+/** Routes that are added in one turn of the event loop: a fresh node listens for others meanwhile. */
+const routesAtOnce = 25;
+
 type AnyHandler = (input: unknown, context: RequestContext) => Promise<unknown>;
 
 /** The HTTP application: every endpoint of the contract, the event stream and the OpenAPI document. */
@@ -65,7 +69,10 @@ export async function buildRoutes(options: RoutesOptions, deps: RoutesDeps): Pro
   parseEveryBodyAsJson(app);
   answerFaults(app, deps.log);
   await describeRoutes(app, options.version);
-  for (const name of Object.keys(routes) as RouteName[]) addRoute(app, name, options, deps);
+  for (const [index, name] of (Object.keys(routes) as RouteName[]).entries()) {
+    if (index % routesAtOnce === 0) await nextTurn();
+    addRoute(app, name, options, deps);
+  }
   addMicrocluster(app, deps.handlers, deps.successor);
   addEventStream(app, deps);
   addMetrics(app, deps);

@@ -49,8 +49,8 @@ import { shownHealth } from "./shown-health.ts";
 import { SnapRefresh } from "./snap-refresh.ts";
 import type { StaticPeers } from "./static-peers.ts";
 
-/** Milliseconds after its start in which a fresh node looks for others before it uses the time until it has. */
-const warmUpAfterMs = 600;
+/** Milliseconds after its start in which a cluster that is there admits a fresh node; nothing is to hold that up. */
+const warmUpAfterMs = 300;
 /** Milliseconds that a `ceph` waits to be needed: it takes fifteen megabytes of memory. */
 const cephAheadMs = 60_000;
 
@@ -212,7 +212,7 @@ export class Daemon implements NodeContext {
     this.#parts = { ...parts, cephNode: null };
     this.#interfaces = this.#ownInterfaces(parts.store);
     this.#residents.make(this, features);
-    const { identity, events, health, lobby, discovery, membership, jobs, api } = parts;
+    const { identity, events, health, lobby, membership, jobs } = parts;
     events.emit("daemon.started", { version: productVersion });
 
     const { lifecycle } = membership;
@@ -229,27 +229,41 @@ export class Daemon implements NodeContext {
       .catch((error) => log.error({ error: messageOf(error) }, "not all of the cluster is gone"));
     await assertPortFree(settings.meshPort);
     await lobby.start();
-    const looked = this.#lookForPrograms();
-    await api.start();
-    await discovery.start();
-    membership.start();
-    this.#announce();
-    await Promise.all([looked, this.disks.start()]);
+    await (lifecycle.state === "fresh" ? this.#openFresh() : this.#openKnown());
     jobs.resume();
     health.start();
     this.loop.start();
     this.refresh?.start();
     log.info({ peer: identity.peerId, version: productVersion }, "microcephd is up");
-    setTimeout(() => this.#warmUp(), warmUpAfterMs).unref();
   }
 
-  /** A fresh node waits for others first: it uses that time for what it will need at once when they have agreed. */
-  #warmUp(): void {
-    if (this.#stopped || this.membership.lifecycle.state !== "fresh") return;
-    if (this.#versions.ceph !== "") {
+  /** A member may be handed requests from its first moment: its API comes first. */
+  async #openKnown(): Promise<void> {
+    const looked = this.#lookForPrograms();
+    await this.#require().api.start();
+    await this.#meetOthers();
+    await Promise.all([looked, this.disks.start()]);
+  }
+
+  /** A fresh node must listen to others for a while: it uses that time for what it will need when they have agreed. */
+  async #openFresh(): Promise<void> {
+    await this.#meetOthers();
+    const looked = this.#lookForPrograms().then(() => {
+      if (this.#stopped || this.#versions.ceph === "") return;
       startCephAhead(this.#cephAhead, { paths: cephPaths(this.settings.stateDir) }, cephAheadMs);
-    }
-    warmUpDocument();
+    });
+    const opened = Promise.all([looked, this.#require().api.start(), this.disks.start()]);
+    this.#life.beginAfter(opened);
+    await opened;
+    setTimeout(() => {
+      if (!this.#stopped && this.membership.lifecycle.state === "fresh") warmUpDocument();
+    }, warmUpAfterMs).unref();
+  }
+
+  async #meetOthers(): Promise<void> {
+    await this.#require().discovery.start();
+    this.membership.start();
+    this.#announce();
   }
 
   /** Stops everything; asked again, by a second signal, it is the same stop. */
