@@ -5,7 +5,13 @@ import type { Tombstone } from "../../mesh/identity/certificate.ts";
 import type { LocalStore } from "../store/local-store.ts";
 import { checkChain, type Tail, tailOf } from "./chain.ts";
 import { entryAfter, foldRecords } from "./fold.ts";
-import { type JournalMember, type MemberProofs, type Membership, membershipOf } from "./members.ts";
+import {
+  changesMembers,
+  type JournalMember,
+  type MemberProofs,
+  type Membership,
+  membershipOf,
+} from "./members.ts";
 import type { RecordSink } from "./read-records.ts";
 import { numberOf, parseRecord, recordDomain, signedText, type Verify } from "./record.ts";
 import { RecordTable } from "./record-table.ts";
@@ -266,10 +272,11 @@ export class JournalCopy implements RecordSink {
       const after = entryAfter(this.#entries.get(record.entry), record);
       if (after.ok) this.#entries.set(record.entry, after.entry);
       else this.#badFold(after.problem);
+      // Finding the members anew verifies the certificate of each.
+      if (after.ok && changesMembers(after.entry)) this.#membership = null;
       this.#last = record;
     }
     this.#tail = this.#last ? tailOf(this.#last) : null;
-    this.#membership = null;
   }
 
   #refold(): void {

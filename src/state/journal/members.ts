@@ -37,12 +37,16 @@ export interface Membership {
   readonly tombstones: ReadonlyMap<PeerId, Tombstone>;
 }
 
+export function changesMembers({ state, kind }: Entry): boolean {
+  return state === "done" && (kind === admitKind || kind === removeKind);
+}
+
 /** Who belongs to the cluster by the decisions that are done: admitted, and not removed later. */
 export function membershipOf(entries: Iterable<Entry>, proofs: MemberProofs): Membership {
   const members = new Map<PeerId, JournalMember>();
   const tombstones = new Map<PeerId, Tombstone>();
   const done = [...entries]
-    .filter((entry) => entry.state === "done" && (entry.kind === admitKind || entry.kind === removeKind))
+    .filter(changesMembers)
     .sort((a, b) => compareNumbers(a.openedNumber, b.openedNumber));
   for (const entry of done) {
     if (entry.kind === admitKind) {

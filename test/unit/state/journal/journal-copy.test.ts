@@ -266,6 +266,17 @@ describe("JournalCopy", () => {
     expect(copy.tombstones().has(b)).toBe(false);
   });
 
+  test("members are not found anew after a decision about something else", () => {
+    const chain = new RecordChain();
+    chain.admit(1);
+    const copy = opened();
+    copy.append(chain.records);
+    const before = copy.members();
+    chain.add({ event: "done", entry: chain.open() });
+    expect(copy.append(chain.records)).toBe(2);
+    expect(copy.members()).toBe(before);
+  });
+
   test("damaged rows are dropped with all that follow, and can be had again", () => {
     const { records } = threeRecords();
     opened().append(records);
