@@ -181,14 +181,14 @@ export class CephNode {
   }
 
   /**
-   * Start this node's monitor to join the others: ceph.conf says so until it has read it. After a crash in between it
+   * Start this node's monitor for the first time: ceph.conf says so until it has read it. After a crash in between it
    * says so until the order is obeyed again, or until ceph.conf is written for another reason.
    */
-  async whileJoining(start: () => Promise<void>): Promise<void> {
+  async whileJoining<T>(start: () => Promise<T>): Promise<T> {
     this.#joining = true;
     try {
       await this.rewriteConf();
-      await start();
+      return await start();
     } finally {
       this.#joining = false;
       await this.rewriteConf();

@@ -154,7 +154,7 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
   };
 
   return {
-    [kinds.bootstrap]: bootstrap,
+    [kinds.bootstrap]: (order, tools) => node.whileJoining(() => bootstrap(order, tools)),
     [kinds.monitor]: (order, tools) => node.inOrder(() => monitor(order, tools)),
     [kinds.renumber]: renumberStep(node),
     [kinds.rekey]: rekeyStep(node),

@@ -137,8 +137,6 @@ function cephArguments({ paths, connectTimeoutSeconds = 5 }: CephClientOptions):
     ...["-f", "json", "--connect-timeout", String(connectTimeoutSeconds)],
     // No socket of its own: a killed child would leave it behind.
     "--admin_socket=",
-    // By default each pause is twice the last one: it would miss a monitor for as long again as that was away.
-    ...["--ms_initial_backoff=0.02", "--ms_max_backoff=0.1"],
   ];
 }
 

@@ -20,7 +20,7 @@ export interface CephConfInput {
   readonly paths: CephPaths;
   /** Daemons do not speak the first messenger protocol. */
   readonly v2Only?: boolean;
-  /** This node's monitor is joining the others. */
+  /** This node's monitor is starting for the first time: to found the cluster, or to join the others. */
   readonly joining?: boolean;
   /** What clients on this host are told, by option. */
   readonly client?: Readonly<Record<string, string>>;
@@ -35,6 +35,18 @@ const clientDaemons = ["rgw", "rbd-mirror", "cephfs-mirror"];
 
 /** How often a monitor that joins asks the others whether it was let in. */
 export const joiningProbeSeconds = "0.1";
+
+/**
+ * By default each pause is twice the last one, so our `ceph` would miss the first monitor for as long again as that took
+ * to start. Not for good: a monitor without quorum logs each try.
+ */
+const eagerClient: Section = [
+  "client.admin",
+  [
+    ["ms initial backoff", "0.02"],
+    ["ms max backoff", "0.1"],
+  ],
+];
 
 /** Where Ceph looks by itself: a client may have a copy of this file without our folders. */
 const defaultKeyrings = ["$cluster.$name.keyring", "$cluster.keyring", "keyring", "keyring.bin"].map(
@@ -135,6 +147,7 @@ export function renderCephConf(input: CephConfInput): string {
       ],
     ],
     ...clientDaemons.map((type): Section => [`client.${type}.${handle}`, files("$name.$pid")]),
+    ...(input.joining ? [eagerClient] : []),
     ["client", Object.entries(input.client ?? {})],
   ];
   const text = sections.map(

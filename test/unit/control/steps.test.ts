@@ -151,7 +151,8 @@ describe("the order for a monitor", () => {
     });
     await run(kinds.monitor, monBody, monPayload, () => monitorSays(["n1"], "n0", "n1"));
     expect(read).toContain("\nmon probe timeout = 0.1\n");
-    expect(await readFile(paths.cephConf, "utf8")).not.toContain("probe timeout");
+    expect(read).toContain("\n[client.admin]\nms initial backoff = 0.02\nms max backoff = 0.1\n");
+    expect(await readFile(paths.cephConf, "utf8")).not.toMatch(/probe timeout|backoff/);
   });
 
   it("needs neither confirmation nor start when it was carried out before", async () => {
