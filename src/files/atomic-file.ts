@@ -9,7 +9,7 @@ import {
   renameSync,
   writeFileSync,
 } from "node:fs";
-import { readdir, readFile, unlink } from "node:fs/promises";
+import { open, readdir, readFile, unlink } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { promisify } from "node:util";
 
@@ -19,9 +19,16 @@ import { promisify } from "node:util";
  */
 const sync = promisify(fsync);
 
-/** Sync a directory, so that a name made or renamed in it survives power loss. */
+const asDirectory = constants.O_RDONLY | constants.O_DIRECTORY;
+
+/** Sync a directory, so that a name made or renamed in it survives power loss. It may be slow, or hang. */
 export async function syncDirectory(path: string): Promise<void> {
-  const directory = openSync(path, constants.O_RDONLY | constants.O_DIRECTORY);
+  await using directory = await open(path, asDirectory);
+  await directory.sync();
+}
+
+async function syncLocalDirectory(path: string): Promise<void> {
+  const directory = openSync(path, asDirectory);
   try {
     await sync(directory);
   } finally {
@@ -53,7 +60,7 @@ export async function writeFileAtomic(
     await unlink(temporary).catch(() => undefined);
     throw error;
   }
-  await syncDirectory(dirname(path));
+  await syncLocalDirectory(dirname(path));
 }
 
 /** Names that `writeFileAtomic` and the making of a node's key give to files that are not whole yet. */

@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { link, rm, writeFile } from "node:fs/promises";
 import { dirname, isAbsolute, join } from "node:path";
 import { z } from "zod";
@@ -118,10 +119,9 @@ async function checkTarget(path: string): Promise<void> {
 
 /** All of it or nothing, and never over another file. */
 async function writeNew(path: string, content: Buffer): Promise<void> {
-  const work = join(dirname(path), `.microceph-backup-${process.pid}`);
+  const work = join(dirname(path), `.microceph-backup-${randomUUID()}`);
   try {
     // Not in this thread: the place may be slow, or hang.
-    await rm(work, { force: true });
     await writeFile(work, content, { flag: "wx", mode: 0o600, flush: true });
     await link(work, path).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== "EEXIST") throw error;
