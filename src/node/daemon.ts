@@ -42,6 +42,7 @@ import type { NodeContext, Resident, ResidentKind } from "./node-context.ts";
 import { NodeDisks } from "./node-disks.ts";
 import { type NodeParts, openParts } from "./node-parts.ts";
 import { checkReset, finishReset } from "./node-reset.ts";
+import { type Opening, open } from "./opening.ts";
 import { type ProgramVersions, recentVersions } from "./program-versions.ts";
 import { Residents } from "./residents.ts";
 import type { DaemonSettings } from "./settings.ts";
@@ -49,8 +50,6 @@ import { shownHealth } from "./shown-health.ts";
 import { SnapRefresh } from "./snap-refresh.ts";
 import type { StaticPeers } from "./static-peers.ts";
 
-/** Milliseconds after its start in which a cluster that is there admits a fresh node; nothing is to hold that up. */
-const warmUpAfterMs = 300;
 /** Milliseconds that a `ceph` waits to be needed: it takes fifteen megabytes of memory. */
 const cephAheadMs = 60_000;
 
@@ -78,6 +77,8 @@ export class Daemon implements NodeContext {
   readonly #cephAhead = new CephAhead();
   readonly #residents = new Residents();
   readonly #life: MemberLife;
+  readonly #apiOpen = Promise.withResolvers<void>();
+  #starting: Promise<void> | null = null;
   #stopping: Promise<void> | null = null;
 
   /** `onReset`: this daemon is to be stopped, and another one started in its place. */
@@ -185,7 +186,12 @@ export class Daemon implements NodeContext {
     return this.#require().jobs;
   }
 
-  async start(): Promise<void> {
+  start(): Promise<void> {
+    this.#starting = this.#start();
+    return this.#starting;
+  }
+
+  async #start(): Promise<void> {
     const { settings } = this;
     const log = this.log;
     this.#lock = InstanceLock.take(settings.stateDir);
@@ -194,6 +200,7 @@ export class Daemon implements NodeContext {
     if (left > 0) log.info({ files: left }, "removed what a run that was killed had left");
     if (await finishReset(settings.stateDir)) log.info("this node was reset: it is a fresh one now");
     const parts = await openParts(this, features, {
+      started: () => this.#apiOpen.promise,
       metrics: () => this.metrics(),
       health: () => this.#health(),
       interfaces: () => this.#interfaces(),
@@ -229,7 +236,7 @@ export class Daemon implements NodeContext {
       .catch((error) => log.error({ error: messageOf(error) }, "not all of the cluster is gone"));
     await assertPortFree(settings.meshPort);
     await lobby.start();
-    await (lifecycle.state === "fresh" ? this.#openFresh() : this.#openKnown());
+    await open(this.#opening(parts));
     jobs.resume();
     health.start();
     this.loop.start();
@@ -237,33 +244,23 @@ export class Daemon implements NodeContext {
     log.info({ peer: identity.peerId, version: productVersion }, "microcephd is up");
   }
 
-  /** A member may be handed requests from its first moment: its API comes first. */
-  async #openKnown(): Promise<void> {
-    const looked = this.#lookForPrograms();
-    await this.#require().api.start();
-    await this.#meetOthers();
-    await Promise.all([looked, this.disks.start()]);
-  }
-
-  /** A fresh node must listen to others for a while: it uses that time for what it will need when they have agreed. */
-  async #openFresh(): Promise<void> {
-    await this.#meetOthers();
-    const looked = this.#lookForPrograms().then(() => {
-      if (this.#stopped || this.#versions.ceph === "") return;
-      startCephAhead(this.#cephAhead, { paths: cephPaths(this.settings.stateDir) }, cephAheadMs);
-    });
-    const opened = Promise.all([looked, this.#require().api.start(), this.disks.start()]);
-    this.#life.beginAfter(opened);
-    await opened;
-    setTimeout(() => {
-      if (!this.#stopped && this.membership.lifecycle.state === "fresh") warmUpDocument();
-    }, warmUpAfterMs).unref();
-  }
-
-  async #meetOthers(): Promise<void> {
-    await this.#require().discovery.start();
-    this.membership.start();
-    this.#announce();
+  #opening({ api, discovery, membership }: NodeParts): Opening {
+    const paths = cephPaths(this.settings.stateDir);
+    return {
+      isFresh: () => membership.lifecycle.state === "fresh" && !this.#stopped,
+      openApi: () => api.start().then(this.#apiOpen.resolve),
+      meetOthers: async () => {
+        await discovery.start();
+        membership.start();
+        this.#announce();
+      },
+      lookForPrograms: () => this.#lookForPrograms(),
+      lookAtDisks: () => this.disks.start(),
+      warmUp: {
+        ceph: () => this.#versions.ceph !== "" && startCephAhead(this.#cephAhead, { paths }, cephAheadMs),
+        document: warmUpDocument,
+      },
+    };
   }
 
   /** Stops everything; asked again, by a second signal, it is the same stop. */
@@ -275,6 +272,7 @@ export class Daemon implements NodeContext {
   async #stop(): Promise<void> {
     this.#stopped = true;
     this.#life.close();
+    await this.#starting?.catch(() => undefined);
     const parts = this.#parts;
     if (parts) {
       this.loop.stop();

@@ -56,11 +56,6 @@ export class MemberLife {
     await this.#changing;
   }
 
-  /** No transition begins before this has ended. */
-  beginAfter(first: Promise<unknown>): void {
-    this.#changing = Promise.allSettled([this.#changing, first]).then(() => undefined);
-  }
-
   /** No further transition begins. */
   close(): void {
     this.#stopped = true;

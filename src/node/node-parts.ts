@@ -6,6 +6,7 @@ import { startDetached, startInSystemd } from "../ceph/runner/start-supervisor.t
 import { Discovery } from "../discovery/discovery.ts";
 import { loadOrCreateIdentity, type NodeIdentity } from "../mesh/identity/node-identity.ts";
 import { LobbyHost } from "../mesh/lobby/lobby-host.ts";
+import { onceStarted } from "../mesh/lobby/once-started.ts";
 import type { InterfaceFact } from "../mesh/membership/cidr.ts";
 import type { MembershipHooks } from "../mesh/membership/context.ts";
 import { Membership } from "../mesh/membership/membership.ts";
@@ -46,6 +47,8 @@ export interface NodeParts {
 }
 
 interface PartHooks {
+  /** Resolves when the API answers; never where it cannot be opened. */
+  readonly started: () => Promise<void>;
   /** Figures in Prometheus' text format. */
   readonly metrics: () => string;
   readonly health: () => EventData<"health.changed">;
@@ -78,7 +81,7 @@ export async function openParts(
 
   const lobby = new LobbyHost(
     { identity, listen: ["0.0.0.0", "::"], port: settings.lobbyPort },
-    { handler: (from, request) => membership.handleLobby(from, request), log },
+    { handler: onceStarted(hooks.started, (from, request) => membership.handleLobby(from, request)), log },
   );
   const discovery = new Discovery(
     settings.interfaces === undefined ? {} : { interfaces: settings.interfaces },

@@ -41,8 +41,8 @@ export const protocolTimes = {
   /** Between two of the probes that a node sends after its start (RFC 6762 section 8.1). */
   probeMs: 250,
   /**
-   * A fresh node takes no member's claim so shortly after it has a link. By then its question by mDNS was answered, and each
-   * of two probes has had the others greet it: three chances to sight a second cluster.
+   * A fresh node takes no member's claim so shortly after it has a link. By then it has asked by mDNS and has
+   * probed twice, and others greet whoever probes: one of these shows a second cluster, unless all are lost or late.
    */
   lookAroundMs: 400,
   /** Deadline of one lobby request. */

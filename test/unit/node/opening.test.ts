@@ -1,0 +1,27 @@
+import { expect, it } from "vitest";
+import { open } from "../../../src/node/opening.ts";
+
+async function stepsOf(isFresh: boolean): Promise<string[]> {
+  const taken: string[] = [];
+  const step = (name: string) => async (): Promise<void> => void taken.push(name);
+  await open({
+    isFresh: () => isFresh,
+    openApi: step("API"),
+    meetOthers: async () => {
+      taken.push("others");
+      process.nextTick(step("probe leaves"));
+    },
+    lookForPrograms: step("programs"),
+    lookAtDisks: step("disks"),
+    warmUp: { ceph: step("ceph"), document: () => undefined },
+  });
+  return taken;
+}
+
+it("lets a fresh node's first probe leave before anything else takes the thread", async () => {
+  expect(await stepsOf(true)).toEqual(["others", "probe leaves", "programs", "API", "disks", "ceph"]);
+});
+
+it("opens a member's API before others can hand it requests", async () => {
+  expect((await stepsOf(false)).slice(0, 4)).toEqual(["programs", "API", "others", "disks"]);
+});
