@@ -6,6 +6,7 @@ import { parseArgs } from "node:util";
 import { labConfig } from "../../scripts/lab/node-daemon.ts";
 import type { Bench } from "./bench.ts";
 import { type Figures, figuresOf, report } from "./figures.ts";
+import { watchStolen } from "./stolen.ts";
 
 /** Loaded when asked for: a benchmark of the CLI does not load libp2p. */
 const benches: Readonly<Record<string, () => Promise<{ readonly bench: Bench }>>> = {
@@ -45,13 +46,14 @@ async function measure(bench: Bench, { runs, aimsOnly }: Turns, signal: AbortSig
       const ours: number[] = [];
       const theirs: number[] = [];
       for (let turn = -bench.warmUps; turn < runs; turn += 1) {
+        const stolen = watchStolen();
         const own = await comparison.ours(signal);
         const reference = await comparison.theirs?.(signal);
         if (turn < 0) continue;
         ours.push(own);
         if (reference !== undefined) theirs.push(reference);
         say(
-          `${comparison.title}: ${own.toFixed(2)} ${comparison.unit}, reference ${reference?.toFixed(2) ?? "-"}`,
+          `${comparison.title}: ${own.toFixed(2)} ${comparison.unit}, reference ${reference?.toFixed(2) ?? "-"}, ${stolen()}`,
         );
       }
       all.push(figuresOf(comparison, ours, theirs));
@@ -82,6 +84,7 @@ async function main(): Promise<void> {
   }
   const stop = new AbortController();
   for (const name of ["SIGINT", "SIGTERM"] as const) process.once(name, () => stop.abort());
+  const stolen = watchStolen();
   const results: Record<string, Figures[]> = {};
   for (const name of positionals) {
     const load = benches[name];
@@ -93,7 +96,7 @@ async function main(): Promise<void> {
     const turns = { runs: Number(values.runs ?? bench.runs), aimsOnly: values.aims ?? false };
     results[name] = await measure(bench, turns, stop.signal);
   }
-  console.log(`load ${loadavg()[0]?.toFixed(1)}, ${new Date().toISOString()}`);
+  console.log(`load ${loadavg()[0]?.toFixed(1)}, ${stolen()}, ${new Date().toISOString()}`);
   for (const [name, figures] of Object.entries(results)) console.log(report(name, figures));
   if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(results, null, 2)}\n`);
 }

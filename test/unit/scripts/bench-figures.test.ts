@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { type Figures, figuresOf, median, ratioOf, report } from "../../bench/figures.ts";
+import { watchStolen } from "../../bench/stolen.ts";
 
 function figures(change: Partial<Figures> = {}): Figures {
   const one = { title: "CLI", unit: "ms", reference: "an empty Node program" };
@@ -37,4 +38,9 @@ describe("the figures of a benchmark", () => {
       ...{ title: "t", unit: "s", reference: "r", ours: [1], theirs: [2], aim: 2, absoluteAim: null },
     });
   });
+});
+
+it("says which share of the processor time that was wanted went to other guests", () => {
+  const readings = ["cpu  10 10 10 500 7 0 0 40 0 0\ncpu0 1", "cpu  40 30 30 900 9 2 3 65 0 0\ncpu0 1"];
+  expect(watchStolen(() => readings.shift() ?? "")()).toBe("25 % stolen");
 });
