@@ -65,40 +65,61 @@ const current = new AsyncLocalStorage<CrashableProcess>();
 
 type Functions = Record<string, (...args: unknown[]) => unknown>;
 const watched = ["rename", "mkdir", "rm", "symlink", "link", "writeFile", "open", "unlink"];
+const watchedInThread = ["rename", "mkdir", "open"];
+
+/** What a call is as a step. Opening is one because of what is written next; what finds all as it is to be is none. */
+function stepOf(name: string, args: readonly unknown[]): string | null {
+  const path = String(name === "rename" || name === "symlink" || name === "link" ? args[1] : args[0]);
+  const idle =
+    (name === "open" && !/^[wa]/.test(String(args[1]))) ||
+    (name === "mkdir" && existsSync(path)) ||
+    (name === "rm" && !existsSync(path));
+  const end = path
+    .replaceAll(/[0-9a-f-]{8,}/g, "*")
+    .split("/")
+    .slice(-2);
+  return idle ? null : `${name} ${end.join("/")}`;
+}
+
+/** Put another function in the place of one of Node's; the result puts that back. */
+function wrap(
+  module: string,
+  name: string,
+  by: (original: Functions[string], args: unknown[]) => unknown,
+): () => void {
+  const functions = createRequire(import.meta.url)(module) as Functions;
+  const original = functions[name];
+  if (original === undefined) throw new Error(`there is no ${name}`);
+  functions[name] = (...args) => by(original, args);
+  return () => {
+    functions[name] = original;
+  };
+}
 
 /** Make writes to files steps of the process that does them; the result undoes it. */
 export function watchFiles(): () => void {
-  const files = createRequire(import.meta.url)("node:fs/promises") as Functions;
-  const originals = watched.map((name) => [name, files[name]] as const);
-  for (const [name, original] of originals) {
-    if (original === undefined) throw new Error(`there is no ${name}`);
-    files[name] = async (...args: unknown[]): Promise<unknown> => {
+  const awaited = watched.map((name) =>
+    wrap("node:fs/promises", name, async (original, args) => {
       const process = current.getStore();
-      const path = String(name === "rename" || name === "symlink" || name === "link" ? args[1] : args[0]);
-      // Opening is a step because of what is written next. What finds all as it is to be changes nothing.
-      const idle =
-        (name === "open" && !/^[wa]/.test(String(args[1]))) ||
-        (name === "mkdir" && existsSync(path)) ||
-        (name === "rm" && !existsSync(path));
-      if (process !== undefined && !idle) {
-        await process.step(
-          `${name} ${path
-            .replaceAll(/[0-9a-f-]{8,}/g, "*")
-            .split("/")
-            .slice(-2)
-            .join("/")}`,
-        );
-      }
+      const step = stepOf(name, args);
+      if (process !== undefined && step !== null) await process.step(step);
       const result = await original(...args);
       // What a process has open is closed with it.
       if (name === "open") process?.onDeath(() => void (result as FileHandle).close().catch(() => undefined));
       if (process?.alive === false) await new Promise<never>(() => undefined);
       return result;
-    };
-  }
+    }),
+  );
+  const inThread = watchedInThread.map((name) =>
+    wrap("node:fs", `${name}Sync`, (original, args) => {
+      const step = stepOf(name, args);
+      if (step !== null) current.getStore()?.stepNow(step);
+      return original(...args);
+    }),
+  );
   syncBuiltinESMExports();
   return () => {
-    for (const [name, original] of originals) if (original !== undefined) files[name] = original;
+    for (const undo of [...awaited, ...inThread]) undo();
     syncBuiltinESMExports();
   };
 }

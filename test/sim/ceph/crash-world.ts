@@ -73,6 +73,7 @@ export class CrashWorld {
     const process = new CrashableProcess(name);
     process.killAtStep = killAtStep;
     this.#off.delete(name);
+    mkdirSync(join(this.#dir, name), { recursive: true });
     this.#nodes.set(
       name,
       process.run(() => this.#make(name, process)),
@@ -199,7 +200,6 @@ export class CrashWorld {
 
   #make(name: NodeName, process: CrashableProcess): Running {
     const dir = join(this.#dir, name);
-    mkdirSync(dir, { recursive: true });
     const store = LocalStore.open(join(dir, "state.db"));
     process.onDeath(() => store.close());
     const peer = this.peer(name);
