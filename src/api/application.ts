@@ -50,7 +50,7 @@ export interface RoutesDeps extends Served {
 }
 
 /** Routes that are added in one turn of the event loop: a fresh node listens for others meanwhile. */
-const routesAtOnce = 25;
+const routesAtOnce = 10;
 
 type AnyHandler = (input: unknown, context: RequestContext) => Promise<unknown>;
 

@@ -35,6 +35,8 @@ async function openFresh(steps: Opening): Promise<void> {
   await meetOthers();
   // The first probe leaves when this thread yields, and the time to listen runs already.
   await nextTurn();
-  await Promise.all([lookForPrograms().then(warmUp.ceph), openApi(), lookAtDisks()]);
+  await Promise.all([lookForPrograms(), openApi(), lookAtDisks()]);
+  // A program of its own: it has loaded by the time that an admitted node has Ceph's keys.
+  warmUp.ceph();
   setTimeout(() => isFresh() && warmUp.document(), admittedMs).unref();
 }
