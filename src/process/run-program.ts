@@ -13,6 +13,8 @@ export interface RunOptions {
   readonly env?: Readonly<Record<string, string>>;
   /** Texts replaced by `***` in every error message. */
   readonly secrets?: readonly string[];
+  /** What in its standard error says why it failed; default the last lines. */
+  readonly cause?: RegExp;
   /** Exit codes that are no failure; default only 0. */
   readonly okCodes?: readonly number[];
 }
@@ -73,7 +75,7 @@ export async function runProgram(
   if (refusal !== undefined) throw notStarted(program, refusal.toLowerCase());
   if (exitCode === undefined || !(options.okCodes ?? [0]).includes(exitCode)) {
     const ending = exitCode === undefined ? `was killed by ${result.signal}` : `ended with ${exitCode}`;
-    throw failure(program, ending, { exitCode, stderr });
+    throw failure(program, ending, { exitCode, stderr }, options.cause?.exec(stderr)?.[0]);
   }
   return { exitCode, stdout: String(result.stdout ?? ""), stderr };
 }
@@ -88,9 +90,9 @@ function failure(
   program: string,
   ending: string,
   { exitCode, stderr }: { readonly exitCode: number | undefined; readonly stderr: string },
+  why = stderr.split("\n").slice(-6).join("\n"),
 ): MicrocephError {
-  const lastLines = stderr.split("\n").slice(-6).join("\n");
-  return new MicrocephError("PROGRAM_FAILED", `${program} ${ending}${lastLines ? `: ${lastLines}` : ""}`, {
+  return new MicrocephError("PROGRAM_FAILED", `${program} ${ending}${why ? `: ${why}` : ""}`, {
     data: { program, exitCode: exitCode ?? null, stderr: stderr.slice(-4000) },
   });
 }

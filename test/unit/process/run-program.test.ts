@@ -50,3 +50,10 @@ it.for<[string, string, string | null, number]>([
     message: `${file} ${ending}`,
   });
 });
+
+it("names the cause of a failure where the last lines do not", async () => {
+  const script = "echo 'ERROR: busy' >&2; seq 5000 >&2; exit 3";
+  await expect(
+    runProgram("setpriv", ["sh", "-c", script], { deadlineMs: 10_000, cause: /ERROR: .*/ }),
+  ).rejects.toThrow(/^setpriv ended with 3: ERROR: busy$/);
+});
