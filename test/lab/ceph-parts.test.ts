@@ -382,42 +382,51 @@ describe.skipIf(reason !== undefined)(`the parts of Ceph${reason ? ` (skipped: $
     expect(await listOsdPlans(node.deps)).toEqual([]);
   });
 
-  rootTest("make an OSD of a block device, and know it for theirs", "block devices", async () => {
-    const file = join(node.paths.state, "disk");
-    await writeFile(file, "");
-    await truncate(file, gib);
-    const loop = execFileSync("losetup", ["-f", "--show", file], { encoding: "utf8" }).trim();
-    loops.push(loop);
-    const seen = async () => (await surveyDisks()).find(({ device }) => device.path === loop);
-    expect(await seen()).toMatchObject({ device: { bytes: gib, type: "loop" }, reasons: [] });
-    execFileSync("mkfs.ext4", ["-q", loop]);
-    expect(await seen()).toMatchObject({
-      reasons: ["holds an ext2, ext3 or ext4 file system"],
-      wipeable: true,
-    });
-    const { guard } = node.deps;
-    await expect(guard.toFill(loop)).rejects.toMatchObject({ code: "DISK_IN_USE" });
-    await wipeDisk(await guard.toWipe(loop));
-    await guard.toFill(loop);
-    const uuid = randomUUID();
-    const { path, bytes } = await statDisk(loop);
-    const source = { kind: "device", path, bytes } as const;
-    await planOsd(node.deps, { uuid, source }, async () => undefined);
-    const osd = await make(uuid);
-    expect(await readlink(join(node.paths.dataDir("osd", osd), "block"))).toBe(loop);
-    // Its own label does not stand in the way of a second run.
-    expect(await make(uuid)).toBe(osd);
-    for (const touch of [() => guard.toFill(loop), () => guard.toWipe(loop)]) {
-      await expect(touch()).rejects.toMatchObject({ code: "DISK_IN_USE" });
-    }
-    await expect(planOsd(node.deps, { uuid: randomUUID(), source }, async () => undefined)).rejects.toThrow(
-      `osd.${osd} already`,
-    );
-    await node.runner.stop(`osd.${osd}`);
-    await expect(guard.toWipe(loop)).rejects.toThrow(`is osd.${osd} already`);
-    await startOsd(node.deps, osd);
-    await waitOsdUp(node.deps, osd, { deadlineMs: 30_000 });
-  });
+  rootTest(
+    "make an OSD of a block device, also at the second run, and know it for theirs",
+    "block devices",
+    async () => {
+      const file = join(node.paths.state, "disk");
+      await writeFile(file, "");
+      await truncate(file, gib);
+      const loop = execFileSync("losetup", ["-f", "--show", file], { encoding: "utf8" }).trim();
+      loops.push(loop);
+      const seen = async () => (await surveyDisks()).find(({ device }) => device.path === loop);
+      expect(await seen()).toMatchObject({ device: { bytes: gib, type: "loop" }, reasons: [] });
+      execFileSync("mkfs.ext4", ["-q", loop]);
+      expect(await seen()).toMatchObject({
+        reasons: ["holds an ext2, ext3 or ext4 file system"],
+        wipeable: true,
+      });
+      const { guard } = node.deps;
+      await expect(guard.toFill(loop)).rejects.toMatchObject({ code: "DISK_IN_USE" });
+      await wipeDisk(await guard.toWipe(loop));
+      await guard.toFill(loop);
+      const uuid = randomUUID();
+      const { path, bytes } = await statDisk(loop);
+      const source = { kind: "device", path, bytes } as const;
+      await planOsd(node.deps, { uuid, source }, async () => undefined);
+      // The next run finds the label of this one.
+      const run: DaemonDeps["run"] = (...call) =>
+        runProgram(...call).then(() => Promise.reject(new Error("cut short")));
+      const register = (each: string): Promise<NewOsd> => ceph.osdNew(each);
+      await expect(makeOsd({ ...node.deps, run }, { uuid, register })).rejects.toThrow("cut short");
+      const osd = await make(uuid);
+      expect(await readlink(join(node.paths.dataDir("osd", osd), "block"))).toBe(loop);
+      // Its own label does not stand in the way of a second run.
+      expect(await make(uuid)).toBe(osd);
+      for (const touch of [() => guard.toFill(loop), () => guard.toWipe(loop)]) {
+        await expect(touch()).rejects.toMatchObject({ code: "DISK_IN_USE" });
+      }
+      await expect(planOsd(node.deps, { uuid: randomUUID(), source }, async () => undefined)).rejects.toThrow(
+        `osd.${osd} already`,
+      );
+      await node.runner.stop(`osd.${osd}`);
+      await expect(guard.toWipe(loop)).rejects.toThrow(`is osd.${osd} already`);
+      await startOsd(node.deps, osd);
+      await waitOsdUp(node.deps, osd, { deadlineMs: 30_000 });
+    },
+  );
 
   it("join a second monitor, which adds itself, and remove it again", async () => {
     const second = await makeNode("n2");

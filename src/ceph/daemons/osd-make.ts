@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
-import { mkdir, open, readdir, readFile, rename, rm, symlink } from "node:fs/promises";
+import { mkdir, open, readdir, rename, rm, symlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { z } from "zod";
-import { MicrocephError } from "../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../../files/atomic-file.ts";
 import { exists } from "../../files/exists.ts";
 import type { OsdId } from "../../ids/ids.ts";
@@ -16,9 +16,9 @@ import { deviceKey, ownersOf } from "./disk-owners.ts";
 import { checkLoopSpace, measureLoopSpace } from "./loop-space.ts";
 import { backingFile, listLocalOsds, readyMarker, startOsd, waitOsdUp } from "./osd.ts";
 import { ensureKey, lock, makeEncrypted } from "./osd-encryption.ts";
+import { makeStore } from "./osd-mkfs.ts";
 import { auxSchema, encryptedDevices, type OsdAux, type OsdParts, ownStore, partsFile } from "./osd-parts.ts";
 import { checkOsdSize } from "./osd-size.ts";
-import { runBound } from "./run-bound.ts";
 
 /** What an OSD is made of. A device is named by a path that stays the same over reboots. */
 export type OsdSource =
@@ -66,7 +66,6 @@ export interface MakeOsdOptions {
   readonly upDeadlineMs?: number;
 }
 
-const mkfsDeadlineMs = 300_000;
 const planFile = "plan.json";
 const planFolder = /^new-([0-9a-f-]{36})$/;
 
@@ -220,12 +219,31 @@ async function register(deps: DaemonDeps, options: MakeOsdOptions): Promise<NewO
 async function format(
   deps: DaemonDeps,
   uuid: string,
-  { osd, key }: NewOsd,
+  registered: NewOsd,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const plan = await requirePlan(deps, uuid);
+  const folder = workFolder(deps, uuid);
+  const home = deps.paths.dataDir("osd", registered.osd);
+  const make = (): Promise<void> => makeStore(deps, { ...registered, uuid, folder }, signal);
+  await layOut(deps, plan, registered);
+  await make().catch(async (error: unknown) => {
+    // It claims its devices anew several times, and gives up where a look at them has one at that moment.
+    if (!isMicrocephError(error, "PROGRAM_FAILED") || !error.message.includes("Device or resource busy"))
+      throw error;
+    await layOut(deps, plan, registered);
+    await make();
+  });
+  await writeFileAtomic(join(folder, readyMarker), "");
+  await rename(folder, home);
+  await syncDirectory(dirname(home));
+  await rm(join(home, planFile), { force: true });
+}
+
+/** Fill the plan's folder anew with what the store is made from. Throws DISK_IN_USE. */
+async function layOut(deps: DaemonDeps, plan: OsdPlan, { osd, key }: NewOsd): Promise<void> {
+  const { uuid } = plan;
   const work = workFolder(deps, uuid);
-  const home = deps.paths.dataDir("osd", osd);
   await emptyFolder(work);
   // Since the plan was made this node may have started anew, and given other disks these names.
   const plain = [
@@ -242,30 +260,6 @@ async function format(
   if (plan.db) await symlink(mapped.get("osd.db") ?? plan.db.path, join(work, "block.db"));
   await writeFileAtomic(join(work, partsFile), `${JSON.stringify(partsOf(plan))}\n`);
   await writeFileAtomic(join(work, "keyring"), renderKeyring([{ entity: `osd.${osd}`, key }]));
-  await runBound(
-    deps,
-    "ceph-osd",
-    [
-      "--mkfs",
-      ...["-i", String(osd), "--osd-uuid", uuid, "-c", deps.paths.cephConf],
-      ...["--osd-data", work, "--osd-objectstore", "bluestore", "--no-mon-config"],
-      // Checking an empty store takes as long as making it, and the OSD opens it next anyway.
-      "--bluestore-fsck-on-mkfs=false",
-      // It closes its devices several times, and waits as long each time. Not `--bdev-ioring`, which would close them at
-      // once: with it 20.2.4 damages its heap in one run of ten on a busy machine.
-      "--bdev-aio-poll-ms=1",
-    ],
-    { deadlineMs: mkfsDeadlineMs, secrets: [key], ...(signal ? { signal } : {}) },
-  );
-  if ((await readFile(join(work, "fsid"), "utf8").catch(() => "")).trim() !== uuid) {
-    throw new MicrocephError("PROGRAM_FAILED", `ceph-osd did not finish the store of osd.${osd}`, {
-      data: { program: "ceph-osd", path: work },
-    });
-  }
-  await writeFileAtomic(join(work, readyMarker), "");
-  await rename(work, home);
-  await syncDirectory(dirname(home));
-  await rm(join(home, planFile), { force: true });
 }
 
 /** Encrypt what the plan says, and map it; the paths to use, by role. */

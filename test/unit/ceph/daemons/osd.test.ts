@@ -188,6 +188,23 @@ describe("planning an OSD", () => {
     expect(await make()).toBe(0);
   });
 
+  it.each([
+    ["once more where its device was busy", "(16) Device or resource busy", 1, 2, true],
+    ["no third time", "(16) Device or resource busy", 2, 2, false],
+    ["no second time after another error", "(5) Input/output error", 1, 1, false],
+  ])("is formatted %s", async (_case, words, failures, runs, isMade) => {
+    await plan();
+    let ran = 0;
+    const run: FakeNode["deps"]["run"] = async (...args) => {
+      ran += 1;
+      if (ran > failures) return node.deps.run(...args);
+      await writeFile(join(after(args[1], "--osd-data"), "superblock"), "");
+      throw new MicrocephError("PROGRAM_FAILED", `ceph-osd ended with 250: ${words}`);
+    };
+    await makeOsd({ ...node.deps, run }, { uuid, register }).catch(() => undefined);
+    expect([ran, (await listLocalOsds(node.deps)).length > 0]).toEqual([runs, isMade]);
+  });
+
   it("looks at a device once, before anything is kept", async () => {
     const device: OsdSource = { kind: "device", path: "/dev/x", bytes: gib };
     const refuse = async (): Promise<void> => {
