@@ -7,7 +7,6 @@ import type { Json } from "../../ids/json.ts";
 import type { NodeIdentity } from "../identity/node-identity.ts";
 import type { Overlay } from "../overlay/overlay.ts";
 import { routesTo } from "../overlay/routes.ts";
-import type { Deadline } from "./deadline.ts";
 import { Dialer } from "./dialer.ts";
 import { Gossip, type GossipListener } from "./gossip.ts";
 import { Links, pulseProtocol } from "./links.ts";
@@ -15,7 +14,7 @@ import { createMemberHost } from "./member-host.ts";
 import type { Endpoint } from "./redial.ts";
 import { Relay, relayMethod } from "./relay.ts";
 import { type MemberContact, Roster } from "./roster.ts";
-import { openReply, Rpc, type RpcHandler, rpcProtocol } from "./rpc.ts";
+import { openReply, type RequestOptions, Rpc, type RpcHandler, rpcProtocol } from "./rpc.ts";
 import { TcpDoor } from "./tcp-door.ts";
 import type { Topic } from "./topics.ts";
 import { type TunnelOpener, Tunnels, tunnelProtocol } from "./tunnel.ts";
@@ -239,7 +238,7 @@ export class MeshHost {
    * Ask a member, over its link or, of many members, carried by others.
    * @throws PEER_UNREACHABLE, DEADLINE_EXCEEDED, CANCELLED, or the error of the other side's handler
    */
-  request(peer: PeerId, method: string, body: Json, options: Deadline): Promise<Json> {
+  request(peer: PeerId, method: string, body: Json, options: RequestOptions): Promise<Json> {
     if (this.#links.connectionTo(peer) === undefined && this.#relay.reaches(peer)) {
       return this.#relay.request(peer, method, body, options);
     }

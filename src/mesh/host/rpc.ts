@@ -4,10 +4,11 @@ import { z } from "zod";
 import { type ErrorCode, errorCodes } from "../../errors/codes.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { type PeerId, peerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
+import { fieldsOf, type Json } from "../../ids/json.ts";
 import { meshProtocol } from "../../version/protocol.ts";
 import { type Deadline, withDeadline } from "./deadline.ts";
-import { jsonFrames } from "./frames.ts";
+import { type JsonFrames, jsonFrames } from "./frames.ts";
+import { type FramedStream, IdleStreams, idleMs } from "./idle-streams.ts";
 
 export const rpcProtocol = `/microceph/rpc/${meshProtocol}`;
 /** Longest request or reply, in bytes of its JSON. */
@@ -19,12 +20,24 @@ const maxHandlingMs = 600_000;
 /** Answers one request of a member. The signal aborts when the asker gives up or this host stops. */
 export type RpcHandler = (from: PeerId, body: Json, signal: AbortSignal) => Promise<Json>;
 
+export interface RequestOptions extends Deadline {
+  /**
+   * It does no harm when it arrives after its asker has given up, as a question does. Then it may go over the stream of
+   * an earlier one. Any other is sent only once the member has taken up a new stream, so never into a link that is down.
+   */
+  readonly mayComeLate?: boolean;
+}
+
 const requestSchema = z.looseObject({
   v: z.literal(1),
   method: z.string().min(1).max(128),
   deadlineMs: z.number().positive(),
   body: z.custom<Json>((value) => value !== undefined),
+  /** The asker would send more requests over this stream. A reply with the same word says that they are read. */
+  keep: z.boolean().optional(),
 });
+type Request = z.infer<typeof requestSchema>;
+type Reply = { [key: string]: Json };
 const errorSchema = z.looseObject({
   code: z.string().max(64),
   message: z.string().max(8192),
@@ -41,11 +54,12 @@ export interface RpcDeps {
   readonly log: Logger;
 }
 
-/** Ask one member: a stream for each request, closed after the reply. */
+/** Ask one member: one request at a time on a stream. */
 export class Rpc {
   readonly #deps: RpcDeps;
   readonly #handlers = new Map<string, RpcHandler>();
   readonly #serving = new Set<Promise<void>>();
+  readonly #idle = new IdleStreams();
   readonly #stopped = new AbortController();
   readonly #counters = { asked: 0, askedFailed: 0, served: 0, servedFailed: 0 };
 
@@ -72,34 +86,37 @@ export class Rpc {
    * @throws PEER_UNREACHABLE (not connected, or the connection was lost: the request may have been carried
    * out), DEADLINE_EXCEEDED, CANCELLED, or the error that the other side's handler threw
    */
-  async request(peer: PeerId, method: string, body: Json, deadline: Deadline): Promise<Json> {
+  async request(peer: PeerId, method: string, body: Json, options: RequestOptions): Promise<Json> {
     this.#counters.asked += 1;
     try {
-      return await this.#ask(peer, method, body, deadline);
+      return await this.#ask(peer, method, body, options);
     } catch (error) {
       this.#counters.askedFailed += 1;
       throw error;
     }
   }
 
-  async #ask(peer: PeerId, method: string, body: Json, deadline: Deadline): Promise<Json> {
+  async #ask(peer: PeerId, method: string, body: Json, options: RequestOptions): Promise<Json> {
+    const { deadlineMs, mayComeLate: keep = false } = options;
     const what = `${method} to ${peer}`;
     const connection = this.#deps.connectionTo(peer);
     if (connection === undefined) {
       throw new MicrocephError("PEER_UNREACHABLE", `${what}: not connected`, { data: { peer, method } });
     }
-    let stream: Stream | undefined;
+    let framed = keep ? this.#idle.take(connection) : undefined;
     try {
-      return await withDeadline(deadline, what, async (signal) => {
-        stream = await connection.newStream(rpcProtocol, { signal });
-        const frames = jsonFrames(stream, maxRpcFrameBytes);
-        await frames.write({ v: 1, method, deadlineMs: deadline.deadlineMs, body }, signal);
-        const reply = await frames.read(signal);
-        await stream.close({ signal });
+      return await withDeadline(options, what, async (signal) => {
+        framed ??= await openStream(connection, signal);
+        await framed.frames.write({ v: 1, method, deadlineMs, body, ...(keep && { keep }) }, signal);
+        const reply = await framed.frames.read(signal);
+        if (keep && fieldsOf(reply).keep === true) {
+          this.#idle.keep(connection, framed);
+          framed = undefined;
+        } else await framed.stream.close({ signal });
         return openReply(reply);
       });
     } catch (error) {
-      stream?.abort(error instanceof Error ? error : new Error(String(error)));
+      framed?.stream.abort(error instanceof Error ? error : new Error(String(error)));
       if (isMicrocephError(error) || error instanceof RangeError) throw error;
       throw new MicrocephError("PEER_UNREACHABLE", `${what}: ${messageOf(error)}`, {
         data: { peer, method },
@@ -134,28 +151,40 @@ export class Rpc {
     const { signal } = gone;
     try {
       const frames = jsonFrames(stream, maxRpcFrameBytes);
-      const request = await withDeadline({ deadlineMs: receiveMs, signal }, "request", async (within) =>
-        requestSchema.parse(await frames.read(within)),
+      let next = await readRequest(frames, { deadlineMs: receiveMs, signal });
+      for (;;) {
+        await this.#reply(from, next, frames, signal);
+        if (!next.keep) break;
+        const more = await readRequest(frames, { deadlineMs: idleMs + receiveMs, signal }).catch(() => null);
+        // Its asker resets a stream that it no longer needs.
+        if (more === null) return stream.abort(new Error("no more requests"));
+        next = more;
+      }
+      await withDeadline({ deadlineMs: receiveMs, signal }, "reply", (within) =>
+        stream.close({ signal: within }),
       );
-      const deadlineMs = Math.min(request.deadlineMs, maxHandlingMs);
-      this.#counters.served += 1;
-      const reply = await this.#answer(from, request.method, request.body, { deadlineMs, signal });
-      await withDeadline({ deadlineMs: receiveMs, signal }, "reply", async (within) => {
-        try {
-          await frames.write(reply, within);
-        } catch (error) {
-          if (!(error instanceof RangeError)) throw error;
-          this.#deps.log.error({ peer: from, method: request.method }, "A reply is too large to be sent");
-          await frames.write(errorFrame(error), within);
-        }
-        await stream.close({ signal: within });
-      });
     } finally {
       this.#stopped.signal.removeEventListener("abort", stop);
     }
   }
 
-  async #answer(from: PeerId, method: string, body: Json, deadline: Deadline): Promise<Json> {
+  async #reply(from: PeerId, request: Request, frames: JsonFrames, signal: AbortSignal): Promise<void> {
+    const { method, body, keep } = request;
+    const deadlineMs = Math.min(request.deadlineMs, maxHandlingMs);
+    this.#counters.served += 1;
+    const reply = await this.#answer(from, method, body, { deadlineMs, signal });
+    await withDeadline({ deadlineMs: receiveMs, signal }, "reply", async (within) => {
+      try {
+        await frames.write({ ...reply, ...(keep && { keep }) }, within);
+      } catch (error) {
+        if (!(error instanceof RangeError)) throw error;
+        this.#deps.log.error({ peer: from, method }, "A reply is too large to be sent");
+        await frames.write({ ...errorFrame(error), ...(keep && { keep }) }, within);
+      }
+    });
+  }
+
+  async #answer(from: PeerId, method: string, body: Json, deadline: Deadline): Promise<Reply> {
     try {
       const handler = this.#handlers.get(method);
       if (handler === undefined) {
@@ -173,6 +202,15 @@ export class Rpc {
   }
 }
 
+async function openStream(connection: Connection, signal: AbortSignal): Promise<FramedStream> {
+  const stream = await connection.newStream(rpcProtocol, { signal });
+  return { stream, frames: jsonFrames(stream, maxRpcFrameBytes) };
+}
+
+function readRequest(frames: JsonFrames, deadline: Deadline): Promise<Request> {
+  return withDeadline(deadline, "request", async (signal) => requestSchema.parse(await frames.read(signal)));
+}
+
 /** What is in a reply; throws the error that is. */
 export function openReply(value: unknown): Json {
   const reply = replySchema.parse(value);
@@ -181,7 +219,7 @@ export function openReply(value: unknown): Json {
 }
 
 /** Code, message and data travel; causes and stacks stay. */
-function errorFrame(error: unknown): Json {
+function errorFrame(error: unknown): Reply {
   const code: ErrorCode = isMicrocephError(error) ? error.code : "INTERNAL";
   const message = messageOf(error).slice(0, 4096);
   const data = isMicrocephError(error) ? jsonOrNothing(error.data) : undefined;

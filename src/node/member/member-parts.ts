@@ -20,6 +20,8 @@ import type { Voter } from "./voter.ts";
 /** Milliseconds for an answer of another member: what it knows at once, and what it fetches first. */
 export const rpcMs = 2_000;
 export const pullMs = 5_000;
+/** For what brings a copy up to date: it may be asked at any time, and any number of times. */
+const pull = { deadlineMs: pullMs, mayComeLate: true };
 
 /** The journal as this member has it. */
 export function journalOf({ cluster }: ClusterOptions, { store, membership, log }: ClusterDeps): JournalCopy {
@@ -47,8 +49,7 @@ export function journalSyncOf(member: MemberContext): JournalSync {
     {},
     {
       copy: journal,
-      request: (peer, body, signal) =>
-        mesh.request(peer, methods.journalPull, body, { deadlineMs: pullMs, signal }),
+      request: (peer, body, signal) => mesh.request(peer, methods.journalPull, body, { ...pull, signal }),
       connected: () => mesh.connected(),
       isVoter: (peer) => member.voters().includes(peer),
       publishHead: (head) => {
@@ -66,8 +67,7 @@ export function documentSyncOf(
 ): DocumentSync {
   return new DocumentSync({
     document,
-    request: (peer, body, signal) =>
-      mesh.request(peer, methods.documentSync, body, { deadlineMs: pullMs, signal }),
+    request: (peer, body, signal) => mesh.request(peer, methods.documentSync, body, { ...pull, signal }),
     connected: heeded,
     publishHeads: (heads) => mesh.publish("heads", heads),
     log: deps.log,
@@ -87,7 +87,8 @@ export function quorumOf(
     voters: () => member.voters(),
     look: (signal) => voter.look(signal),
     isVoter: () => voter.votes,
-    ask: (peer, signal) => mesh.request(peer, methods.quorum, null, { deadlineMs: rpcMs, signal }),
+    ask: (peer, signal) =>
+      mesh.request(peer, methods.quorum, null, { deadlineMs: rpcMs, signal, mayComeLate: true }),
     isReachable: (peer) => mesh.reaches(peer),
     isLinked: (peer) => mesh.connected().includes(peer),
     now: deps.now,
@@ -99,8 +100,7 @@ export function relayOf({ mesh, deps }: MemberContext): EventRelay {
   return new EventRelay({
     events: deps.events,
     publish: (body) => mesh.publish("events", body),
-    pull: (peer, body, signal) =>
-      mesh.request(peer, methods.eventsPull, body, { deadlineMs: pullMs, signal }),
+    pull: (peer, body, signal) => mesh.request(peer, methods.eventsPull, body, { ...pull, signal }),
     log: deps.log,
   });
 }
