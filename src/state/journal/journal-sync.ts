@@ -51,7 +51,8 @@ const replySchema = z.object({
 export class JournalSync {
   readonly #options: JournalSyncOptions;
   readonly #deps: JournalSyncDeps;
-  readonly #asked = new Set<PeerId>();
+  /** Who is to be asked, and the record that its hint told of; null: in any case. */
+  readonly #asked = new Map<PeerId, DecisionNumber | null>();
   readonly #heardFrom = new Set<PeerId>();
   #stop = new AbortController();
   #worker: Promise<void> | null = null;
@@ -105,8 +106,7 @@ export class JournalSync {
     const parsed = numberSchema.safeParse(hint);
     if (!parsed.success) return;
     this.#heard = Math.max(this.#heard, parsed.data.revision);
-    const head = this.#deps.copy.head();
-    if (head === null || compareNumbers(parsed.data, head) > 0) this.ask(from);
+    if (!this.#has(parsed.data)) this.#ask(from, parsed.data);
   }
 
   /** Highest revision that a member has told of. */
@@ -124,20 +124,30 @@ export class JournalSync {
    * not be there all the same. Throws as the request does.
    */
   async reach(peer: PeerId, number: DecisionNumber, signal: AbortSignal): Promise<void> {
-    const head = this.#deps.copy.head();
-    if (head !== null && compareNumbers(head, number) >= 0) return;
+    if (this.#has(number)) return;
     await this.#pull(peer, AbortSignal.any([signal, this.#stop.signal]));
   }
 
   /** Pull what a connected member knows: it is new here, or there is a reason to think that something was decided. */
   ask(peer: PeerId): void {
+    this.#ask(peer, null);
+  }
+
+  #has(number: DecisionNumber): boolean {
+    const head = this.#deps.copy.head();
+    return head !== null && compareNumbers(head, number) >= 0;
+  }
+
+  #ask(peer: PeerId, hinted: DecisionNumber | null): void {
     if (this.#stop.signal.aborted) return;
-    this.#asked.add(peer);
+    const before = this.#asked.get(peer);
+    const stays = before === null || (before && hinted && compareNumbers(before, hinted) > 0);
+    if (!stays) this.#asked.set(peer, hinted);
     this.#worker ??= this.#work(this.#stop.signal).finally(() => {
       this.#worker = null;
       // Asked for in the last moment.
       const [next] = this.#asked;
-      if (next !== undefined) this.ask(next);
+      if (next !== undefined) this.#ask(...next);
     });
   }
 
@@ -148,12 +158,14 @@ export class JournalSync {
   }
 
   async #work(signal: AbortSignal): Promise<void> {
-    for (const peer of this.#asked) {
+    for (const [peer, hinted] of this.#asked) {
       this.#asked.delete(peer);
       if (signal.aborted) {
         this.#asked.clear();
         return;
       }
+      // It has come meanwhile, with an earlier pull or from the own etcd.
+      if (hinted !== null && this.#has(hinted)) continue;
       try {
         await this.#pull(peer, signal);
         this.#heardFrom.add(peer);
@@ -192,6 +204,7 @@ export class JournalSync {
         continue;
       }
       held = [];
+      if (taken > 0 && head !== null && this.#has(head)) return;
       const now = copy.head()?.revision ?? 0;
       const last = after + records.length;
       // Behind the head: these are records we have too, on the way to where the copies part.

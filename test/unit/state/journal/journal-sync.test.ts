@@ -96,10 +96,33 @@ test("a new connection brings a copy up, page by page", async () => {
   const { records } = chainOf(450);
   const [, behind] = pair(records, records.slice(0, 3));
   await vi.waitFor(() => expect(behind.copy.head()?.revision).toBe(450), patience);
-  // 447 records, 200 at a time, and the question that finds no more.
-  expect(behind.asked).toBe(4);
+  await behind.sync.stop();
+  // 447 records, 200 at a time.
+  expect(behind.asked).toBe(3);
   // What was pulled is no news to anybody.
   expect(behind.published).toEqual([]);
+});
+
+test("hints of records that one pull brings cost that one", async () => {
+  const { records } = chainOf(5);
+  const [ahead, behind] = pair(records.slice(0, 2), records.slice(0, 2));
+  await vi.waitFor(() => expect(behind.sync.hasHeard(ahead.peer)).toBe(true), patience);
+  behind.asked = 0;
+  ahead.copy.append(records);
+  for (const revision of [3, 4, 5]) behind.sync.onHead(ahead.peer, { generation: 1, revision });
+  await vi.waitFor(() => expect(behind.copy.head()?.revision).toBe(5), patience);
+  expect(behind.asked).toBe(1);
+});
+
+test("a hint of a record that is made during a pull is followed, whatever older one comes after it", async () => {
+  const { records } = chainOf(4);
+  const [ahead, behind] = pair(records.slice(0, 2), records.slice(0, 2));
+  await vi.waitFor(() => expect(behind.sync.hasHeard(ahead.peer)).toBe(true), patience);
+  ahead.copy.append(records.slice(0, 3));
+  behind.sync.onHead(ahead.peer, { generation: 1, revision: 3 });
+  ahead.copy.append(records);
+  for (const revision of [4, 3]) behind.sync.onHead(ahead.peer, { generation: 1, revision });
+  await vi.waitFor(() => expect(behind.copy.head()?.revision).toBe(4), patience);
 });
 
 test("it knows whom it has heard since its start", async () => {
@@ -128,7 +151,7 @@ test("a hint that is news makes it ask; one that is none, or nonsense, does not"
   expect(ahead.published).toEqual([{ generation: 1, revision: 3 }]);
   behind.sync.onHead(ahead.peer, { generation: 1, revision: 3 });
   await vi.waitFor(() => expect(behind.copy.head()?.revision).toBe(3), patience);
-  expect(behind.asked).toBe(3);
+  expect(behind.asked).toBe(2);
 });
 
 test("a lost hint is made good by asking now and then", async () => {
