@@ -300,7 +300,8 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     this.#followExpulsions();
     this.#links.follow();
     this.clusterEvents.journalChanged();
-    this.quorum.refresh();
+    const last = this.journal.last();
+    if (last !== null) this.quorum.decidedBy(last);
     this.voter.followJournal();
     this.#renewal.look();
     this.upkeep.journalChanged();

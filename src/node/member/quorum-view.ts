@@ -1,6 +1,7 @@
 import { z } from "zod";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
+import type { JournalRecord } from "../../state/journal/types.ts";
 
 const reportSchema = z.object({
   holder: z.custom<PeerId>(isPeerId).nullable(),
@@ -95,6 +96,12 @@ export class QuorumView {
   /** Look again now, because something changed; a look that is under way may have begun before that. */
   refresh(): void {
     this.#begin(false);
+  }
+
+  /** The journal has a new record: a reason to look, unless it is by the holder that is known here. */
+  decidedBy({ by, epoch }: Pick<JournalRecord, "by" | "epoch">): void {
+    const known = this.#report;
+    if (!known.ok || known.holder !== by || known.epoch !== epoch) this.refresh();
   }
 
   #begin(isRoutine: boolean): void {

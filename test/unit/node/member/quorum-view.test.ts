@@ -58,6 +58,24 @@ afterEach(async () => {
 });
 
 describe("QuorumView", () => {
+  it("looks after a decision only when it tells of another holder, or of a quorum that was missed", async () => {
+    const look = vi.fn<QuorumViewDeps["look"]>(async () => lease);
+    const looksAfter = async (by: PeerId, epoch: number): Promise<number> => {
+      look.mockClear();
+      view.decidedBy({ by, epoch });
+      await settle();
+      return look.mock.calls.length;
+    };
+    make({ look }).start();
+    await settle();
+    expect([await looksAfter(one, 7), await looksAfter(one, 8), await looksAfter(two, 7)]).toEqual([0, 1, 1]);
+    look.mockImplementationOnce(cutOff);
+    await vi.advanceTimersByTimeAsync(lookEveryMs);
+    expect(view.report()).toEqual({ ...lease, ok: false });
+    expect(await looksAfter(one, 7)).toBe(1);
+    expect(view.report().ok).toBe(true);
+  });
+
   it("without a vote asks the voters in turn, and all in the same look when one disagrees", async () => {
     voters = [one, two];
     let ok = true;
