@@ -21,7 +21,6 @@ import { bodyLimitBytes, type ConnectionLimits, connectionLimits } from "./limit
 import { ownFields } from "./microceph-fields.ts";
 import { outcomeReply, wantsSteps } from "./microceph-replies.ts";
 import { addMicrocluster, type Successor } from "./microcluster.ts";
-import { describeRoutes } from "./openapi.ts";
 import { callerOf, lookSeconds, outcome, ownOutcome, patienceMs, wantsOutcome } from "./outcome.ts";
 import { type Route, waitingMs } from "./route.ts";
 
@@ -63,12 +62,23 @@ export async function buildRoutes(options: RoutesOptions, deps: RoutesDeps): Pro
     keepAliveTimeout: 5_000,
     forceCloseConnections: true,
   });
-  app.setValidatorCompiler(validatorCompiler);
-  app.setSerializerCompiler(serializerCompiler);
   limitConnections(app, options.connections ?? connectionLimits);
   parseEveryBodyAsJson(app);
   answerFaults(app, deps.log);
-  await describeRoutes(app, options.version);
+  await addRoutes(app, options, deps);
+  let described: Promise<string> | undefined;
+  app.get("/1.0/openapi.json", async () => {
+    // Few ask for it, and collecting it would slow every start.
+    const { describeRoutes } = await import("./openapi.ts");
+    described ??= describeRoutes((other) => addRoutes(other, options, deps), options.version);
+    return described;
+  });
+  return app;
+}
+
+async function addRoutes(app: FastifyInstance, options: RoutesOptions, deps: RoutesDeps): Promise<void> {
+  app.setValidatorCompiler(validatorCompiler);
+  app.setSerializerCompiler(serializerCompiler);
   for (const [index, name] of (Object.keys(routes) as RouteName[]).entries()) {
     if (index % routesAtOnce === 0) await nextTurn();
     addRoute(app, name, options, deps);
@@ -76,8 +86,6 @@ export async function buildRoutes(options: RoutesOptions, deps: RoutesDeps): Pro
   addMicrocluster(app, deps.handlers, deps.successor);
   addEventStream(app, deps);
   addMetrics(app, deps);
-  app.get("/1.0/openapi.json", { schema: { hide: true } }, async () => JSON.stringify(app.swagger()));
-  return app;
 }
 
 function addRoute(

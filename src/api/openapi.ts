@@ -1,9 +1,13 @@
 import swagger from "@fastify/swagger";
-import type { FastifyInstance } from "fastify";
+import fastify, { type FastifyInstance } from "fastify";
 import { jsonSchemaTransform, jsonSchemaTransformObject } from "fastify-type-provider-zod";
 
-/** Collect the OpenAPI document of every route that is added from now on; `app.swagger()` has it. */
-export async function describeRoutes(app: FastifyInstance, version: string): Promise<void> {
+/** The OpenAPI document, as JSON, of the routes that `addRoutes` gives an application; that one serves nobody. */
+export async function describeRoutes(
+  addRoutes: (app: FastifyInstance) => Promise<void>,
+  version: string,
+): Promise<string> {
+  const app = fastify();
   await app.register(swagger, {
     openapi: {
       openapi: "3.1.0",
@@ -17,6 +21,9 @@ export async function describeRoutes(app: FastifyInstance, version: string): Pro
     transform: jsonSchemaTransform,
     transformObject: onlyReplySchemas,
   });
+  await addRoutes(app);
+  await app.ready();
+  return JSON.stringify(app.swagger());
 }
 
 type TransformObject = typeof jsonSchemaTransformObject;

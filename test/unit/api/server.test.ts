@@ -283,7 +283,8 @@ test("every released path keeps its method and the name by which generated clien
     },
   );
   await app.ready();
-  const named = Object.entries(app.swagger().paths ?? {}).flatMap(([path, methods]) =>
+  const { paths } = (await app.inject("/1.0/openapi.json")).json<{ paths: object }>();
+  const named = Object.entries(paths).flatMap(([path, methods]) =>
     Object.entries(methods as Record<string, { operationId: string }>).map(
       ([method, { operationId }]) => `${method.toUpperCase()} ${path} ${operationId}`,
     ),
