@@ -1,5 +1,6 @@
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { randomBytes, randomInt, randomUUID } from "node:crypto";
+import { once } from "node:events";
 import { access, mkdtemp, readdir, readFile, readlink, rm, truncate, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -380,6 +381,24 @@ describe.skipIf(reason !== undefined)(`the parts of Ceph${reason ? ` (skipped: $
     expect((await plan(uuid)).uuid).toBe(uuid);
     expect(await make(uuid)).toBe(id);
     expect(await listOsdPlans(node.deps)).toEqual([]);
+  });
+
+  it("leave nothing that writes when the formatting of an OSD is killed, and complete it", async () => {
+    const uuid = randomUUID();
+    await plan(uuid);
+    const formatting = (): string =>
+      spawnSync("pgrep", ["-f", `osd-uuid ${uuid}`], { encoding: "utf8" }).stdout;
+    const killed: DaemonDeps["run"] = async (program, args) => {
+      const child = spawn(program, args, { stdio: ["ignore", "ignore", "pipe"] });
+      const ended = once(child, "exit");
+      // It has looked for a label.
+      await once(child.stderr, "data");
+      child.kill("SIGKILL");
+      await ended;
+      throw new Error(`left: ${formatting() || "nothing"}`);
+    };
+    await expect(make(uuid, { ...node.deps, run: killed })).rejects.toThrow("left: nothing");
+    await make(uuid);
   });
 
   rootTest(

@@ -20,7 +20,8 @@ export async function makeStore(
     deps,
     "ceph-osd",
     [
-      "--mkfs",
+      // Without -f it forks, also for this, and the child goes on writing when we are killed, or end it.
+      ...["--mkfs", "-f"],
       ...["-i", String(osd), "--osd-uuid", uuid, "-c", deps.paths.cephConf],
       ...["--osd-data", folder, "--osd-objectstore", "bluestore", "--no-mon-config"],
       // Checking an empty store takes as long as making it, and the OSD opens it next anyway.
