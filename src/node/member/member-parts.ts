@@ -52,6 +52,7 @@ export function journalSyncOf(member: MemberContext): JournalSync {
       request: (peer, body, signal) => mesh.request(peer, methods.journalPull, body, { ...pull, signal }),
       connected: () => mesh.connected(),
       isVoter: (peer) => member.voters().includes(peer),
+      votes: () => member.voter.votes,
       publishHead: (head) => {
         mesh.publish("journal", { ...head }).catch(() => undefined);
       },

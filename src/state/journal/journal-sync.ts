@@ -20,6 +20,8 @@ export interface JournalSyncDeps {
   readonly connected: () => readonly PeerId[];
   /** Whether a member votes, as far as is known here: from others only records count that are vouched for. */
   readonly isVoter: (peer: PeerId) => boolean;
+  /** Whether this member votes: of many members some listen to no other voter. Default: no. */
+  readonly votes?: () => boolean;
   /** Tell all members, as a hint, how far this copy is. */
   readonly publishHead: (head: DecisionNumber) => void;
   /** Uniform in [0, 1). Default: Math.random. */
@@ -68,9 +70,10 @@ export class JournalSync {
 
   start(): void {
     this.#stop = new AbortController();
-    // What was pulled is known elsewhere; what came from etcd, or from ourselves, is news.
+    // What was pulled is known elsewhere; what came from etcd, or from ourselves, is news. A voter's pull may overtake
+    // its etcd, whose record is no change then.
     this.#unsubscribe = this.#deps.copy.on("change", (head) => {
-      if (!this.#pulling) this.#deps.publishHead(head);
+      if (!this.#pulling || this.#deps.votes?.()) this.#deps.publishHead(head);
     });
     this.#timer = setInterval(() => this.#askSomebody(), this.#options.everyMs ?? defaultEveryMs);
     this.#timer.unref();

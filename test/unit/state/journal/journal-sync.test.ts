@@ -61,6 +61,7 @@ function node(
       copy,
       connected: () => [...mesh.keys()].filter((other) => other !== peer),
       isVoter: (other) => voters.has(other),
+      votes: () => voters.has(peer),
       publishHead: (head) => published.push(head),
       random: () => 0,
       log: silent,
@@ -101,6 +102,13 @@ test("a new connection brings a copy up, page by page", async () => {
   expect(behind.asked).toBe(3);
   // What was pulled is no news to anybody.
   expect(behind.published).toEqual([]);
+});
+
+test("a voter tells of what it has pulled, for those who listen to no other", async () => {
+  const { records } = chainOf(3);
+  voters.add(agentPeer);
+  const [, behind] = pair(records, records.slice(0, 2));
+  await vi.waitFor(() => expect(behind.published).toEqual([{ generation: 1, revision: 3 }]), patience);
 });
 
 test("hints of records that one pull brings cost that one", async () => {
