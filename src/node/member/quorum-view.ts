@@ -101,7 +101,9 @@ export class QuorumView {
   /** The journal has a new record: a reason to look, unless it is by the holder that is known here. */
   decidedBy({ by, epoch }: Pick<JournalRecord, "by" | "epoch">): void {
     const known = this.#report;
-    if (!known.ok || known.holder !== by || known.epoch !== epoch) this.refresh();
+    // A look that is under way may be about to fail, for a stall that has ended.
+    const isSure = known.ok && this.#looking === null && this.#silentLooks === 0;
+    if (!isSure || known.holder !== by || known.epoch !== epoch) this.refresh();
   }
 
   #begin(isRoutine: boolean): void {

@@ -76,6 +76,19 @@ describe("QuorumView", () => {
     expect(view.report().ok).toBe(true);
   });
 
+  it("looks again after a decision that came during a look that fails", async () => {
+    const stalled = Promise.withResolvers<never>();
+    const look = vi.fn<QuorumViewDeps["look"]>(async () => lease);
+    make({ look }).start();
+    await settle();
+    look.mockImplementationOnce(() => stalled.promise);
+    await vi.advanceTimersByTimeAsync(lookEveryMs);
+    view.decidedBy({ by: one, epoch: 7 });
+    stalled.reject(new Error("no answer in time"));
+    await settle();
+    expect(heard.map(({ ok }) => ok)).toEqual([true, false, true]);
+  });
+
   it("without a vote asks the voters in turn, and all in the same look when one disagrees", async () => {
     voters = [one, two];
     let ok = true;
