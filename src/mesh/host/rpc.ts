@@ -23,7 +23,7 @@ export type RpcHandler = (from: PeerId, body: Json, signal: AbortSignal) => Prom
 export interface RequestOptions extends Deadline {
   /**
    * It does no harm when it arrives after its asker has given up, as a question does. Then it may go over the stream of
-   * an earlier one. Any other is sent only once the member has taken up a new stream, so never into a link that is down.
+   * an earlier one. Any other is sent only once the member has taken up a new stream, and so has answered just now.
    */
   readonly mayComeLate?: boolean;
 }
@@ -155,10 +155,13 @@ export class Rpc {
       for (;;) {
         await this.#reply(from, next, frames, signal);
         if (!next.keep) break;
-        const more = await readRequest(frames, { deadlineMs: idleMs + receiveMs, signal }).catch(() => null);
-        // Its asker resets a stream that it no longer needs.
-        if (more === null) return stream.abort(new Error("no more requests"));
-        next = more;
+        try {
+          next = await readRequest(frames, { deadlineMs: idleMs + receiveMs, signal });
+        } catch (error) {
+          // Its asker resets a stream that it no longer needs.
+          if (stream.status !== "open") return;
+          throw error;
+        }
       }
       await withDeadline({ deadlineMs: receiveMs, signal }, "reply", (within) =>
         stream.close({ signal: within }),

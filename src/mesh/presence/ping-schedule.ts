@@ -14,7 +14,7 @@ interface Contact {
 }
 
 /**
- * When to ping a member. A pulse is as good a sign of life, and is one byte where a ping opens a stream. So a calm
+ * When to ping a member. A pulse is as good a sign of life, and is one byte where a ping is a request. So a calm
  * link is pinged rarely, to learn the member's incarnation; a new one, and one whose pulse was late, every interval.
  */
 export class PingSchedule {
