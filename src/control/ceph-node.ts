@@ -184,7 +184,7 @@ export class CephNode {
    * Start this node's monitor for the first time: ceph.conf says so until it has read it. After a crash in between it
    * says so until the order is obeyed again, or until ceph.conf is written for another reason.
    */
-  async whileJoining<T>(start: () => Promise<T>): Promise<T> {
+  async duringFirstStart<T>(start: () => Promise<T>): Promise<T> {
     this.#joining = true;
     try {
       await this.rewriteConf();

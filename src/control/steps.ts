@@ -110,7 +110,7 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
       // From its start on the monitor adds itself to the map: this is the act that cannot be taken back.
       await confirm();
       node.rememberMonAddress(address, number);
-      await node.whileJoining(async () => {
+      await node.duringFirstStart(async () => {
         await startMon(deps, { handle, address });
         await useBuildTimersOnceUp(deps.paths, "mon", handle, { ...listenMs, signal });
       });
@@ -154,7 +154,7 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
   };
 
   return {
-    [kinds.bootstrap]: (order, tools) => node.whileJoining(() => bootstrap(order, tools)),
+    [kinds.bootstrap]: (order, tools) => node.duringFirstStart(() => bootstrap(order, tools)),
     [kinds.monitor]: (order, tools) => node.inOrder(() => monitor(order, tools)),
     [kinds.renumber]: renumberStep(node),
     [kinds.rekey]: rekeyStep(node),
