@@ -1,10 +1,7 @@
-import { randomUUID } from "node:crypto";
-import { link, rm, writeFile } from "node:fs/promises";
-import { dirname, isAbsolute, join } from "node:path";
+import { dirname, isAbsolute } from "node:path";
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import { syncDirectory } from "../../files/atomic-file.ts";
 import { exists } from "../../files/exists.ts";
 import type { Handler } from "../../node/feature.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
@@ -13,6 +10,7 @@ import { productVersion } from "../../version/version.ts";
 import { configDump } from "../config/ceph-config.ts";
 import { type CephRecords, type Contents, cephRecords, pack } from "./contents.ts";
 import { seal, shortestPassphrase } from "./sealed-file.ts";
+import { writeNew } from "./write-new.ts";
 
 const callMs = 15_000;
 
@@ -114,21 +112,5 @@ async function checkTarget(path: string): Promise<void> {
   if (await exists(path)) throw new MicrocephError("BACKUP_REFUSED", `${path} is there already`);
   if (!(await exists(dirname(path)))) {
     throw new MicrocephError("BACKUP_REFUSED", `the folder ${dirname(path)} is not there`);
-  }
-}
-
-/** All of it or nothing, and never over another file. */
-async function writeNew(path: string, content: Buffer): Promise<void> {
-  const work = join(dirname(path), `.microceph-backup-${randomUUID()}`);
-  try {
-    // Not in this thread: the place may be slow, or hang.
-    await writeFile(work, content, { flag: "wx", mode: 0o600, flush: true });
-    await link(work, path).catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== "EEXIST") throw error;
-      throw new MicrocephError("BACKUP_REFUSED", `${path} is there already`);
-    });
-    await syncDirectory(dirname(path));
-  } finally {
-    await rm(work, { force: true });
   }
 }
