@@ -165,6 +165,17 @@ labSuite("what is refused or interrupted", () => {
     await lab.run("n1", ["rmdir", state]);
   });
 
+  it("a start, by a signal to stop: it ends well and leaves no socket", async () => {
+    const state = "/var/lib/microceph/stopped";
+    // The state is there before anything listens.
+    const script = `microcephd "$@" >/dev/null & until [ -e ${state}/state.db ]; do sleep 0.01; done; kill $!; wait $!`;
+    const result = await lab.exec("n1", ["sh", "-c", script, "sh", ...beside(state)], patience);
+    expect(result).toMatchObject({ exitCode: 0, stderr: "" });
+    const left = ["find", state, "-type", "s", "-o", "-name", "state.db-wal"];
+    expect(await lab.run("n1", left)).toBe("");
+    await lab.run("n1", ["rm", "-r", state]);
+  });
+
   it("a bootstrap where Ceph and etcd are not installed", async () => {
     const state = "/var/lib/microceph/bare";
     const end = await startBeside(state, "env", `PATH=${checkout}/bin`);

@@ -122,6 +122,19 @@ async function run(kind: string, body: Json, payload: Json, confirm: () => Promi
   return step(order(kind, body, payload), { confirm, signal, log: fake.deps.log });
 }
 
+/** What ceph.conf says when `act` starts its first daemon. */
+async function confAtStart(act: () => Promise<unknown>): Promise<string> {
+  const { runner, paths } = fake.deps;
+  let read = "";
+  const ensure = runner.ensure.bind(runner);
+  vi.spyOn(runner, "ensure").mockImplementation(async (...args) => {
+    read ||= await readFile(paths.cephConf, "utf8");
+    return ensure(...args);
+  });
+  await act();
+  return read;
+}
+
 const open = async (): Promise<void> => undefined;
 const closed = async (): Promise<void> => {
   throw new MicrocephError("STALE_DECISION", "no longer open");
@@ -142,17 +155,12 @@ describe("the order for a monitor", () => {
   });
 
   it("has it ask often whether it was let in, by what ceph.conf says while it starts", async () => {
-    const { runner, paths } = fake.deps;
-    let read = "";
-    const ensure = runner.ensure.bind(runner);
-    vi.spyOn(runner, "ensure").mockImplementation(async (...args) => {
-      read = await readFile(paths.cephConf, "utf8");
-      return ensure(...args);
-    });
-    await run(kinds.monitor, monBody, monPayload, () => monitorSays(["n1"], "n0", "n1"));
+    const read = await confAtStart(() =>
+      run(kinds.monitor, monBody, monPayload, () => monitorSays(["n1"], "n0", "n1")),
+    );
     expect(read).toContain("\nmon probe timeout = 0.1\n");
     expect(read).toContain("\n[client.admin]\nms initial backoff = 0.02\nms max backoff = 0.1\n");
-    expect(await readFile(paths.cephConf, "utf8")).not.toMatch(/probe timeout|backoff/);
+    expect(await readFile(fake.deps.paths.cephConf, "utf8")).not.toMatch(/probe timeout|backoff/);
   });
 
   it("needs neither confirmation nor start when it was carried out before", async () => {
@@ -200,6 +208,13 @@ describe("the order for the first monitor", () => {
     await run(kinds.bootstrap, body, { adminKey: key, monKey: key }, open);
     expect(settings.get("global osd_pool_default_crush_rule")).toBe("7");
     expect(await keptKey(fake.deps, "mgr", self)).toBe(managerKey);
+  });
+
+  it("has this node's `ceph` try the monitor often while it starts, and no longer", async () => {
+    await monitorSays(["n1"], "n1");
+    const read = await confAtStart(() => run(kinds.bootstrap, body, { adminKey: key, monKey: key }, open));
+    expect(read).toContain("\n[client.admin]\nms initial backoff = 0.02\n");
+    expect(await readFile(fake.deps.paths.cephConf, "utf8")).not.toMatch(/backoff/);
   });
 
   it("starts nothing when the decision is no longer open", async () => {
