@@ -2,7 +2,6 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { NewOsd } from "../command/commands.ts";
-import { writeIfChanged } from "../config/write-conf.ts";
 import type { DaemonDeps } from "./deps.ts";
 import { runBound } from "./run-bound.ts";
 
@@ -37,6 +36,4 @@ export async function makeStore(
       data: { program: "ceph-osd", path: folder },
     });
   }
-  // Ceph 20 leaves it out where the device has the label of a run that was cut off, and does not start without it.
-  await writeIfChanged(join(folder, "type"), "bluestore\n", 0o600);
 }

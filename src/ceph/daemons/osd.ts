@@ -1,7 +1,7 @@
 import { readdir, readFile, readlink, stat } from "node:fs/promises";
 import { isAbsolute, join, resolve } from "node:path";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
-import { readFileIfPresent } from "../../files/atomic-file.ts";
+import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
 import { exists } from "../../files/exists.ts";
 import { isOsdId, type OsdId, osdId } from "../../ids/ids.ts";
 import { askAdminSocket } from "../command/admin-socket.ts";
@@ -83,6 +83,8 @@ export async function startOsd(deps: DaemonDeps, osd: OsdId): Promise<void> {
     throw new MicrocephError("NOT_FOUND", `osd.${osd} is not on this node`, { data: { osd } });
   }
   const uuid = (await readFile(join(home, "fsid"), "utf8").catch(() => "")).trim();
+  // Ceph 20 leaves it out where the device had the label of a formatting that was cut off, and does not start without it.
+  if (!(await exists(join(home, "type")))) await writeFileAtomic(join(home, "type"), "bluestore\n");
   await bringDevices(deps, osd, uuid);
   // In a file it would measure a disk that it shares with others, and fill 400 MiB of it for good.
   await startDaemon(deps, "osd", osd, (await exists(join(home, backingFile))) ? [skipBenchmark] : []);

@@ -1,12 +1,12 @@
 import { randomUUID } from "node:crypto";
-import { mkdir, readFile, readlink, stat, statfs, writeFile } from "node:fs/promises";
+import { mkdir, readFile, readlink, rm, stat, statfs, writeFile } from "node:fs/promises";
 import type { Server } from "node:net";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { NewOsd } from "../../../../src/ceph/command/commands.ts";
 import { makeCephKey } from "../../../../src/ceph/config/keyring.ts";
 import { checkLoopSpace } from "../../../../src/ceph/daemons/loop-space.ts";
-import { listLocalOsds } from "../../../../src/ceph/daemons/osd.ts";
+import { listLocalOsds, startOsd } from "../../../../src/ceph/daemons/osd.ts";
 import {
   abandonOsdPlan,
   listOsdPlans,
@@ -203,6 +203,15 @@ describe("planning an OSD", () => {
     };
     await makeOsd({ ...node.deps, run }, { uuid, register }).catch(() => undefined);
     expect([ran, (await listLocalOsds(node.deps)).length > 0]).toEqual([runs, isMade]);
+  });
+
+  it("gets the file that names its store at any start, should Ceph have left it out", async () => {
+    await plan();
+    const osd = await make();
+    const type = join(node.deps.paths.dataDir("osd", osd), "type");
+    await rm(type);
+    await startOsd(node.deps, osd);
+    expect(await readFile(type, "utf8")).toBe("bluestore\n");
   });
 
   it("looks at a device once, before anything is kept", async () => {
