@@ -65,6 +65,7 @@ function memberReasons(cluster: MemberContext, subject: string): string[] | null
   const disks = configuredDisks(cluster).filter(({ location }) => location === name);
   return [
     `${name} ${presence === "alive" ? "answers" : presence === "suspect" ? "may not answer" : "does not answer"}`,
+    ...(handle === name ? [] : [`Ceph calls it ${handle}: that name was given at its admission, and stays`]),
     ...lastDecisions(entries, { id, handle }).map(told),
     ...disks.map((disk) => `osd.${disk.osd} ${diskText(disk)}`),
   ];
@@ -179,7 +180,16 @@ async function plannedReasons(
       : `nothing is called ${subject}: it takes a member, osd.3, mon.n1, a pool or its rule, or what is planned (${subjects})${suggestion(cluster, subject)}`;
     throw new MicrocephError("NOT_FOUND", text);
   }
-  return { subject, reasons: [...reasons] };
+  return { subject, reasons: [...reasons, ...(subject === "seats" ? monitorsNow(cluster) : [])] };
+}
+
+/** A plan counts monitors that are placed, whether they are in quorum or not. */
+function monitorsNow({ cephView: { health }, handle }: MemberContext): string[] {
+  if (health === null) return [];
+  if (health.answers === false)
+    return [`the monitors do not answer ${handle} now: they elect, or too few run`];
+  const { inQuorum, total } = health.monitors;
+  return inQuorum < total ? [`${inQuorum} of ${total} monitors are in quorum now`] : [];
 }
 
 /** A member by name, handle or PeerId; undefined when none is, or several are, called so. */

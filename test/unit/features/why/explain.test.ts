@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import type { CrushRule, Pool } from "../../../../src/ceph/command/commands.ts";
 import { kinds } from "../../../../src/control/decisions.ts";
+import type { CephHealth } from "../../../../src/features/status/contract.ts";
 import { decisionsOf, explain, reasonsOfPool } from "../../../../src/features/why/explain.ts";
 import { planOf } from "../../../../src/features/why/plan.ts";
 import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
@@ -14,6 +15,7 @@ const { signal } = new AbortController();
 let entries: Entry[];
 let planned: Map<string, readonly string[]>;
 let asked: string[];
+let health: Partial<CephHealth> | null;
 
 function decided(kind: string, body: object, reason: string, state: EntryState = "done"): void {
   const revision = entries.length + 1;
@@ -43,7 +45,12 @@ const runtime = {
     }),
   },
   presence: { stateOf: () => "alive" },
-  cephView: { osds: new Map([[3, { up: true, in: true }]]) },
+  cephView: {
+    osds: new Map([[3, { up: true, in: true }]]),
+    get health() {
+      return health;
+    },
+  },
   voter: { reasons: () => planned, troubles: () => new Map([["1-ceph.daemon", "port 80 is in use"]]) },
   forward: async (peer: PeerId, { path }: { path: string }) => {
     asked.push(`${peer === n2 ? "n2" : "?"} ${path}`);
@@ -59,6 +66,7 @@ beforeEach(() => {
   entries = [];
   planned = new Map([["rgw", ["2 are configured in all: n1, n2"]]]);
   asked = [];
+  health = null;
 });
 
 describe("why something is as it is", () => {
@@ -70,11 +78,25 @@ describe("why something is as it is", () => {
     decided(kinds.daemonOut, { type: "mds", handle: "n2" }, "mds.n2 is taken off");
     const reasons = [
       "attic answers",
+      "Ceph calls it n2: that name was given at its admission, and stays",
       "2026-12-23 08:11 UTC: n2 is a voter: 3 members need 3 voters, there are 1",
       "2026-12-23 08:15 UTC: mds.n2 is taken off",
       "osd.3 on /dev/vdb: running",
     ];
     for (const name of ["attic", "n2", "ATTIC", n2]) expect(await why(name)).toEqual(reasons);
+  });
+
+  it.each([
+    [{ monitors: { total: 3, inQuorum: 3 } }, []],
+    [{ monitors: { total: 3, inQuorum: 2 } }, ["2 of 3 monitors are in quorum now"]],
+    [
+      { monitors: { total: 3, inQuorum: 0 }, answers: false },
+      ["the monitors do not answer n1 now: they elect, or too few run"],
+    ],
+  ] as const)("the monitors: beside their plan, those that are missed (%j)", async (said, more) => {
+    planned.set("seats", ["3 voters and monitors are in place"]);
+    health = said;
+    expect(await why("mon")).toEqual(["3 voters and monitors are in place", ...more]);
   });
 
   it("an OSD: where it is, and what was decided of it; one that is gone, too", async () => {
