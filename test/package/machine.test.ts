@@ -132,6 +132,8 @@ vmSuite("the Debian package in a machine with systemd", () => {
     expect(await ok("cat /proc/$(pgrep -f 'ceph-osd -f -i [1] ')/cgroup")).toContain(
       "microceph.slice/microceph-osd@1.service",
     );
+    // The daemon has read which modules Ceph has, and added its own.
+    await ok("test -f /var/lib/microceph/data/mgr/ceph-v1/modules/microceph/module.py");
   });
 
   it("takes a whole disk, encrypted, and writes a backup", async () => {

@@ -5,7 +5,7 @@ import type { CephPaths } from "../config/ceph-paths.ts";
 import { putOwnFile } from "../daemons/own-file.ts";
 
 /** Where every distribution has Ceph's own. */
-const cephsModules = "/usr/share/ceph/mgr";
+export const cephsModules = "/usr/share/ceph/mgr";
 
 /** Our files, by the names that Python looks for. A package without a module.py wraps Ceph's of its name. */
 const ours = {

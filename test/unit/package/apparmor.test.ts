@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
-import { join, relative } from "node:path";
+import { join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { cephsModules } from "../../../src/ceph/orchestrator/manager-modules.ts";
 import { programs } from "../../../src/process/programs.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");
@@ -12,7 +13,25 @@ function variable(name: string): string[] {
   return [...lines].flatMap(([, words = ""]) => words.split(" ")).sort();
 }
 
+/** Files of the daemon whose text has this. */
+function sourcesWith(pattern: RegExp): string[] {
+  const source = join(root, "src");
+  return readdirSync(source, { recursive: true, encoding: "utf8" })
+    .filter((name) => name.endsWith(".ts") && !name.startsWith("cli/"))
+    .filter((name) => pattern.test(readFileSync(join(source, name), "utf8")))
+    .sort();
+}
+
 describe("the AppArmor profile", () => {
+  it("knows of every place below /usr that the source names", () => {
+    expect(sourcesWith(/["`]\/usr\/(?!(local\/)?s?bin)/)).toEqual([
+      "ceph/orchestrator/manager-modules.ts",
+      // Whether a file is there may be asked without a rule.
+      "features/services/service-packages.ts",
+    ]);
+    expect(profile).toContain(`\n  ${cephsModules}/ r,\n`);
+  });
+
   it("lets the daemon start what the source names, and no more", () => {
     // A snap has no profile of ours; `modprobe` leads to `kmod`.
     const direct = programs.filter((name) => name !== "snapctl");
@@ -20,13 +39,7 @@ describe("the AppArmor profile", () => {
   });
 
   it("knows of every way to start a program", () => {
-    const source = join(root, "src");
-    const starts = readdirSync(source, { recursive: true, encoding: "utf8" })
-      .filter((name) => name.endsWith(".ts") && !name.startsWith("cli/"))
-      .map((name) => join(source, name))
-      .filter((file) => /from "(?:node:child_process|execa)"/.test(readFileSync(file, "utf8")))
-      .map((file) => relative(source, file));
-    expect(starts.sort()).toEqual([
+    expect(sourcesWith(/from "(?:node:child_process|execa)"/)).toEqual([
       "ceph/command/ceph-process.ts",
       // Processes instead of services, which the package does not ask for.
       "ceph/runner/start-supervisor.ts",
