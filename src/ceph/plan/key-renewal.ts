@@ -80,12 +80,13 @@ export function nextKeyStep({ ciphers, older, daemons, olderTickets, shutOut }: 
   if (ciphers.service !== newerKind) return { act: "set", name: "auth_service_cipher", value: newerKind };
   const free = older.find(isBootstrapKey);
   if (free !== undefined) return { act: "entity", entity: free };
-  if (olderTickets) return { act: "tickets" };
   if (sharedKeys.some((entity) => has.has(entity))) return { act: "own" };
   const [client] = clients;
   if (client !== undefined) {
     return shutOut ? { act: "entity", entity: client } : { act: "stop", away, clients };
   }
+  // Not sooner: running clients of older releases do not fetch other tickets, and hang. Ceph's expire in some hours.
+  if (olderTickets) return { act: "tickets" };
   if (ciphers.allowed.includes(olderKind)) {
     return { act: "set", name: "auth_allowed_ciphers", value: newerKind };
   }

@@ -81,7 +81,7 @@ describe("keys of the newer kind for everybody", () => {
     expect(cluster.run()).toEqual({ act: "stop", away: [], clients: [] });
     expect(cluster.steps).toEqual([
       ...["auth_preferred_cipher", "daemon mgr.n1", "daemon osd.0", "daemon osd.1", "daemon client.rgw.n1"],
-      ...["auth_service_cipher", "entity client.bootstrap-osd", "tickets", "own", "auth_allowed_ciphers"],
+      ...["auth_service_cipher", "entity client.bootstrap-osd", "own", "tickets", "auth_allowed_ciphers"],
     ]);
     expect(cluster.ciphers.allowed).toEqual([newerKind]);
     expect(cluster.refused).toEqual([]);
@@ -92,9 +92,11 @@ describe("keys of the newer kind for everybody", () => {
     expect(cluster.run()).toEqual({ act: "stop", away: [], clients: ["client.laptop", "client.remote-b"] });
     expect(cluster.ciphers.allowed).toContain(olderKind);
     expect(cluster.refused).toEqual([]);
+    // Those that run hold tickets, too.
+    expect(cluster.tickets).toBe(olderKind);
     expect(cluster.run(true)).toEqual({ act: "stop", away: [], clients: [] });
     expect(cluster.refused).toEqual(["client.laptop", "client.remote-b"]);
-    expect(cluster.ciphers.allowed).toEqual([newerKind]);
+    expect([cluster.ciphers.allowed, cluster.tickets]).toEqual([[newerKind], newerKind]);
   });
 
   it("wait for daemons whose hosts are away, which may be of a release that knows the older kind only", () => {
