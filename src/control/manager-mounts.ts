@@ -37,6 +37,20 @@ export interface FormerMountsDeps {
 }
 
 /**
+ * After a restart of this node's manager. The mounts of its former run stay for five minutes, and each metadata server
+ * that takes over in that time would wait for them.
+ */
+export async function evictRestartedManager(
+  handle: Handle,
+  { ceph: commands, pid, signal }: FormerMountsDeps,
+): Promise<void> {
+  const [ceph, livingPid] = [commands(), await pid()];
+  if (ceph === null || livingPid === null) return;
+  const { active } = await ceph.mdsStat({ signal });
+  await evictManager(ceph, active, { handle, livingPid }, { signal });
+}
+
+/**
  * After a boot, when all hosts may have been off and nobody saw this one fail. It looks on while all seems well: the
  * first maps still show the metadata servers that died. Rejects when the signal fires.
  */

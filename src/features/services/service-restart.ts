@@ -2,12 +2,14 @@ import { z } from "zod";
 import type { Job } from "../../api/contract/jobs.ts";
 import { unitName } from "../../ceph/daemons/deps.ts";
 import { answersOnSocket, startKeyedDaemon } from "../../ceph/daemons/keyed-daemon.ts";
+import { mgrPid } from "../../ceph/daemons/mgr.ts";
 import { waitMonInQuorum } from "../../ceph/daemons/mon.ts";
 import { waitRgwServing } from "../../ceph/daemons/rgw.ts";
 import { waitUntil } from "../../ceph/daemons/wait-until.ts";
 import type { RollingType } from "../../ceph/plan/rolling.ts";
+import { evictRestartedManager } from "../../control/manager-mounts.ts";
 import { renewKey } from "../../control/renew-key.ts";
-import { MicrocephError } from "../../errors/microceph-error.ts";
+import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { Call } from "../../node/call.ts";
 import { defineJob } from "../../node/define-job.ts";
 import { restartParams } from "../upgrade/contract.ts";
@@ -60,6 +62,12 @@ export const restartServiceJob = defineJob({
       }
     };
     await (service === "mon" ? cephNode.inOrder(restart) : restart());
+    if (service === "mgr") {
+      const mounts = { ceph: () => cephNode.commands, pid: () => mgrPid(deps, handle), signal: tools.signal };
+      await evictRestartedManager(handle, mounts).catch((error: unknown) =>
+        deps.log.warn({ error: messageOf(error) }, "the mounts of the manager's former run stay"),
+      );
+    }
     await cluster.upkeep.settleFacts();
     return { service };
   },
