@@ -223,6 +223,8 @@ export interface MdsStat {
   readonly standby: readonly string[];
   /** Of those with a rank, who waits for clients of its predecessor (`up:reconnect`, `up:clientreplay`). */
   readonly waiting: readonly string[];
+  /** Of those with a rank, who is on the way to serving it, these included. */
+  readonly takingOver: readonly string[];
   readonly fileSystems: readonly string[];
   /** Of these, who has a rank for which no metadata server is active. */
   readonly unserved: readonly string[];

@@ -131,6 +131,8 @@ export const mgrStatSchema = z
     }),
   );
 
+const takeOverStates = /^up:(replay|resolve|reconnect|rejoin|clientreplay)$/;
+
 export const mdsStatSchema = z
   .object({
     fsmap: z.object({
@@ -157,6 +159,7 @@ export const mdsStatSchema = z
       waiting: ranked
         .filter(({ state }) => state === "up:reconnect" || state === "up:clientreplay")
         .map((mds) => mds.name),
+      takingOver: ranked.filter(({ state }) => takeOverStates.test(state)).map((mds) => mds.name),
       fileSystems: fsmap.filesystems.map(({ mdsmap }) => mdsmap.fs_name),
       unserved: fsmap.filesystems.flatMap(({ mdsmap }) => {
         const serving = Object.values(mdsmap.info).filter(({ state }) => state === "up:active").length;

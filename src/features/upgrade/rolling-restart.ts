@@ -54,7 +54,11 @@ export function rollingOf(tools: MemberWork, force: boolean, warnings: string[])
   }
 
   async function unrest(): Promise<string[]> {
-    const [{ quorum, monMap }, status] = await Promise.all([ceph().quorumStatus(call), ceph().status(call)]);
+    const [{ quorum, monMap }, status, { takingOver }] = await Promise.all([
+      ceph().quorumStatus(call),
+      ceph().status(call),
+      ceph().mdsStat(call),
+    ]);
     const out = monMap.monitors.map(({ name }) => name).filter((name) => !quorum.includes(name));
     const { pgs } = status;
     const clean = Object.entries(pgs.states)
@@ -63,6 +67,7 @@ export function rollingOf(tools: MemberWork, force: boolean, warnings: string[])
     return [
       ...(out.length > 0 ? [`the monitor of ${out.join(", ")} is out of quorum`] : []),
       ...(status.mgr.available ? [] : ["no manager is active"]),
+      ...(takingOver.length > 0 ? [`the metadata server of ${takingOver.join(", ")} is taking over`] : []),
       ...(clean < pgs.total
         ? [`${pgs.total - clean} of ${pgs.total} placement groups are not active+clean`]
         : []),

@@ -213,6 +213,7 @@ it("metadata servers with a rank are told from standbys", () => {
     active: ["n1", "n1", "n4", "n5"],
     standby: ["n3", "n2", "n2"],
     waiting: ["n4", "n5"],
+    takingOver: ["n4", "n5"],
     fileSystems: ["cfs", "two", "late", "later", "none"],
     unserved: ["two", "late", "later", "none"],
   });
