@@ -140,8 +140,18 @@ labSuite("a cluster on an older release of Ceph", () => {
         await lab.start(node);
         await cluster.run(node, "waitready", "--timeout", "120");
       }
+      const servers = async (): Promise<string[]> =>
+        (await cluster.ceph("n1", "mds", "stat")).match(/(\d+ )?up:[a-z-]+/g) ?? [];
+      const before = await servers();
+      await cluster.ceph("n1", "fs", "set", "files", "allow_standby_replay", "true");
+      const refused = await cluster.cli("n1", "cluster", "upgrade", "run");
+      expect(refused.stderr).toContain("ceph fs set files allow_standby_replay false");
+      await cluster.ceph("n1", "fs", "set", "files", "allow_standby_replay", "false");
+      // The one that followed the journal starts anew.
+      await expect.poll(servers, { timeout: minutes(2).deadlineMs, interval: 500 }).toEqual(before);
       const reply = await upgrade();
       expect(reply).toMatchObject({ release, warnings: [] });
+      expect(await servers()).toContain("up:active");
       // Ceph forgets a gateway that was taken off a minute ago.
       await lab.waitFor(
         `every daemon to run Ceph ${to}`,
@@ -159,6 +169,8 @@ labSuite("a cluster on an older release of Ceph", () => {
     if (to === "20") {
       it("gives all but clients outside a key of the newer kind, and those when told", async () => {
         expect(await ciphers()).toBe("aes,aes256k");
+        // The tickets that such a client holds stay good.
+        expect(await cluster.ceph("n1", "health", "detail")).toContain("ROTATING_SERVICE_KEY_TYPE");
         const { conditions } = await lab.cephStatus("n2");
         expect(conditions.find(({ code }) => code === "OLDER_KEYS")?.text).toContain("client.laptop");
         const reply = await upgrade("--yes");

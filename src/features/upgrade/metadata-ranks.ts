@@ -1,6 +1,9 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 
+/** CEPH_MDSMAP_ALLOW_STANDBY_REPLAY; Ceph 16 does not tell its flags by name. */
+const allowStandbyReplay = 1 << 5;
+
 const fsDump = z.object({
   filesystems: z
     .array(
@@ -8,7 +11,7 @@ const fsDump = z.object({
         mdsmap: z.object({
           fs_name: z.string().max(256),
           max_mds: z.int().default(1),
-          flags_state: z.looseObject({ allow_standby_replay: z.boolean().default(false) }).optional(),
+          flags: z.int().default(0),
         }),
       }),
     )
@@ -25,7 +28,7 @@ export async function severalRanks(ceph: CephCommands, call: CallOptions): Promi
   const { filesystems } = fsDump.parse(await ceph.run(["fs", "dump"], call));
   const settings = filesystems.flatMap(({ mdsmap }) => [
     ...(mdsmap.max_mds > 1 ? [`ceph fs set ${mdsmap.fs_name} max_mds 1`] : []),
-    ...(mdsmap.flags_state?.allow_standby_replay
+    ...((mdsmap.flags & allowStandbyReplay) !== 0
       ? [`ceph fs set ${mdsmap.fs_name} allow_standby_replay false`]
       : []),
   ]);

@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import type { CephCommands } from "../../../../src/ceph/command/commands.ts";
 import { severalRanks } from "../../../../src/features/upgrade/metadata-ranks.ts";
 
-const one = { mdsmap: { fs_name: "files", max_mds: 1, flags_state: { joinable: true } } };
+const one = { mdsmap: { fs_name: "files", max_mds: 1, flags: 18 } };
 
 it.each([
   ["no file system", [], null],
@@ -10,7 +10,7 @@ it.each([
   ["two", [one, { mdsmap: { fs_name: "big", max_mds: 2 } }], "ceph fs set big max_mds 1"],
   [
     "one that another follows",
-    [{ mdsmap: { ...one.mdsmap, flags_state: { allow_standby_replay: true } } }],
+    [{ mdsmap: { ...one.mdsmap, flags: 50 } }],
     "ceph fs set files allow_standby_replay false",
   ],
 ])("of a cluster with %s", async (_what, filesystems, command) => {
