@@ -117,6 +117,23 @@ export function withoutNewerKeys({ daemons, installed }: RollingFacts): string[]
   return [...running, ...hosts];
 }
 
+/** What an operator is told when some hosts know keys of the newer kind, and these daemons and hosts do not. */
+export function keysHeldBack({ installed }: RollingFacts, behind: readonly string[]): string[] {
+  if (behind.length === 0 || ![...installed.values()].some(knowsNewerKeys)) return [];
+  return [
+    `no key is replaced by one of the newer kind while that would lock out ${behind.join(", ")}: install 20.2.4 or later there, and run this again`,
+  ];
+}
+
+/** As it will be when every daemon whose host answers runs what is installed there. */
+export function afterRolling(facts: RollingFacts): RollingFacts {
+  const daemons = facts.daemons.map((one) => ({
+    ...one,
+    running: one.installed ?? facts.installed.get(one.host) ?? one.running,
+  }));
+  return { ...facts, daemons };
+}
+
 /** `reef` of `ceph version 18.2.7 (…) reef (stable)`; null where there is none. */
 export function releaseOf(version: string): string | null {
   return /\)\s+([a-z]+)\s+\(/.exec(version)?.[1] ?? null;

@@ -1,6 +1,7 @@
 import { z } from "zod";
 import {
-  knowsNewerKeys,
+  afterRolling,
+  keysHeldBack,
   nextRelease,
   planRolling,
   type RollingFacts,
@@ -34,6 +35,7 @@ import { olderKeys, renewKeys } from "./key-renewal.ts";
 import { severalRanks } from "./metadata-ranks.ts";
 import { rollingKinds, untilTurn } from "./restart-turn.ts";
 import { rollingOf } from "./rolling-restart.ts";
+import { serviceMap } from "./service-map.ts";
 
 const callMs = 30_000;
 const askMs = 10_000;
@@ -43,24 +45,6 @@ const osdMetadata = z.array(z.object({ id: z.int(), ceph_version: z.string().def
 const osdMap = z.object({
   require_osd_release: z.string().default(""),
   osds: z.array(z.object({ osd: z.int(), up: z.int() })).default([]),
-});
-const mappedService = z
-  .object({
-    daemons: z
-      .record(
-        z.string(),
-        z.union([
-          z.string(),
-          z.object({ metadata: z.object({ id: z.string(), ceph_version: z.string().default("") }) }),
-        ]),
-      )
-      .default({}),
-  })
-  .default({ daemons: {} });
-const serviceMap = z.object({
-  services: z
-    .object({ rgw: mappedService, "rbd-mirror": mappedService, "cephfs-mirror": mappedService })
-    .prefault({}),
 });
 
 interface Gathered extends RollingFacts {
@@ -75,9 +59,9 @@ export const planUpgrade: Handler<"planUpgrade"> = async ({ all }, { cluster, si
   const { monMap } = await ceph.quorumStatus({ deadlineMs: callMs, signal });
   const steps = planRolling(facts, all);
   // Once all run what is installed, everybody gets a key of the newer kind.
-  const isKnown = [...facts.installed.values()].every(knowsNewerKeys);
-  const older = isKnown ? await olderKeys(cluster, signal) : { ours: 0, clients: [] };
-  const warnings: string[] = [];
+  const behind = withoutNewerKeys(afterRolling(facts));
+  const older = behind.length === 0 ? await olderKeys(cluster, signal) : { ours: 0, clients: [] };
+  const warnings = keysHeldBack(facts, behind);
   const refused = await obstacle(cluster, facts, steps, signal);
   if (refused !== null) warnings.push(refused);
   const versions = new Set(facts.installed.values());
@@ -161,7 +145,9 @@ export const upgradeJob = defineJob({
     const { restarted, warnings } = await restartInTurn({ ...asked, types: null }, tools);
     const facts = await gather(tools.cluster, tools.signal);
     const release = await requireRelease(facts, tools);
-    const keys = withoutNewerKeys(facts).length === 0 ? await renewKeys(asked, tools, warnings) : {};
+    const behind = withoutNewerKeys(facts);
+    const keys = behind.length === 0 ? await renewKeys(asked, tools, warnings) : {};
+    warnings.push(...keysHeldBack(facts, behind));
     return { restarted, release, renewed: [], older_clients: [], ...keys, warnings };
   },
 });
@@ -224,14 +210,10 @@ async function gather(cluster: MemberContext, signal: AbortSignal): Promise<Gath
     ),
   );
   // The service map keeps a daemon for a minute after it was removed (mgr_service_beacon_grace).
-  const isOff = (type: keyof typeof services.services, host: string): boolean =>
+  const isOff = (type: keyof typeof services, host: string): boolean =>
     members.some(({ handle }) => handle === host) &&
     daemonOffBy(cluster.journal.entries(), type, host as Handle) !== null;
-  const mapped = (type: keyof typeof services.services) =>
-    Object.values(services.services[type].daemons)
-      .filter((one) => typeof one !== "string")
-      .map(({ metadata: { id, ceph_version } }) => ({ name: id.replace(/^rgw\./, ""), ceph_version }))
-      .filter(({ name }) => !isOff(type, name));
+  const mapped = (type: keyof typeof services) => services[type].filter(({ name }) => !isOff(type, name));
   const named = (
     type: RunningDaemon["type"],
     daemons: readonly { readonly name: string; readonly ceph_version: string }[],

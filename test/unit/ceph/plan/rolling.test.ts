@@ -1,5 +1,7 @@
 import { describe, expect, it } from "vitest";
 import {
+  afterRolling,
+  keysHeldBack,
   knowsNewerKeys,
   nextRelease,
   planRolling,
@@ -138,6 +140,16 @@ describe("keys of the newer kind", () => {
     expect(withoutNewerKeys(facts({ daemons: daemons.slice(0, 1), installed }))).toEqual([]);
     installed.set("n2", fresh);
     expect(withoutNewerKeys(facts({ daemons: daemons.slice(0, 1), installed }))).toEqual(["n2"]);
+  });
+
+  it("are not promised while a daemon whose host is away stays behind, and that is said", () => {
+    const daemons = [daemon("mon", "n1"), daemon("osd", "1", { host: "n2" })];
+    const now = facts({ daemons, installed: new Map([["n1", version("20.2.4", "tentacle")]]) });
+    const behind = withoutNewerKeys(afterRolling(now));
+    expect(keysHeldBack(now, behind)).toEqual([expect.stringContaining("would lock out osd.1: install")]);
+    expect(keysHeldBack(now, [])).toEqual([]);
+    // Nobody has asked for them.
+    expect(keysHeldBack(facts(), withoutNewerKeys(facts()))).toEqual([]);
   });
 
   it("are not taken to a version that cannot read them", () => {
