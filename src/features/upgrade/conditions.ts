@@ -1,10 +1,12 @@
+import { cephKeyKind } from "../../ceph/config/keyring.ts";
+import { newerKind } from "../../ceph/plan/key-renewal.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { placedKeys } from "../services/placed-keys.ts";
 import { info } from "../status/condition.ts";
 import type { Condition } from "../status/contract.ts";
 import { keyConditions } from "./key-conditions.ts";
-import { versionConditions } from "./version-conditions.ts";
+import { tooOldConditions, versionConditions } from "./version-conditions.ts";
 
 /** Versions that are due, and keys of the older kind. */
 export function upgradeConditions(node: NodeContext): Condition[] {
@@ -24,6 +26,8 @@ export function upgradeConditions(node: NodeContext): Condition[] {
     etcd: nodes[id]?.etcdVersion ?? "",
   }));
   found.push(...versionConditions(programs, node.now()));
+  if (cephKeyKind(cluster.deps.cephNode.access?.adminKey) === newerKind)
+    found.push(...tooOldConditions(programs));
   const { olderKeys } = cluster.cephView;
   if (olderKeys !== null) found.push(...keyConditions(olderKeys, placedKeys(cluster)));
   return found;

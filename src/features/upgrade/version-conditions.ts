@@ -1,5 +1,6 @@
+import { knowsNewerKeys } from "../../ceph/plan/rolling.ts";
 import { supportProblem } from "../../version/program-support.ts";
-import { info } from "../status/condition.ts";
+import { info, warning } from "../status/condition.ts";
 import type { Condition } from "../status/contract.ts";
 
 /** What one member has installed; empty where it has not said so. */
@@ -22,4 +23,16 @@ export function versionConditions(members: readonly MemberPrograms[], nowMs: num
     const who = names.length === members.length ? "" : ` (on ${names.sort().join(", ")})`;
     return info("VERSION_UNSUPPORTED", `${problem}${who}`);
   });
+}
+
+/** For a cluster with keys of the newer kind: members whose Ceph cannot read them. */
+export function tooOldConditions(members: readonly MemberPrograms[]): Condition[] {
+  return members
+    .filter(({ ceph }) => ceph !== "" && !knowsNewerKeys(ceph))
+    .map(({ name, ceph }) =>
+      warning(
+        "CEPH_TOO_OLD",
+        `${name} has Ceph ${ceph}, which cannot read this cluster's keys: the monitors seem silent there, and no daemon starts. Install 20.2.4 or later`,
+      ),
+    );
 }

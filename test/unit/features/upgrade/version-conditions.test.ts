@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { versionConditions } from "../../../../src/features/upgrade/version-conditions.ts";
+import { tooOldConditions, versionConditions } from "../../../../src/features/upgrade/version-conditions.ts";
 
 const now = Date.parse("2026-12-18T12:00:00Z");
 
@@ -15,4 +15,16 @@ it("names each installed version without fixes once, and who has it", () => {
   ]);
   expect(versionConditions(members.slice(0, 1), now)).toMatchObject([{ text: /newer release$/ }]);
   expect(versionConditions(members.slice(2), now)).toEqual([]);
+});
+
+it("warns of members whose Ceph cannot read keys of the newer kind", () => {
+  const members = ["18.2.7", "19.2.6", "20.2.3", "20.2.4", ""].map((ceph, at) => ({
+    name: `n${at}`,
+    ceph,
+    etcd: "",
+  }));
+  expect(tooOldConditions(members).map(({ code, text }) => `${code} ${text.split(",")[0]}`)).toEqual([
+    "CEPH_TOO_OLD n0 has Ceph 18.2.7",
+    "CEPH_TOO_OLD n2 has Ceph 20.2.3",
+  ]);
 });
