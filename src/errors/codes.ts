@@ -442,7 +442,7 @@ export const errorCodes = {
     meaning:
       "An upgrade does not go on: data is not whole, a monitor is out of quorum, data would not be served while an OSD restarts, another upgrade runs, or Ceph cannot go from what runs to what is installed.",
     remedy:
-      "Look at `microceph status`; once it is mended run it again: it goes on where it stopped. With --force it goes on all the same: data without another copy is not served while its OSD restarts.",
+      "Mend what the message names, and run it again: it goes on where it stopped. Only where it waits for data or daemons does --force go on all the same: data without another copy is not served while its OSD restarts.",
   },
   DATA_LOSS_UNCONFIRMED: {
     http: 409,
