@@ -71,10 +71,17 @@ const temporaryName = /^.+\.[0-9a-f]{12}\.tmp$/;
  * hold keys. How many files.
  */
 export async function removeTemporaries(root: string): Promise<number> {
-  const entries = await readdir(root, { recursive: true, withFileTypes: true });
-  const left = entries.filter((entry) => entry.isFile() && temporaryName.test(entry.name));
-  for (const { parentPath, name } of left) await unlink(join(parentPath, name)).catch(() => undefined);
-  return left.length;
+  let removed = 0;
+  // Not `recursive`, which follows links: a manager's modules lead to thousands of the system's files.
+  for (const entry of await readdir(root, { withFileTypes: true })) {
+    const path = join(root, entry.name);
+    if (entry.isDirectory()) removed += await removeTemporaries(path).catch(() => 0);
+    else if (entry.isFile() && temporaryName.test(entry.name)) {
+      await unlink(path).catch(() => undefined);
+      removed += 1;
+    }
+  }
+  return removed;
 }
 
 /**

@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -18,6 +18,15 @@ it("removes what killed runs have left, and nothing else", async () => {
   expect(await removeTemporaries(folder)).toBe(2);
   const found = await readdir(folder, { recursive: true });
   expect(found.sort()).toEqual(["conf", ...kept].sort());
+});
+
+it("follows no link out of its folder", async () => {
+  const [state, other] = [join(folder, "state"), join(folder, "other")];
+  for (const one of [state, other]) await mkdir(one);
+  await writeFile(join(other, "theirs.0123456789ab.tmp"), "");
+  await symlink(other, join(state, "link"));
+  expect(await removeTemporaries(state)).toBe(0);
+  expect(await readdir(other)).toHaveLength(1);
 });
 
 describe("writeFileAtomic", () => {
