@@ -23,6 +23,7 @@ import { runProgram } from "../process/run-program.ts";
 import { warmUpDocument } from "../state/document/durable-document.ts";
 import type { LocalStore } from "../state/store/local-store.ts";
 import { productVersion } from "../version/version.ts";
+import { CephRuntime } from "./ceph-runtime.ts";
 import { markChosen } from "./chosen-address.ts";
 import type { EventLog } from "./events/event-log.ts";
 import { InstanceLock } from "./instance-lock.ts";
@@ -43,7 +44,7 @@ import { NodeDisks } from "./node-disks.ts";
 import { type NodeParts, openParts } from "./node-parts.ts";
 import { checkReset, finishReset } from "./node-reset.ts";
 import { type Opening, open } from "./opening.ts";
-import { type ProgramVersions, recentVersions } from "./program-versions.ts";
+import type { ProgramVersions } from "./program-versions.ts";
 import { Residents } from "./residents.ts";
 import type { DaemonSettings } from "./settings.ts";
 import { shownHealth } from "./shown-health.ts";
@@ -63,6 +64,7 @@ export class Daemon implements NodeContext {
   /** Null outside of a snap. */
   readonly refresh: SnapRefresh | null;
   readonly disks: NodeDisks;
+  readonly cephRuntime: CephRuntime;
   /** What touches a disk of this node does so one at a time for each disk. */
   readonly diskTurns = new Exclusive();
   readonly log: Logger;
@@ -71,8 +73,6 @@ export class Daemon implements NodeContext {
   #interfaces: () => readonly InterfaceFact[];
   #lock: InstanceLock | undefined;
   #parts: Parts | undefined;
-  #versions: ProgramVersions = { ceph: "", etcd: "" };
-  readonly #readVersions = recentVersions(() => this.steadyNow());
   #stopped = false;
   readonly #cephAhead = new CephAhead();
   readonly #residents = new Residents();
@@ -105,12 +105,16 @@ export class Daemon implements NodeContext {
           decisions: features.flatMap(({ decisions = [] }) => decisions),
         };
       },
-      lookForPrograms: () => this.#lookForPrograms(),
+      lookForPrograms: () => this.cephRuntime.readVersions(),
       announce: () => this.#announce(),
     });
     const onChange = (): void => this.#parts?.health.lookSoon();
     this.refresh =
       settings.snap === undefined ? null : new SnapRefresh({ run: runProgram, log: deps.log, onChange });
+    this.cephRuntime = new CephRuntime(settings.stateDir, {
+      log: deps.log,
+      steadyNow: () => this.steadyNow(),
+    });
     this.disks = new NodeDisks({
       owners: () => this.diskOwners(),
       onChange: () => this.cluster?.upkeep.publishFacts(),
@@ -159,7 +163,7 @@ export class Daemon implements NodeContext {
   }
 
   get versions(): ProgramVersions {
-    return this.#versions;
+    return this.cephRuntime.versions;
   }
 
   get identity(): NodeIdentity {
@@ -199,6 +203,7 @@ export class Daemon implements NodeContext {
     const left = await removeTemporaries(settings.stateDir).catch(() => 0);
     if (left > 0) log.info({ files: left }, "removed what a run that was killed had left");
     if (await finishReset(settings.stateDir)) log.info("this node was reset: it is a fresh one now");
+    await this.cephRuntime.open();
     const parts = await openParts(this, features, {
       started: () => this.#apiOpen.promise,
       metrics: () => this.metrics(),
@@ -254,10 +259,10 @@ export class Daemon implements NodeContext {
         membership.start();
         this.#announce();
       },
-      lookForPrograms: () => this.#lookForPrograms(),
+      lookForPrograms: () => this.cephRuntime.readVersions(),
       lookAtDisks: () => this.disks.start(),
       warmUp: {
-        ceph: () => this.#versions.ceph !== "" && startCephAhead(this.#cephAhead, { paths }, cephAheadMs),
+        ceph: () => this.versions.ceph !== "" && startCephAhead(this.#cephAhead, { paths }, cephAheadMs),
         document: warmUpDocument,
       },
     };
@@ -301,7 +306,7 @@ export class Daemon implements NodeContext {
   }
 
   async availableDisks(): Promise<readonly AvailableDisk[]> {
-    await Promise.all([this.disks.look(), this.#versions.ceph === "" && this.#lookForPrograms()]);
+    await Promise.all([this.disks.look(), this.versions.ceph === "" && this.cephRuntime.readVersions()]);
     return this.disks.available;
   }
 
@@ -380,11 +385,6 @@ export class Daemon implements NodeContext {
     const { membership, sights } = this.#require();
     if (this.cluster) this.cluster.lobby.changed();
     else sights.update(membership.neighbours());
-  }
-
-  /** Installed since the start, they are found at the next look. */
-  async #lookForPrograms(): Promise<void> {
-    this.#versions = await this.#readVersions();
   }
 }
 

@@ -165,7 +165,10 @@ export class MemberLife {
       {
         ...{ store, membership, events, log, ...this.#deps.cluster() },
         cephNode: cephNode(handle),
-        versions: node.versions,
+        // They change when the node switches to another Ceph runtime.
+        get versions() {
+          return node.versions;
+        },
         disks: () => disks.all.map((disk) => ({ ...disk, reasons: [...disk.reasons] })),
         onDisks: () => disks.look(),
         now: () => node.now(),

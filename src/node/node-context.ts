@@ -8,6 +8,7 @@ import type { Handle } from "../ids/ids.ts";
 import type { NodeIdentity } from "../mesh/identity/node-identity.ts";
 import type { Membership } from "../mesh/membership/membership.ts";
 import type { LocalStore } from "../state/store/local-store.ts";
+import type { CephRuntime } from "./ceph-runtime.ts";
 import type { EventLog } from "./events/event-log.ts";
 import type { Jobs } from "./jobs.ts";
 import type { MemberContext } from "./member/member-context.ts";
@@ -41,6 +42,7 @@ export interface NodeContext {
   readonly diskTurns: Exclusive;
   /** Of Ceph and etcd; empty until they have said it. */
   readonly versions: ProgramVersions;
+  readonly cephRuntime: CephRuntime;
   /** How long the event loop was held up. */
   readonly loop: LoopWatch;
   /** Null outside of a snap. */

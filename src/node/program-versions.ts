@@ -10,12 +10,18 @@ export interface ProgramVersions {
 const deadlineMs = 10_000;
 
 /** What it answers to `--version`; empty when it is not installed. */
-async function saidBy(program: Program): Promise<string> {
-  return (await runProgram(program, ["--version"], { deadlineMs }).catch(() => null))?.stdout ?? "";
+async function saidBy(program: Program, runtime?: string): Promise<string> {
+  const options = { deadlineMs, ...(runtime !== undefined && { env: { PATH: `${runtime}/bin` } }) };
+  return (await runProgram(program, ["--version"], options).catch(() => null))?.stdout ?? "";
 }
 
-async function versionOf(program: Program): Promise<string> {
-  return /\b\d+\.\d+\.\d+\b/.exec(await saidBy(program))?.[0] ?? "";
+async function versionOf(program: Program, runtime?: string): Promise<string> {
+  return /\b\d+\.\d+\.\d+\b/.exec(await saidBy(program, runtime))?.[0] ?? "";
+}
+
+/** The version of the Ceph in a runtime that need not be the active one; empty if it has none. */
+export function cephVersionIn(runtime: string): Promise<string> {
+  return versionOf("ceph-mon", runtime);
 }
 
 /** As it says itself; empty when it is not installed. */
@@ -23,9 +29,9 @@ export function etcdVersion(): Promise<string> {
   return versionOf("etcd");
 }
 
-/** What Ceph's programs say of themselves now, in full; empty when they are not installed. */
-export async function cephBuild(): Promise<string> {
-  return (await saidBy("ceph-mon")).split("\n")[0]?.trim() ?? "";
+/** Ceph's full version line, from the active runtime unless another is named; empty if Ceph is not installed. */
+export async function cephBuild(runtime?: string): Promise<string> {
+  return (await saidBy("ceph-mon", runtime)).split("\n")[0]?.trim() ?? "";
 }
 
 /** Versions of the installed programs, as they say themselves. */

@@ -1,4 +1,5 @@
 import { execFile } from "node:child_process";
+import { packagedRuntime } from "../process/runtime.ts";
 import { supportProblem } from "./program-support.ts";
 import { meshProtocol } from "./protocol.ts";
 import { productVersion } from "./version.ts";
@@ -16,7 +17,11 @@ function versionOf(program: string): Promise<string | undefined> {
 
 /** What is installed on this node: the product, what it runs on, and what it speaks to others, one a line. */
 export async function installedVersions(): Promise<string> {
-  const [ceph, etcd] = await Promise.all([versionOf("ceph-mon"), versionOf("etcd")]);
+  const packaged = packagedRuntime();
+  const [ceph, etcd] = await Promise.all([
+    packaged?.ceph ?? versionOf("ceph-mon"),
+    packaged?.etcd ?? versionOf("etcd"),
+  ]);
   const lines = [
     `microceph-mesh ${productVersion}`,
     `ceph ${ceph ?? "(not installed)"}`,

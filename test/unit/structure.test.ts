@@ -11,7 +11,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   files: [],
   process: ["errors"],
   start: [],
-  version: [],
+  version: ["process"],
   discovery: ["errors", "ids"],
   mesh: ["errors", "files", "ids", "version"],
   state: ["errors", "files", "ids", "process", "types:mesh"],
@@ -139,6 +139,7 @@ describe("the structure of src", () => {
       "features",
       "files",
       "ids",
+      "process",
       "version",
     ]);
     expect(of("node/main.ts").has("cli")).toBe(false);

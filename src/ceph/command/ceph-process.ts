@@ -1,5 +1,6 @@
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { programEnvironment, pythonFinds } from "../../process/program-environment.ts";
+import { activeRuntime, pathWithRuntime } from "../../process/runtime.ts";
 
 /** What ended a wait without what was waited for. */
 export type WaitEnd = "late" | "aborted" | "ended";
@@ -34,6 +35,7 @@ export class CephProcess {
       // Its Python finds sitecustomize.py there, which makes each command ten times cheaper.
       env: {
         ...programEnvironment(),
+        PATH: pathWithRuntime(programEnvironment().PATH ?? "", activeRuntime()),
         ...pythonFinds(import.meta.dirname),
         PYTHONUNBUFFERED: "1",
         ...environment,

@@ -2,6 +2,7 @@ import { mkdirSync } from "node:fs";
 import type { Logger } from "pino";
 import { programEnvironment } from "../../process/program-environment.ts";
 import type { runProgram } from "../../process/run-program.ts";
+import { activeRuntime } from "../../process/runtime.ts";
 import type { CephDaemonType, CephPaths } from "../config/ceph-paths.ts";
 import type { WriteGuard } from "../disks/device-guard.ts";
 import type { Runner, UnitSpec } from "../runner/runner.ts";
@@ -71,7 +72,11 @@ export async function startDaemon(
   env: Readonly<Record<string, string>> = {},
 ): Promise<void> {
   const unit = unitName(type, id);
-  const spec = daemonSpec(deps.paths, type, id, extra, env);
+  // A manager's arguments name the Python modules of one runtime.
+  const spec = {
+    ...daemonSpec(deps.paths, type, id, extra, env),
+    ...(type === "mgr" && { runtime: activeRuntime() }),
+  };
   const { action } = await orDiskFull(unit, () => deps.runner.ensure(unit, spec));
   if (action === "differs") {
     deps.log.info({ unit }, "runs with other arguments than it would be started with now");

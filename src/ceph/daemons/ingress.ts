@@ -200,6 +200,14 @@ export async function waitIngressServing(deps: Pick<DaemonDeps, "paths">, wait: 
   });
 }
 
+/** Restart haproxy and keepalived from the active runtime. The virtual IP moves to another ingress meanwhile. */
+export async function restartIngress(deps: DaemonDeps, handle: Handle, wait: WaitOptions): Promise<void> {
+  // keepalived restarts first, because it hands the virtual IP over when it stops.
+  await deps.runner.restart(addressUnit(handle));
+  await deps.runner.restart(unitName("ingress", handle));
+  await waitIngressServing(deps, wait);
+}
+
 /** Stop both and remove what they were told. Idempotent. */
 export async function removeIngress(deps: DaemonDeps, handle: Handle): Promise<void> {
   const told = await ingressSettings(deps, handle);

@@ -1,11 +1,14 @@
 import { access, lstat, mkdir, readdir, readlink, rm, symlink } from "node:fs/promises";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import type { Handle } from "../../ids/ids.ts";
+import { activeRuntime, systemRuntime } from "../../process/runtime.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import { putOwnFile } from "../daemons/own-file.ts";
 
-/** Where every distribution has Ceph's own. */
-export const cephsModules = "/usr/share/ceph/mgr";
+/** The directory of Ceph's own manager modules in the active runtime. */
+export function cephsModules(): string {
+  return join(activeRuntime(), "share/ceph/mgr");
+}
 
 /** Our files, by the names that Python looks for. A package without a module.py wraps Ceph's of its name. */
 const ours = {
@@ -32,11 +35,14 @@ export interface ManagerModules {
 export async function prepareManagerModules(
   paths: Pick<CephPaths, "dataDir" | "state">,
   handle: Handle,
-  system = cephsModules,
+  system = cephsModules(),
 ): Promise<ManagerModules> {
   const names = await modulesIn(system);
   if (!names.includes("orchestrator")) return { args: [], env: {}, common: null };
-  const folder = join(paths.dataDir("mgr", handle), "modules");
+  // Each runtime has its own directory, because a running manager keeps importing from the one that it started with.
+  const runtime = activeRuntime();
+  const suffix = runtime === systemRuntime ? "" : `-${basename(runtime)}`;
+  const folder = join(paths.dataDir("mgr", handle), `modules${suffix}`);
   await mkdir(folder, { recursive: true, mode: 0o755 });
   const links = names.filter((name) => !(name in ours));
   for (const name of await readdir(folder)) {

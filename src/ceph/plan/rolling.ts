@@ -20,6 +20,8 @@ export interface RunningDaemon {
   readonly running: string;
   /** As its host says, where the program is not Ceph's; default: what the host has of Ceph. */
   readonly installed?: string;
+  /** Its binary or libraries are from an earlier package, whatever its version says. */
+  readonly outdated?: boolean;
   /** It serves now, and others stand by. */
   readonly active: boolean;
   /** It does not run: when it is started, it runs what is installed. One that was stopped stays so. */
@@ -48,9 +50,9 @@ export interface RollingStep {
  */
 export function planRolling(facts: RollingFacts, all: boolean): RollingStep[] {
   return facts.daemons
-    .flatMap(({ active, down, ...daemon }) => {
+    .flatMap(({ active, down, outdated = false, ...daemon }) => {
       const installed = daemon.installed ?? facts.installed.get(daemon.host);
-      if (down || installed === undefined || (!all && installed === daemon.running)) return [];
+      if (down || installed === undefined || (!all && !outdated && installed === daemon.running)) return [];
       return [{ ...daemon, installed, active }];
     })
     .sort(

@@ -6,6 +6,11 @@ export interface UnitSpec {
   readonly afterOutage?: readonly string[];
   /** The whole environment of the program; nothing is inherited. Default: PATH and LANG. */
   readonly env?: Readonly<Record<string, string>>;
+  /**
+   * The runtime that `argv` and `env` refer to, if they do. By default the unit uses the runtime that is active when
+   * its supervisor starts, and keeps it across crashes. A spec with another runtime is still the same.
+   */
+  readonly runtime?: string;
   /** Working directory; default `/`. */
   readonly cwd?: string;
   /** Seconds between TERM and KILL when the unit is stopped; default 20. */

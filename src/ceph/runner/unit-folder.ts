@@ -6,6 +6,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
 import { exists } from "../../files/exists.ts";
 import { programEnvironment } from "../../process/program-environment.ts";
+import { activeRuntime, pathWithRuntime } from "../../process/runtime.ts";
 import { type ProcessRecord, parseProcessRecord } from "./processes.ts";
 import type { UnitSpec } from "./runner.ts";
 
@@ -13,6 +14,7 @@ const specSchema = z.object({
   argv: z.tuple([z.string().min(1)], z.string()),
   afterOutage: z.array(z.string()).optional(),
   env: z.record(z.string(), z.string()).optional(),
+  runtime: z.string().optional(),
   cwd: z.string().optional(),
   stopSeconds: z.number().optional(),
 });
@@ -68,7 +70,8 @@ export function renderRunScript(spec: UnitSpec): string {
     if (!/^[A-Za-z_][A-Za-z0-9_]*$/.test(name)) {
       throw new MicrocephError("USAGE", "not the name of an environment variable", { data: { name } });
     }
-    return quoteForShell(`${name}=${value}`);
+    const runtime = spec.runtime ?? activeRuntime();
+    return quoteForShell(`${name}=${name === "PATH" ? pathWithRuntime(value, runtime) : value}`);
   });
   const words = ["exec", "env", "-i", ...environment, ...spec.argv.map(quoteForShell), '"$@"'];
   if (spec.argv[0].includes("=")) throw new MicrocephError("USAGE", "a program's name must not hold '='");
@@ -107,11 +110,12 @@ export class UnitFolder {
   async spec(): Promise<UnitSpec | undefined> {
     const parsed = parseJson(await readFileIfPresent(join(this.path, "spec.json")), specSchema);
     if (!parsed) return undefined;
-    const { argv, afterOutage, env, cwd, stopSeconds } = parsed;
+    const { argv, afterOutage, env, runtime, cwd, stopSeconds } = parsed;
     return {
       argv,
       ...(afterOutage === undefined ? {} : { afterOutage }),
       ...(env === undefined ? {} : { env }),
+      ...(runtime === undefined ? {} : { runtime }),
       ...(cwd === undefined ? {} : { cwd }),
       ...(stopSeconds === undefined ? {} : { stopSeconds }),
     };

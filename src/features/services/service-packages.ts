@@ -7,6 +7,7 @@ import { type NamedMember, namedMembers } from "../../node/member/cluster-report
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { readFrom } from "../../node/member-job.ts";
 import { isInstalled } from "../../process/is-installed.ts";
+import { activeRuntime } from "../../process/runtime.ts";
 import { installedPrograms } from "../upgrade/contract.ts";
 import type { enableMirrorRequest } from "./contract.ts";
 import { specOf } from "./placed-report.ts";
@@ -25,19 +26,20 @@ const packagesOf: Readonly<Record<PackagedService, readonly string[]>> = {
   prometheus: ["ceph-mgr-modules-core"],
 };
 
-const libraries = ["x86_64-linux-gnu", "aarch64-linux-gnu"].map((triplet) => `/usr/lib/${triplet}`);
-/** Files of which one is there with the package; of the others a program has the package's name. */
+const libraries = ["x86_64-linux-gnu", "aarch64-linux-gnu"].map((triplet) => `lib/${triplet}`);
+/** Files in the runtime, any one of which shows that the package is installed. Other packages are found by their binary. */
 const filesOf: Readonly<Record<string, readonly string[]>> = {
-  "nfs-ganesha-ceph": [...libraries, "/usr/lib", "/usr/lib64"].map(
-    (path) => `${path}/ganesha/libfsalceph.so`,
-  ),
-  "ceph-mgr-dashboard": ["/usr/share/ceph/mgr/dashboard/module.py"],
-  "ceph-mgr-modules-core": ["/usr/share/ceph/mgr/prometheus/module.py"],
+  "nfs-ganesha-ceph": [...libraries, "lib", "lib64"].map((path) => `${path}/ganesha/libfsalceph.so`),
+  "ceph-mgr-dashboard": ["share/ceph/mgr/dashboard/module.py"],
+  "ceph-mgr-modules-core": ["share/ceph/mgr/prometheus/module.py"],
 };
 const programOf: Readonly<Record<string, string>> = { "nfs-ganesha": "ganesha.nfsd" };
 
 function hasPackage(name: string): boolean {
-  return filesOf[name]?.some(existsSync) ?? isInstalled(programOf[name] ?? name);
+  return (
+    filesOf[name]?.some((path) => existsSync(`${activeRuntime()}/${path}`)) ??
+    isInstalled(programOf[name] ?? name)
+  );
 }
 
 /** Packages for services that this host does not have. */

@@ -16,6 +16,15 @@ const restartRequest = z.strictObject({});
 export const installedPrograms = z.object({
   /** First line of `ceph-mon --version`; empty where it is not installed. */
   ceph: text,
+  pending_ceph: text
+    .default("")
+    .describe(
+      "version line of an installed newer Ceph release that waits for `cluster upgrade run`, or empty",
+    ),
+  outdated_units: z
+    .array(z.string())
+    .default([])
+    .describe("running daemons, such as `osd.3`, whose binaries are from an earlier package"),
   etcd: z.string(),
   product: z.string(),
   /** Of the NFS gateway, which Ceph does not list; null where none runs. */
@@ -121,6 +130,11 @@ export const upgradeEndpoints = {
     summary:
       "Give one of this node's daemons another key to Ceph, and restart it; the job ends when it serves",
     params: rekeyParams,
+    body: restartRequest,
+  },
+  restartIngress: {
+    summary:
+      "Restart this node's haproxy and keepalived; another ingress takes over the virtual IP meanwhile",
     body: restartRequest,
   },
   restartService: {

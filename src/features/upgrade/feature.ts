@@ -6,23 +6,31 @@ import { missingPackages } from "../services/service-packages.ts";
 import { restartServiceJob, startRestart } from "../services/service-restart.ts";
 import { upgradeConditions } from "./conditions.ts";
 import { upgradeEndpoints } from "./contract.ts";
+import { restartIngressJob } from "./ingress-restart.ts";
 import { rotationJob } from "./key-rotation.ts";
 import { checkUpgrade } from "./restart-turn.ts";
+import { outdatedUnits, RuntimeSwitch } from "./runtime-switch.ts";
 import { planUpgrade, restartInTurnJob, upgradeJob } from "./upgrade.ts";
 
 /** Daemons run what is installed, and have keys of its kind. */
 export const feature: Feature<typeof upgradeEndpoints> = {
   endpoints: upgradeEndpoints,
-  jobs: [upgradeJob, restartInTurnJob, rotationJob, restartServiceJob],
-  conditions: upgradeConditions,
+  jobs: [upgradeJob, restartInTurnJob, rotationJob, restartServiceJob, restartIngressJob],
+  resident: RuntimeSwitch,
+  conditions: (node) => [...upgradeConditions(node), ...node.resident(RuntimeSwitch).conditions()],
   handlers: {
     programs: async (_, { daemon }) => {
       const node = daemon.cluster?.deps.cephNode;
-      const [ceph, etcd, nfs] = await Promise.all([
-        ...([cephBuild(), etcdVersion()] as const),
+      const { pending } = daemon.cephRuntime;
+      const [ceph, etcd, nfs, pending_ceph, outdated_units] = await Promise.all([
+        cephBuild(),
+        etcdVersion(),
         node === undefined ? null : nfsProgram(node.deps, node.handle),
+        pending === null ? "" : cephBuild(pending.runtime),
+        node === undefined ? [] : outdatedUnits(node.deps.runner, pending?.runtime),
       ]);
-      return { ceph, etcd, product: productVersion, nfs, missing_packages: missingPackages() };
+      const missing_packages = missingPackages();
+      return { ceph, pending_ceph, outdated_units, etcd, product: productVersion, nfs, missing_packages };
     },
     planUpgrade,
     upgrade: async (request, call) => {
@@ -34,6 +42,7 @@ export const feature: Feature<typeof upgradeEndpoints> = {
       await checkUpgrade(call);
       return call.start(rotationJob, request);
     },
+    restartIngress: (_, { start }) => start(restartIngressJob, {}),
     rekeyService: ({ service }, call) => startRestart(service, true, call),
     restartService: ({ service }, call) => startRestart(service, false, call),
   },

@@ -8,5 +8,6 @@ export const routes: Routes<typeof upgradeEndpoints> = {
   rotateKeys: { method: "POST", path: "/1.0/cluster/rotate-keys", deadline: "ceph" },
   rekeyService: { method: "POST", path: "/1.0/services/{service}/rekey", deadline: "ceph" },
   restartService: { method: "POST", path: "/1.0/services/{service}/restart", deadline: "ceph" },
+  restartIngress: { method: "POST", path: "/1.0/ingress/restart" },
   restartInTurn: { method: "POST", path: "/1.0/cluster/restart" },
 };

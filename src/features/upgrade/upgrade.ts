@@ -14,31 +14,31 @@ import {
 } from "../../ceph/plan/rolling.ts";
 import { managers } from "../../control/fail-over.ts";
 import { daemonOffBy } from "../../control/placed-daemons.ts";
-import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Handle } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { defineJob, type MemberWork } from "../../node/define-job.ts";
 import type { Handler } from "../../node/feature.ts";
 import { type NamedMember, namedMembers, osdsOf } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
-import { readFrom } from "../../node/member-job.ts";
 import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
 import {
   type InstalledPrograms,
-  installedPrograms,
   restartInTurnRequest,
   type UpgradePlan,
   type UpgradeReply,
   upgradeRequest,
 } from "./contract.ts";
+import { outdatedIngresses, restartIngresses } from "./ingress-restart.ts";
 import { olderKeys, renewKeys } from "./key-renewal.ts";
+import { type MemberPrograms, programsOfMembers } from "./member-programs.ts";
 import { severalRanks } from "./metadata-ranks.ts";
 import { rollingKinds, untilTurn } from "./restart-turn.ts";
 import { rollingOf } from "./rolling-restart.ts";
+import { approveRelease, pendingRelease, refusedApproval } from "./runtime-approval.ts";
 import { serviceMap } from "./service-map.ts";
 
 const callMs = 30_000;
-const askMs = 10_000;
 
 const monMetadata = z.array(z.object({ name: z.string(), ceph_version: z.string().default("") }));
 const osdMetadata = z.array(z.object({ id: z.int(), ceph_version: z.string().default("") }));
@@ -49,6 +49,7 @@ const osdMap = z.object({
 
 interface Gathered extends RollingFacts {
   readonly nodes: UpgradePlan["nodes"];
+  readonly members: readonly MemberPrograms[];
   readonly names: ReadonlyMap<string, NamedMember>;
 }
 
@@ -62,7 +63,7 @@ export const planUpgrade: Handler<"planUpgrade"> = async ({ all }, { cluster, si
   const behind = withoutNewerKeys(afterRolling(facts));
   const older = behind.length === 0 ? await olderKeys(cluster, signal) : { ours: 0, clients: [] };
   const warnings = keysHeldBack(facts, behind);
-  const refused = await obstacle(cluster, facts, steps, signal);
+  const refused = (await obstacle(cluster, facts, steps, signal)) ?? refusedApproval(facts.members);
   if (refused !== null) warnings.push(refused);
   const versions = new Set(facts.installed.values());
   if (versions.size > 1) {
@@ -75,7 +76,7 @@ export const planUpgrade: Handler<"planUpgrade"> = async ({ all }, { cluster, si
     );
   }
   return {
-    steps: steps.map(({ type, id, host, running, installed }) => ({
+    steps: [...steps, ...outdatedIngresses(facts.members)].map(({ type, id, host, running, installed }) => ({
       ...{ daemon: `${type}.${id}`, node: facts.names.get(host)?.name ?? host },
       ...{ running: shortVersion(running), installed: shortVersion(installed) },
     })),
@@ -99,6 +100,8 @@ interface InTurn {
   /** Also those that run what is installed. */
   readonly all: boolean;
   readonly force: boolean;
+  /** Members switch to a pending Ceph release first. Only `cluster upgrade run` does that. */
+  readonly upgrades?: boolean;
 }
 
 /**
@@ -106,17 +109,24 @@ interface InTurn {
  * on with what is left. Throws UPGRADE_BLOCKED.
  */
 export async function restartInTurn(
-  { types, all, force }: InTurn,
+  { types, all, force, upgrades = false }: InTurn,
   tools: MemberWork,
 ): Promise<{ restarted: string[]; warnings: string[] }> {
   const cluster = runtimeOf(tools.daemon);
   let memory = memorySchema.safeParse(tools.memory).data;
   await untilTurn(tools);
   if (memory === undefined) {
-    const facts = await gather(cluster, tools.signal);
+    const facts = await gather(cluster, tools.signal, upgrades);
     const wanted = planRolling(facts, all).filter(({ type }) => types === null || types.includes(type));
     const refused = await obstacle(cluster, facts, wanted, tools.signal);
     if (refused !== null) throw new MicrocephError("UPGRADE_BLOCKED", refused);
+    const release = upgrades ? pendingRelease(facts.members) : null;
+    if (release !== null) {
+      const incomplete = refusedApproval(facts.members);
+      if (incomplete !== null) throw new MicrocephError("UPGRADE_BLOCKED", incomplete);
+      await rollingOf(tools, force, []).calm(0, `the switch to Ceph ${release}`);
+      await approveRelease(release, tools);
+    }
     const steps = wanted.map(({ type, id, host }) => ({ type, id, host }));
     memory = { steps, done: [], warnings: [] };
     tools.remember(memory as unknown as Json);
@@ -142,8 +152,9 @@ export const upgradeJob = defineJob({
   needs: "ceph",
   cancellable: true,
   run: async (asked, tools): Promise<UpgradeReply> => {
-    const { restarted, warnings } = await restartInTurn({ ...asked, types: null }, tools);
+    const { restarted, warnings } = await restartInTurn({ ...asked, types: null, upgrades: true }, tools);
     const facts = await gather(tools.cluster, tools.signal);
+    restarted.push(...(await restartIngresses(facts.members, tools)));
     const release = await requireRelease(facts, tools);
     const behind = withoutNewerKeys(facts);
     const keys = behind.length === 0 ? await renewKeys(asked, tools, warnings) : {};
@@ -187,13 +198,15 @@ async function requireRelease(facts: RollingFacts, { cluster, signal }: MemberWo
   return release;
 }
 
-/** What runs by Ceph's own words, and what each member that answers has installed. */
-async function gather(cluster: MemberContext, signal: AbortSignal): Promise<Gathered> {
+/**
+ * What Ceph reports as running, and what each reachable member has installed.
+ * @param withPending whether a release that waits for approval counts as installed
+ */
+async function gather(cluster: MemberContext, signal: AbortSignal, withPending = true): Promise<Gathered> {
   const ceph = commandsOf(cluster);
   const call = { deadlineMs: callMs, signal };
   const members = namedMembers(cluster);
-  const asked = members.map((member) => installedOn(cluster, member, signal));
-  const [mons, mgrs, mdss, osds, active, mds, services, dump, ...nodes] = await Promise.all([
+  const [mons, mgrs, mdss, osds, active, mds, services, dump, nodes] = await Promise.all([
     ceph.run(["mon", "metadata"], call).then((said) => monMetadata.parse(said)),
     ceph.run(["mgr", "metadata"], call).then((said) => monMetadata.parse(said)),
     ceph.run(["mds", "metadata"], call).then((said) => monMetadata.parse(said)),
@@ -202,7 +215,7 @@ async function gather(cluster: MemberContext, signal: AbortSignal): Promise<Gath
     ceph.mdsStat(call),
     ceph.run(["service", "dump"], call).then((said) => serviceMap.parse(said)),
     ceph.run(["osd", "dump"], call).then((said) => osdMap.parse(said)),
-    ...asked,
+    programsOfMembers(cluster, signal),
   ]);
   const hostOf = new Map<number, string>(
     members.flatMap(({ id, handle }) =>
@@ -223,6 +236,9 @@ async function gather(cluster: MemberContext, signal: AbortSignal): Promise<Gath
       ...{ type, id: name, host: name, running: ceph_version },
       ...{ active: actives.includes(name), down: false },
     }));
+  const outdated = new Set(nodes.flatMap(({ programs }) => programs?.outdated_units ?? []));
+  const buildOf = (programs: InstalledPrograms | null): string =>
+    (withPending && programs?.pending_ceph) || (programs?.ceph ?? "");
   const daemons = [
     ...named("mon", mons),
     ...named("mgr", mgrs, [active.active]),
@@ -235,21 +251,24 @@ async function gather(cluster: MemberContext, signal: AbortSignal): Promise<Gath
     ...named("mds", mdss, mds.active),
     ...(["rgw", "rbd-mirror", "cephfs-mirror"] as const).flatMap((type) => named(type, mapped(type))),
     ...nodes.flatMap(({ handle, programs }) => gatewayOf(handle, programs)),
-  ].filter((one) => one.running !== "");
+  ]
+    .filter((one) => one.running !== "")
+    .map((one) => ({ ...one, outdated: outdated.has(`${one.type}.${one.id}`) }));
   const installed = new Map(
     nodes.flatMap(({ handle, programs }): [string, string][] =>
-      programs === null || programs.ceph === "" ? [] : [[handle, programs.ceph]],
+      buildOf(programs) === "" ? [] : [[handle, buildOf(programs)]],
     ),
   );
   return {
     daemons,
     installed,
+    members: nodes,
     requiredRelease: dump.require_osd_release,
     names: new Map(members.map((member) => [member.handle, member])),
     nodes: nodes
       .map(({ name, programs, problem }) => ({
         node: name,
-        ceph: shortVersion(programs?.ceph ?? ""),
+        ceph: shortVersion(buildOf(programs)),
         product: programs?.product ?? "",
         problem,
       }))
@@ -264,23 +283,4 @@ function gatewayOf(handle: string, programs: InstalledPrograms | null): RunningD
   const { installed, replaced } = nfs;
   const running = replaced ? "an earlier one" : installed;
   return [{ type: "nfs", id: handle, host: handle, running, installed, active: false, down: false }];
-}
-
-async function installedOn(
-  cluster: MemberContext,
-  { id, name, handle, alive }: NamedMember,
-  signal: AbortSignal,
-): Promise<{ name: string; handle: string; programs: InstalledPrograms | null; problem: string }> {
-  if (!alive) {
-    const problem = "it is away: what it has installed runs once it is back";
-    return { name, handle, programs: null, problem };
-  }
-  try {
-    const said = await readFrom(cluster, id, "/1.0/programs", { deadlineMs: askMs, signal });
-    const programs = installedPrograms.parse(said);
-    return { name, handle, programs, problem: programs.ceph === "" ? "Ceph is not installed there" : "" };
-  } catch (error) {
-    signal.throwIfAborted();
-    return { name, handle, programs: null, problem: messageOf(error).slice(0, 500) };
-  }
 }

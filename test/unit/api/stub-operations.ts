@@ -600,6 +600,8 @@ export class StubOperations implements Partial<Handlers> {
       product: "0.1.0",
       nfs: null,
       missing_packages: [],
+      pending_ceph: "",
+      outdated_units: [],
     };
   }
 

@@ -24,12 +24,8 @@ function sourcesWith(pattern: RegExp): string[] {
 
 describe("the AppArmor profile", () => {
   it("knows of every place below /usr that the source names", () => {
-    expect(sourcesWith(/["`]\/usr\/(?!(local\/)?s?bin)/)).toEqual([
-      "ceph/orchestrator/manager-modules.ts",
-      // Whether a file is there may be asked without a rule.
-      "features/services/service-packages.ts",
-    ]);
-    expect(profile).toContain(`\n  ${cephsModules}/ r,\n`);
+    expect(sourcesWith(/["`]\/usr\/(?!(local\/)?s?bin)/)).toEqual([]);
+    expect(profile).toContain(`\n  ${cephsModules()}/ r,\n`);
   });
 
   it("lets the daemon start what the source names, and no more", () => {

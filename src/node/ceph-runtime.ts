@@ -1,0 +1,102 @@
+import { existsSync } from "node:fs";
+import { readlink, rename, rm, symlink } from "node:fs/promises";
+import { join } from "node:path";
+import type { Logger } from "pino";
+import { cephPaths } from "../ceph/config/ceph-paths.ts";
+import { messageOf } from "../errors/microceph-error.ts";
+import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../files/atomic-file.ts";
+import { activateRuntime, packagedRuntime, readManifest, systemRuntime } from "../process/runtime.ts";
+import { type CephInstallation, chooseRuntime, type RuntimeFacts } from "../version/runtime-choice.ts";
+import { cephVersionIn, type ProgramVersions, recentVersions } from "./program-versions.ts";
+
+/**
+ * Selects the runtime from which this node starts Ceph, and persists the choice as the symbolic link `runtime` in the
+ * state directory. The package's `ceph`, `rbd` and other tools follow that link.
+ */
+export class CephRuntime {
+  readonly #stateDir: string;
+  readonly #link: string;
+  /** Holds the version of the linked runtime, which is still needed after that runtime has been uninstalled. */
+  readonly #versionFile: string;
+  readonly #log: Logger;
+  readonly #steadyNow: () => number;
+  #recentVersions: () => Promise<ProgramVersions>;
+  #versions: ProgramVersions = { ceph: "", etcd: "" };
+  #pending: CephInstallation | null = null;
+
+  constructor(stateDir: string, deps: { readonly log: Logger; readonly steadyNow: () => number }) {
+    this.#stateDir = stateDir;
+    this.#link = join(stateDir, "runtime");
+    this.#versionFile = join(stateDir, "runtime.version");
+    this.#log = deps.log;
+    this.#steadyNow = deps.steadyNow;
+    this.#recentVersions = recentVersions(deps.steadyNow);
+  }
+
+  /** The versions in the active runtime; empty until `readVersions` has found them. */
+  get versions(): ProgramVersions {
+    return this.#versions;
+  }
+
+  /** Ask Ceph and etcd for their versions, which finds them if they were installed after the daemon started. */
+  async readVersions(): Promise<void> {
+    this.#versions = await this.#recentVersions();
+  }
+
+  /** An installed runtime with a newer Ceph release, which waits for `cluster upgrade run`. */
+  get pending(): CephInstallation | null {
+    return this.#pending;
+  }
+
+  /** Select the runtime. This must finish before any program is started. */
+  async open(): Promise<void> {
+    const packaged = packagedRuntime();
+    const linked = await readlink(this.#link).catch(() => null);
+    if (packaged === null && linked === null) return;
+    const installed =
+      packaged === null
+        ? { runtime: systemRuntime, ceph: await cephVersionIn(systemRuntime) }
+        : { runtime: packaged.prefix, ceph: packaged.ceph };
+    const { active, pending } = chooseRuntime({ installed, previous: await this.#previous(linked) });
+    this.#pending = pending;
+    activateRuntime(active.runtime);
+    // A full disk must not keep Ceph from starting. The next start makes the same choice.
+    await this.#persist(active).catch((error: unknown) =>
+      this.#log.warn({ error: messageOf(error) }, "could not record which Ceph runtime is active"),
+    );
+  }
+
+  /** Start all further daemons from the pending runtime. Running daemons keep their own. Idempotent. */
+  async activatePending(): Promise<void> {
+    const pending = this.#pending;
+    if (pending === null) return;
+    await this.#persist(pending);
+    activateRuntime(pending.runtime);
+    this.#recentVersions = recentVersions(this.#steadyNow);
+    await this.readVersions();
+    this.#pending = null;
+    this.#log.info(pending, "switched to a newer Ceph runtime");
+  }
+
+  async #previous(linked: string | null): Promise<RuntimeFacts["previous"]> {
+    if (!existsSync(cephPaths(this.#stateDir).cephConf)) return null;
+    // Without a link, an earlier version of microcephd has run the distribution's Ceph.
+    const runtime = linked ?? systemRuntime;
+    const found = readManifest(runtime)?.ceph ?? (await cephVersionIn(runtime));
+    const ceph = found || ((await readFileIfPresent(this.#versionFile)) ?? "").trim();
+    return ceph === "" ? null : { runtime, ceph, exists: found !== "" };
+  }
+
+  async #persist({ runtime, ceph }: CephInstallation): Promise<void> {
+    if ((await readlink(this.#link).catch(() => null)) !== runtime) {
+      const next = `${this.#link}.new`;
+      await rm(next, { force: true });
+      await symlink(runtime, next);
+      await rename(next, this.#link);
+      await syncDirectory(this.#stateDir);
+    }
+    if ((await readFileIfPresent(this.#versionFile)) !== `${ceph}\n`) {
+      await writeFileAtomic(this.#versionFile, `${ceph}\n`, 0o644);
+    }
+  }
+}

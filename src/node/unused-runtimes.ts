@@ -1,0 +1,50 @@
+import { readdir, readlink, rename, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { unitNames } from "../ceph/runner/unit-folder.ts";
+import { readFileIfPresent } from "../files/atomic-file.ts";
+import { activeRuntime, packagedRuntime, runtimesDirectory } from "../process/runtime.ts";
+
+/** The name of a runtime, possibly with the suffix that it gets while it is being deleted. */
+const runtimeName = /^\d+-[0-9a-f]{7}(\.deleted)?$/;
+
+/**
+ * Delete the runtimes of earlier packages that no process runs from and no supervisor would restart a daemon from.
+ * @returns the deleted directories
+ */
+export async function removeUnusedRuntimes(
+  supervisors: string,
+  directory = runtimesDirectory,
+): Promise<string[]> {
+  const names = (await readdir(directory).catch(() => [])).filter((name) => runtimeName.test(name));
+  // The package's runtime is read after the listing, so a runtime that is being installed right now is kept.
+  const packaged = packagedRuntime();
+  if (packaged === null) return [];
+  const candidates = names
+    .map((name) => join(directory, name))
+    .filter((runtime) => runtime !== packaged.prefix && runtime !== activeRuntime());
+  if (candidates.length === 0) return [];
+  const references = [...(await runScripts(supervisors)), ...(await runningExecutables())];
+  const unused = candidates.filter((runtime) => !references.some((text) => text.includes(`${runtime}/`)));
+  for (const runtime of unused) {
+    // The rename ensures that a half-deleted runtime is never mistaken for a complete one.
+    const doomed = `${runtime.replace(/\.deleted$/, "")}.deleted`;
+    if (doomed !== runtime) {
+      await rm(doomed, { recursive: true, force: true });
+      await rename(runtime, doomed);
+    }
+    await rm(doomed, { recursive: true, force: true });
+  }
+  return unused;
+}
+
+async function runScripts(supervisors: string): Promise<string[]> {
+  const units = await unitNames(supervisors);
+  return Promise.all(
+    units.map(async (unit) => (await readFileIfPresent(join(supervisors, unit, "run.sh"))) ?? ""),
+  );
+}
+
+async function runningExecutables(): Promise<string[]> {
+  const pids = (await readdir("/proc")).filter((name) => /^\d+$/.test(name));
+  return Promise.all(pids.map((pid) => readlink(`/proc/${pid}/exe`).catch(() => "")));
+}

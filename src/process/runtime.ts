@@ -1,0 +1,53 @@
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+
+/**
+ * A runtime is a directory laid out like /usr that provides Ceph, etcd and the gateways: either /usr itself, with the
+ * distribution's packages, or a directory below `runtimesDirectory` that our package brought.
+ */
+export const systemRuntime = "/usr";
+export const runtimesDirectory = "/opt/microceph";
+
+/** The file `manifest.json` of a bundled runtime. */
+export interface RuntimeManifest {
+  /** The only directory in which this runtime works. */
+  readonly prefix: string;
+  readonly ceph: string;
+  readonly etcd: string;
+}
+
+/** The manifest of a bundled runtime; null if the directory holds none. */
+export function readManifest(runtime: string): RuntimeManifest | null {
+  const path = join(runtime, "manifest.json");
+  return existsSync(path) ? (JSON.parse(readFileSync(path, "utf8")) as RuntimeManifest) : null;
+}
+
+/** The runtime that the installed package brought; null if the package relies on the distribution's Ceph. */
+export function packagedRuntime(): RuntimeManifest | null {
+  // A checkout never uses the runtime of a package that is installed on the same machine.
+  return readManifest(process.env.MICROCEPH_PACKAGED_RUNTIME ?? join(import.meta.dirname, "..", "runtime"));
+}
+
+/** The runtime from which this process starts programs. */
+export function activeRuntime(): string {
+  return process.env.MICROCEPH_ACTIVE_RUNTIME ?? systemRuntime;
+}
+
+/** Start all further programs from this runtime. */
+export function activateRuntime(runtime: string): void {
+  const previous = activeRuntime();
+  const directories = (process.env.PATH ?? "").split(":");
+  const others = directories.filter((path) => previous === systemRuntime || !path.startsWith(`${previous}/`));
+  process.env.PATH = pathWithRuntime(others.join(":"), runtime);
+  process.env.MICROCEPH_ACTIVE_RUNTIME = runtime;
+}
+
+/** A PATH that finds the runtime's programs first, and its copies of the host's tools last. */
+export function pathWithRuntime(path: string, runtime: string): string {
+  return runtime === systemRuntime ? path : `${runtime}/bin:${path}:${runtime}/host-tools`;
+}
+
+/** The runtime that an executable belongs to. */
+export function runtimeOfExecutable(path: string): string {
+  return new RegExp(`^${runtimesDirectory}/[^/]+`).exec(path)?.[0] ?? systemRuntime;
+}

@@ -1,0 +1,42 @@
+/** A directory that provides Ceph, and the version of that Ceph, such as `20.2.4`. */
+export interface CephInstallation {
+  readonly runtime: string;
+  readonly ceph: string;
+}
+
+export interface RuntimeFacts {
+  /** What the installed package offers: its own runtime, or the distribution's Ceph. */
+  readonly installed: CephInstallation;
+  /** What this member has used so far; null on a node that belongs to no cluster. */
+  readonly previous: (CephInstallation & { readonly exists: boolean }) | null;
+}
+
+export interface RuntimeChoice {
+  readonly active: CephInstallation;
+  /** An installed runtime that only `cluster upgrade run` may activate. */
+  readonly pending: CephInstallation | null;
+}
+
+/** Ceph upgrades its stores from at most two releases back. */
+const longestLeap = 2;
+
+/**
+ * Decide which runtime a node starts Ceph from. Ceph converts its stores when a newer release first opens them, and it
+ * cannot go back, so installing a package or rebooting never changes the release. Fixes within a release apply at once.
+ */
+export function chooseRuntime({ installed, previous }: RuntimeFacts): RuntimeChoice {
+  const useInstalled = { active: installed, pending: null };
+  if (previous === null || previous.runtime === installed.runtime) return useInstalled;
+  const leap = majorOf(installed.ceph) - majorOf(previous.ceph);
+  const kept = { runtime: previous.runtime, ceph: previous.ceph };
+  // Without the previous runtime no daemon can start, so any release that can open the stores is better.
+  if (!previous.exists && leap >= 0 && leap <= longestLeap) return useInstalled;
+  const isOlder = installed.ceph.localeCompare(previous.ceph, "en", { numeric: true }) < 0;
+  if (isOlder) return { active: kept, pending: null };
+  return leap === 0 ? useInstalled : { active: kept, pending: installed };
+}
+
+/** The number of a Ceph release: 20 for `20.2.4`. */
+export function majorOf(version: string): number {
+  return Number.parseInt(version, 10);
+}
