@@ -3,8 +3,8 @@
 // What it is of, is cached in dist/snap: the packages' files, the staged tree, the tools.
 import { globSync, readFileSync, rmSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import { Archive, runtimeSuite } from "./package/archive.ts";
 import { run } from "./package/run.ts";
-import { Archive } from "./package/snap/archive.ts";
 import { lintProject, lintTree } from "./package/snap/lint.ts";
 import { packSnap, packTools, toolsArchive } from "./package/snap/pack.ts";
 import { parseProject } from "./package/snap/project.ts";
@@ -40,7 +40,7 @@ if (changed)
 const startedAt = performance.now();
 const seconds = (): string => ((performance.now() - startedAt) / 1000).toFixed(1);
 run(process.execPath, [join(root, "scripts", "build.ts"), "--quiet"]);
-const archive = new Archive(join(work, "archive"), "newest");
+const archive = new Archive(join(work, "archive"), { suite: runtimeSuite });
 archive.update();
 const tree = join(work, "tree");
 stage(archive, { root, tree, project, version, architecture });

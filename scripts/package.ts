@@ -1,5 +1,8 @@
-// Build what is given to others, from this checkout, into dist/packages:
-//   package.ts [--all]     --all: Debian packages for every processor, not only for this machine's
+// Build the packages from this checkout into dist/packages:
+//   package.ts [--all] [--distro-ceph]
+// --all: Debian packages for every architecture, not only for this machine's.
+// --distro-ceph: the small Debian package that uses the distribution's Ceph, instead of the self-contained one.
+
 import { createHash } from "node:crypto";
 import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,6 +11,7 @@ import { buildDeb } from "./package/deb.ts";
 import { withNode } from "./package/node.ts";
 import { buildNpm, npmVersion } from "./package/npm.ts";
 import { run } from "./package/run.ts";
+import { buildRuntime } from "./package/runtime/build.ts";
 import { bundledPackages, sbom } from "./package/sbom.ts";
 import { buildVersion } from "./package/version.ts";
 
@@ -19,12 +23,15 @@ const architectures: ReadonlyMap<string, string> = new Map([
   ["arm64", "arm64"],
 ]);
 
-const [option, ...others] = process.argv.slice(2);
-if ((option !== undefined && option !== "--all") || others.length > 0) {
-  console.error("Error: package takes --all, or nothing [USAGE]");
+const options = process.argv.slice(2);
+const unknown = options.find((option) => option !== "--all" && option !== "--distro-ceph");
+if (unknown !== undefined) {
+  console.error(`Error: package does not know "${unknown}". It takes --all, --distro-ceph or snap [USAGE]`);
   process.exit(2);
 }
-const platforms = [...architectures.keys()].filter((name) => option === "--all" || name === process.arch);
+const platforms = [...architectures.keys()].filter(
+  (name) => options.includes("--all") || name === process.arch,
+);
 if (!architectures.has(process.arch)) {
   console.error(`Error: there is no package for ${process.arch} [MISSING_PROGRAM]`);
   process.exit(3);
@@ -56,15 +63,19 @@ try {
   for (const platform of platforms) {
     const architecture = architectures.get(platform) ?? platform;
     const packages = withNode(root, bundledPackages(root, platform), platform);
-    const bom = sbom(packages, { version, at });
-    const what = { root, version, packages, bom };
     if (platform === process.arch) {
       const npm = begin(`microceph-mesh-${npmVersion(version)}.tgz`);
-      buildNpm({ ...what, work: inFolder("npm"), target: npm });
+      const bom = sbom(packages, { version, at });
+      buildNpm({ root, version, packages, bom, work: inFolder("npm"), target: npm });
     }
-    const deb = begin(`microceph-mesh_${version}_${architecture}.deb`);
-    buildDeb({ ...what, work: inFolder(architecture), target: deb, architecture, platform, epoch });
-    writeFileSync(begin(`microceph-mesh_${version}_${architecture}.cdx.json`), bom);
+    const runtime = options.includes("--distro-ceph") ? null : buildRuntime(root, architecture);
+    // The date makes a rebuild of the same commit with Debian's security fixes a newer version for apt.
+    const debVersion = runtime === null ? version : `${version}+ceph${runtime.manifest.ceph}.${runtime.date}`;
+    const name = `microceph-mesh_${debVersion}_${architecture}`;
+    const bom = sbom(packages, { version: debVersion, at }, runtime?.packages);
+    const paths = { root, work: inFolder(architecture), target: begin(`${name}.deb`) };
+    buildDeb({ ...paths, version: debVersion, architecture, platform, epoch, packages, bom, runtime });
+    writeFileSync(begin(`${name}.cdx.json`), bom);
   }
 } finally {
   rmSync(work, { recursive: true, force: true });

@@ -1,6 +1,6 @@
 #!/bin/sh
-# boot.sh TREE: run systemd in a tree of Debian as in a container: a machine of its own, with one line to nobody.
-# Part of machine.sh, which starts it in new namespaces.
+# boot.sh TREE [HOSTNAME]: run systemd in a Debian tree, as a container. The caller provides new namespaces.
+# With HOSTNAME, the caller has also set up the network. Otherwise the machine gets a link to nobody.
 set -eu
 tree=$1
 mount --make-rprivate /
@@ -28,12 +28,14 @@ ln -s pts/ptmx "$tree/dev/ptmx"
 ln -s /proc/self/fd "$tree/dev/fd"
 mount -t tmpfs tmpfs "$tree/dev/shm"
 mount -t tmpfs -o mode=755 tmpfs "$tree/run"
-hostname node1
+hostname "${2:-node1}"
 ip link set lo up
-ip link add lan0 type veth peer name other0
-ip link set other0 up
-ip addr add 10.97.0.1/24 dev lan0
-ip link set lan0 up
+if [ $# = 1 ]; then
+  ip link add lan0 type veth peer name other0
+  ip link set other0 up
+  ip addr add 10.97.0.1/24 dev lan0
+  ip link set lan0 up
+fi
 # Not chroot: a program that enters a mount namespace, as each of a snap does, would be in the real machine's root.
 cd "$tree"
 pivot_root . mnt

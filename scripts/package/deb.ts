@@ -1,6 +1,5 @@
 import {
   chmodSync,
-  lutimesSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -11,10 +10,12 @@ import {
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { completionScripts } from "../../src/cli/completion-scripts.ts";
+import { addRuntime } from "./deb-runtime.ts";
 import { manPage } from "./man.ts";
 import { nodePackage } from "./node.ts";
 import { programs } from "./programs.ts";
 import { run } from "./run.ts";
+import type { Runtime } from "./runtime/build.ts";
 import { type Bundled, licenceTexts } from "./sbom.ts";
 
 export interface DebOptions {
@@ -33,25 +34,34 @@ export interface DebOptions {
   readonly packages: readonly Bundled[];
   /** The list of them, as it goes into the package. */
   readonly bom: string;
+  /** The Ceph runtime that the package carries; null for the package that uses the distribution's Ceph. */
+  readonly runtime: Runtime | null;
 }
 
-/** What must be there for the daemon to do its work; the rest is wanted by some services only. */
-const depends = [
-  "ceph-mon, ceph-mgr, ceph-osd, ceph-mds, ceph-common",
-  "etcd-server | etcd, etcd-client | etcd",
-  "util-linux, mount, fdisk, iproute2, openssl, libatomic1, libc6 (>= 2.28), libstdc++6",
-].join(", ");
-const recommends =
-  "radosgw, haproxy, keepalived, ceph-fuse, ceph-mgr-dashboard, cryptsetup-bin, bash-completion";
-/** For what few want; the package of nfs-ganesha brings a service of its own. */
-const suggests = "rbd-mirror, cephfs-mirror, nfs-ganesha, nfs-ganesha-ceph, apparmor, smartmontools";
+const nodeNeeds = "libatomic1, libc6 (>= 2.28), libstdc++6";
+const hostTools = "util-linux, mount, fdisk, iproute2";
+
+/** No package in these lists starts a service, and Debian 12 and 13 and Ubuntu 24.04 have all of them. */
+const selfContainedRelations = [
+  // ganesha reads /etc/netconfig from libtirpc-common, and cryptsetup waits for the udev rules from dmsetup.
+  `Depends: ${nodeNeeds}, ${hostTools}, kmod, cryptsetup-bin, dmsetup, ca-certificates, libtirpc-common, netbase`,
+  "Recommends: bash-completion",
+  "Suggests: apparmor",
+];
+
+const distributionRelations = [
+  `Depends: ceph-mon, ceph-mgr, ceph-osd, ceph-mds, ceph-common, etcd-server | etcd, etcd-client | etcd, ${hostTools}, openssl, ${nodeNeeds}`,
+  "Recommends: radosgw, haproxy, keepalived, ceph-fuse, ceph-mgr-dashboard, cryptsetup-bin, bash-completion",
+  // The package of nfs-ganesha starts a service of its own.
+  "Suggests: rbd-mirror, cephfs-mirror, nfs-ganesha, nfs-ganesha-ceph, apparmor, smartmontools",
+];
 
 /** Of `packaging/deb`: what an administrator may change, and keeps. */
 const conffiles = [["microcephd.apparmor", "etc/apparmor.d/microcephd"]] as const;
 
 /** Build the Debian package. The same sources and epoch give the same bytes. */
 export function buildDeb(options: DebOptions): void {
-  const { root, work, target, version, architecture, platform, epoch, packages, bom } = options;
+  const { root, work, target, version, architecture, platform, epoch, packages, bom, runtime } = options;
   const put = (path: string, content: string | Buffer, mode = 0o644): void => {
     const file = join(work, path);
     mkdirSync(dirname(file), { recursive: true });
@@ -72,6 +82,8 @@ export function buildDeb(options: DebOptions): void {
   const node = packages.find(({ name }) => name === nodePackage(platform));
   if (node === undefined) throw new Error(`there is no Node for ${platform}`);
   copy(join(node.path, "bin/node"), join(lib, `node_modules/${node.name}/bin/node`), 0o755);
+
+  if (runtime !== null) addRuntime(root, work, runtime);
 
   copy("packaging/deb/microcephd.service", "usr/lib/systemd/system/microcephd.service");
   copy("packaging/deb/microceph.sysusers", "usr/lib/sysusers.d/microceph-mesh.conf");
@@ -105,9 +117,7 @@ export function buildDeb(options: DebOptions): void {
       `Architecture: ${architecture}`,
       "Maintainer: The MicroCeph Mesh authors <microceph-mesh@localhost>",
       `Installed-Size: ${Math.ceil(bytes / 1024)}`,
-      `Depends: ${depends}`,
-      `Recommends: ${recommends}`,
-      `Suggests: ${suggests}`,
+      ...(runtime === null ? distributionRelations : selfContainedRelations),
       "Conflicts: microceph",
       "Section: admin",
       "Priority: optional",
@@ -115,8 +125,12 @@ export function buildDeb(options: DebOptions): void {
       " Nodes find each other by mDNS, form or join a cluster, agree by Raft, and run",
       " Ceph: monitors, managers, OSDs and services are placed and re-placed.",
       " .",
-      " The daemon starts with the installation. It waits for company and opens",
-      " nothing but mDNS and its lobby until it belongs to a cluster.",
+      runtime === null
+        ? " This build uses the distribution's Ceph and etcd."
+        : ` This build contains Ceph ${runtime.manifest.ceph}, etcd, the gateways and their libraries.`,
+      " .",
+      " The daemon starts with the installation. Until it belongs to a cluster, it",
+      " listens only for mDNS and on its lobby port.",
       "",
     ].join("\n"),
   );
@@ -124,12 +138,11 @@ export function buildDeb(options: DebOptions): void {
   for (const name of ["postinst", "prerm", "postrm"]) copy(`packaging/deb/${name}`, `DEBIAN/${name}`, 0o755);
 
   // The name of a folder's owner, its time and the order of files must not tell who built it, or when.
-  for (const path of ["", ...readdirSync(work, { recursive: true, encoding: "utf8" })]) {
-    const file = join(work, path);
-    lutimesSync(file, epoch, epoch);
-    if (statSync(file, { throwIfNoEntry: false })?.isDirectory()) chmodSync(file, 0o755);
-  }
-  run("dpkg-deb", ["--root-owner-group", "-Zxz", "-z6", "--threads-max=1", "--build", work, target], {
+  run("find", [work, "-type", "d", "-exec", "chmod", "755", "{}", "+"]);
+  run("find", [work, "-exec", "touch", "--no-dereference", `--date=@${epoch}`, "{}", "+"]);
+  // With xz, the runtime takes ten times as long to pack and three times as long to unpack.
+  const compression = runtime === null ? ["-Zxz", "-z6", "--threads-max=1"] : ["-Zzstd", "-z9"];
+  run("dpkg-deb", ["--root-owner-group", ...compression, "--build", work, target], {
     SOURCE_DATE_EPOCH: String(epoch),
   });
 }

@@ -2,6 +2,8 @@ import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
+import { runtimeSuite } from "./archive.ts";
+import type { RuntimePackage } from "./runtime/build.ts";
 
 const names = z.record(z.string(), z.string()).default({});
 const lockfile = z.object({
@@ -80,6 +82,7 @@ function placeOf(packages: Locked, from: string, name: string): string | undefin
 export function sbom(
   packages: readonly Bundled[],
   product: { readonly version: string; readonly at: string },
+  debianPackages: readonly RuntimePackage[] = [],
 ): string {
   const components = packages.map(({ name, version, license, integrity }) => ({
     type: "library",
@@ -99,12 +102,34 @@ export function sbom(
         ...{ version: product.version, licenses: [{ license: { id: "Apache-2.0" } }] },
       },
     },
-    components,
+    components: [...components, ...debianPackages.map(debianComponent)],
   };
   // The number of a document follows from what it says, so that two builds are the same.
   const hex = createHash("sha256").update(JSON.stringify(body)).digest("hex");
   const uuid = `${hex.slice(0, 8)}-${hex.slice(8, 12)}-5${hex.slice(13, 16)}-8${hex.slice(17, 20)}-${hex.slice(20, 32)}`;
   return `${JSON.stringify({ ...body, serialNumber: `urn:uuid:${uuid}` }, null, 2)}\n`;
+}
+
+/** Vulnerability scanners match Debian packages by the `upstream` and `distro` qualifiers of the package URL. */
+function debianComponent({
+  name,
+  version,
+  architecture,
+  source,
+  sourceVersion,
+  sha256,
+}: RuntimePackage): object {
+  const upstream = encodeURIComponent(`${source}@${sourceVersion}`);
+  const qualifiers = `arch=${architecture}&distro=${runtimeSuite}&upstream=${upstream}`;
+  const purl = `pkg:deb/debian/${encodeURIComponent(name)}@${encodeURIComponent(version)}?${qualifiers}`;
+  return {
+    type: "library",
+    "bom-ref": purl,
+    name,
+    version,
+    purl,
+    hashes: [{ alg: "SHA-256", content: sha256 }],
+  };
 }
 
 /** The licences of all of them, each text once. Throws where a package has none. */

@@ -1,8 +1,9 @@
 // The Debian package in a virtual machine with systemd, a kernel and disks of its own: a cluster of one node with four
 // OSDs, each a service; an OSD and the daemon are killed, the power is cut, and the machine goes down in good order.
 // AppArmor confines the daemon, and refuses it nothing of all that.
+
 import { execFileSync } from "node:child_process";
-import { globSync, mkdtempSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
@@ -11,16 +12,7 @@ import type { StatusReport } from "../../src/features/status/contract.ts";
 import { inTree, machineFolder, machineTree } from "../vm/support/machine-tree.ts";
 import { VirtualMachine } from "../vm/support/virtual-machine.ts";
 import { vmSuite } from "../vm/support/vm-suite.ts";
-
-/** The package that is tested: MICROCEPH_TRIAL_DEB, or the newest in dist/packages. */
-function builtPackage(): string {
-  const named = process.env.MICROCEPH_TRIAL_DEB;
-  if (named !== undefined) return named;
-  const found = globSync(join(checkout, "dist/packages/microceph-mesh_*_amd64.deb"));
-  const newest = found.sort((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs)[0];
-  if (newest === undefined) throw new Error("there is no package in dist/packages: npm run package");
-  return newest;
-}
+import { builtPackage } from "./support/stock-tree.ts";
 
 const rados = "timeout 300 rados -c /var/lib/microceph/conf/ceph.conf -p data";
 
@@ -44,8 +36,6 @@ function installedTree(): string {
     ...keep,
     path,
   );
-  // Debian's own services of these names are not ours (docs/install.md).
-  inTree(tree, "systemctl", "disable", "--quiet", "etcd", "haproxy", "keepalived");
   writeFileSync(join(tree, "etc/hostname"), "v1\n");
   return tree;
 }
@@ -133,7 +123,7 @@ vmSuite("the Debian package in a machine with systemd", () => {
       "microceph.slice/microceph-osd@1.service",
     );
     // The daemon has read which modules Ceph has, and added its own.
-    await ok("test -f /var/lib/microceph/data/mgr/ceph-v1/modules/microceph/module.py");
+    await ok("test -f /var/lib/microceph/data/mgr/ceph-v1/modules-20-*/microceph/module.py");
   });
 
   it("takes a whole disk, encrypted, and writes a backup", async () => {

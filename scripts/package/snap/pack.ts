@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { Archive } from "../archive.ts";
 import { run } from "../run.ts";
-import { Archive } from "./archive.ts";
 
 /** Of snapd only the client, and what it calls, unpacked and not installed. */
 const toolPackages: readonly string[] = ["snapd", "squashfs-tools", "liblzo2-2"];

@@ -16,8 +16,8 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join, relative } from "node:path";
+import type { Archive } from "../archive.ts";
 import { run } from "../run.ts";
-import type { Archive } from "./archive.ts";
 import type { SnapTree } from "./lint.ts";
 import { stagePrograms } from "./programs.ts";
 import { metaYaml, type SnapProject } from "./project.ts";

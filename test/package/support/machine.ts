@@ -6,10 +6,15 @@ import { capture, type RunResult } from "../../../scripts/lab/run.ts";
 export async function type(line: string): Promise<RunResult> {
   const machine = process.env.MICROCEPH_TRIAL_MACHINE;
   if (machine === undefined) throw new Error("there is no machine: npm run test:package");
+  return typeOn(machine, line);
+}
+
+/** As `type`, on the machine whose process 1 has this PID. */
+export function typeOn(machine: string, line: string): Promise<RunResult> {
   const place = ["--target", machine, "--all", "--root", "--wd"];
   const env = ["HOME=/root", "LANG=C.UTF-8", "DEBIAN_FRONTEND=noninteractive"];
   const command = ["env", "-i", ...env, "sh", "-lc", `cd; ${line}`];
-  return capture("nsenter", [...place, "--", ...command], { deadlineMs: 6 * 60_000 });
+  return capture("nsenter", [...place, "--", ...command], { deadlineMs: 14 * 60_000 });
 }
 
 /** What a line prints that must succeed. */

@@ -13,7 +13,7 @@ import { join } from "node:path";
 import { parse, stringify } from "yaml";
 import { z } from "zod";
 import { checkout } from "../../../scripts/lab/layout.ts";
-import { Archive } from "../../../scripts/package/snap/archive.ts";
+import { Archive, runtimeSuite } from "../../../scripts/package/archive.ts";
 import { packSnap, packTools, toolsArchive } from "../../../scripts/package/snap/pack.ts";
 import { basePackages } from "../../../scripts/package/snap/stage.ts";
 
@@ -38,7 +38,7 @@ export function builtSnap(): string {
 }
 
 function archive(): Archive {
-  return new Archive(join(snapWork, "archive"), "newest");
+  return new Archive(join(snapWork, "archive"), { suite: runtimeSuite });
 }
 
 /** Mount points that snap-confine wants of a base, and that packages do not bring. */

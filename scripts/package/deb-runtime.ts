@@ -1,0 +1,36 @@
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { runtimesDirectory } from "../../src/process/runtime.ts";
+import type { Runtime } from "./runtime/build.ts";
+import { userTools } from "./runtime/contents.ts";
+
+const lib = "usr/lib/microceph-mesh";
+
+/** Add the Ceph runtime, and the files that connect it to the host, to the tree of a Debian package. */
+export function addRuntime(checkout: string, tree: string, runtime: Runtime): void {
+  const place = (path: string): string => {
+    mkdirSync(dirname(join(tree, path)), { recursive: true });
+    return join(tree, path);
+  };
+  const copy = (name: string, path: string, mode = 0o644): void =>
+    writeFileSync(place(path), readFileSync(join(checkout, "packaging/deb", name)), { mode });
+
+  cpSync(runtime.tree, place(join(runtimesDirectory, "packaged")), {
+    recursive: true,
+    verbatimSymlinks: true,
+  });
+  symlinkSync(runtime.manifest.prefix, place(join(lib, "runtime")));
+  writeFileSync(place(join(lib, "tools")), `${userTools.join("\n")}\n`);
+  copy("install-runtime", join(lib, "install-runtime"), 0o755);
+  copy("ceph-tool", join(lib, "bin/ceph-tool"), 0o755);
+  // mount(8) searches /sbin and then /sbin/fs.d, so these do not conflict with the helpers of Debian's packages.
+  for (const helper of ["mount.ceph", "mount.fuse.ceph"]) {
+    symlinkSync(`/${lib}/bin/ceph-tool`, place(join("usr/sbin/fs.d", helper)));
+  }
+  copy("rbd.rules", "usr/lib/udev/rules.d/50-microceph-mesh-rbd.rules");
+  copy("sysctl.conf", "usr/lib/sysctl.d/30-microceph-mesh.conf");
+  for (const tool of ["ceph", "rados", "radosgw-admin", "rbd"]) {
+    const completion = `${lib}/runtime/share/bash-completion/completions/${tool}`;
+    symlinkSync(`/${completion}`, place(`usr/share/bash-completion/completions/${tool}.bash`));
+  }
+}

@@ -1,0 +1,143 @@
+// Build the Ceph runtime for this machine's architecture, and print the directory that holds it:
+//   build.ts
+import { createHash } from "node:crypto";
+import { existsSync, globSync, readFileSync, readlinkSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { type RuntimeManifest, runtimesDirectory } from "../../../src/process/runtime.ts";
+import { Archive, runtimeSuite } from "../archive.ts";
+import { run } from "../run.ts";
+import { hostTools, isRuntimeFile, runtimePackages, runtimePrograms, unusedPaths } from "./contents.ts";
+import { readElves } from "./elf.ts";
+import { writeLaunchers } from "./launchers.ts";
+import { normalize, relocate } from "./relocate.ts";
+import { buildTools, type RunTool } from "./tools.ts";
+import { unresolved } from "./unresolved.ts";
+
+/** A Debian package in the runtime. */
+export interface RuntimePackage {
+  readonly name: string;
+  readonly version: string;
+  readonly architecture: string;
+  /** The source package, by which Debian's security tracker lists vulnerabilities. */
+  readonly source: string;
+  readonly sourceVersion: string;
+  readonly sha256: string;
+}
+
+export interface Runtime {
+  /** The built tree. It runs only after it has been copied or mounted to `manifest.prefix`. */
+  readonly tree: string;
+  readonly manifest: RuntimeManifest;
+  readonly packages: readonly RuntimePackage[];
+  /** The date of its newest package, as YYYYMMDD. */
+  readonly date: string;
+  readonly runTool: RunTool;
+}
+
+export function machineArchitecture(): string {
+  return run("dpkg", ["--print-architecture"]).trim();
+}
+
+/** Build the runtime from what Debian's archive has today, or reuse the tree if that has not changed. */
+export function buildRuntime(checkout: string, architecture: string): Runtime {
+  const cache = process.env.MICROCEPH_RUNTIME_CACHE ?? join(checkout, "dist", "runtime");
+  const openArchive = (of: string): Archive => {
+    const archive = new Archive(join(cache, of, "archive"), { suite: runtimeSuite, architecture: of });
+    archive.update();
+    return archive;
+  };
+  const archive = openArchive(architecture);
+  const native = architecture === machineArchitecture() ? archive : openArchive(machineArchitecture());
+  const runTool = buildTools(native, join(cache, "tools"));
+  const files = archive.closure(runtimePackages(architecture)).filter(isRuntimeFile);
+  const manifest = manifestOf(files);
+  const tree = join(cache, architecture, basename(manifest.prefix));
+  if (!existsSync(tree)) {
+    console.error(
+      `package: building the runtime with Ceph ${manifest.ceph} from ${files.length} Debian packages`,
+    );
+    for (const stale of globSync("[0-9]*", { cwd: join(cache, architecture) })) {
+      rmSync(join(cache, architecture, stale), { recursive: true });
+    }
+    const work = `${tree}.new`;
+    archive.fetch(runtimePackages(architecture));
+    archive.unpack(files, work);
+    const date = newestFileDate(work);
+    assemble(work, manifest.prefix, runTool);
+    const packages = files.map((file) => describePackage(archive.path(file)));
+    writeFileSync(join(work, "packages.json"), `${JSON.stringify({ date, packages }, null, 2)}\n`);
+    writeFileSync(join(work, "manifest.json"), `${JSON.stringify(manifest)}\n`);
+    renameSync(work, tree);
+  }
+  const listed = JSON.parse(readFileSync(join(tree, "packages.json"), "utf8")) as Pick<
+    Runtime,
+    "date" | "packages"
+  >;
+  return { tree, manifest, runTool, ...listed };
+}
+
+/** The prefix depends on every package and on the build's own code, so two different runtimes never share one. */
+function manifestOf(files: readonly string[]): RuntimeManifest {
+  const versionOf = (name: string): string => {
+    const version = /_(?:\d+%3a)?(\d+\.\d+\.\d+)/.exec(
+      files.find((file) => file.startsWith(`${name}_`)) ?? "",
+    )?.[1];
+    if (version === undefined) throw new Error(`Debian ${runtimeSuite} has no package ${name}`);
+    return version;
+  };
+  const hash = createHash("sha256").update(files.join());
+  for (const source of globSync("*.ts", { cwd: import.meta.dirname }).sort()) {
+    hash.update(readFileSync(join(import.meta.dirname, source)));
+  }
+  const ceph = versionOf("ceph-mon");
+  // `relocate` needs a prefix of at most 25 characters.
+  const prefix = `${runtimesDirectory}/${Number.parseInt(ceph, 10)}-${hash.digest("hex").slice(0, 7)}`;
+  return { prefix, ceph, etcd: versionOf("etcd-server") };
+}
+
+function assemble(tree: string, prefix: string, runTool: RunTool): void {
+  const kept = new Set([...runtimePrograms, ...hostTools, "kmod"]);
+  const otherPrograms = globSync("usr/{bin,sbin}/*", { cwd: tree }).filter(
+    (path) => !kept.has(basename(path)) && !/^python3[\d.]*$/.test(basename(path)),
+  );
+  // Debian builds extension modules for the next Python version, too.
+  const abi = `.cpython-${readlinkSync(join(tree, "usr/bin/python3")).replace(/\D/g, "")}-`;
+  const otherModules = globSync("usr/lib/python3/**/*.cpython-*.so", { cwd: tree }).filter(
+    (path) => !path.includes(abi),
+  );
+  for (const path of [...globSync([...unusedPaths], { cwd: tree }), ...otherPrograms, ...otherModules]) {
+    rmSync(join(tree, path), { recursive: true, force: true });
+  }
+  normalize(tree);
+  const elves = readElves(tree, runTool);
+  const faults = unresolved(elves, elves);
+  if (faults.length > 0) throw new Error(`The runtime is not self-contained:\n${faults.join("\n")}`);
+  relocate(tree, prefix, elves, runTool);
+  writeLaunchers(tree, prefix);
+  // The runtime is read-only, so Python could not cache its bytecode there.
+  const modules = globSync(["usr/lib/python3*", "usr/share/ceph/mgr"], { cwd: tree }).sort();
+  const options = ["-q", "--invalidation-mode", "unchecked-hash", "-s", tree, "-p", prefix];
+  runTool("python3", ["-m", "compileall", ...options, ...modules.map((path) => join(tree, path))]);
+}
+
+/** Debian dates a package's files no later than its changelog entry. */
+function newestFileDate(tree: string): string {
+  const dates = run("find", [tree, "-type", "f", "-printf", "%TY%Tm%Td\n"], { TZ: "UTC" });
+  return dates.split("\n").sort().at(-1) ?? "";
+}
+
+function describePackage(path: string): RuntimePackage {
+  const fields = ["Package", "Version", "Architecture", "source:Package", "source:Version"];
+  const format = `--showformat=${fields.map((field) => `\${${field}}`).join(" ")}`;
+  const [name = "", version = "", architecture = "", source = "", sourceVersion = ""] = run("dpkg-deb", [
+    "-W",
+    format,
+    path,
+  ]).split(" ");
+  const sha256 = createHash("sha256").update(readFileSync(path)).digest("hex");
+  return { name, version, architecture, source, sourceVersion, sha256 };
+}
+
+if (import.meta.main) {
+  console.log(buildRuntime(join(import.meta.dirname, "..", "..", ".."), machineArchitecture()).tree);
+}

@@ -1,0 +1,66 @@
+import { globSync, lstatSync, readFileSync, readlinkSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import { run } from "../run.ts";
+import type { Elf } from "./elf.ts";
+import { loaderIn, type RunTool } from "./tools.ts";
+
+/** Make absolute symbolic links point into the tree where it has their target, and clear setuid and setgid bits. */
+export function normalize(tree: string): void {
+  run("find", [tree, "-type", "f", "-perm", "/6000", "-exec", "chmod", "ug-s", "{}", "+"]);
+  const links = run("find", [tree, "-type", "l", "-lname", "/*"]).split("\n").filter(Boolean);
+  for (const link of links) {
+    const target = join(tree, readlinkSync(link));
+    if (lstatSync(target, { throwIfNoEntry: false }) === undefined) continue;
+    rmSync(link);
+    symlinkSync(relative(dirname(link), target), link);
+  }
+}
+
+/**
+ * Make every executable in `tree` use the loader and libraries below `prefix`, where the tree will be installed.
+ *
+ * Executables get DT_RPATH, which also applies to their libraries' dependencies and to dlopen(3). It applies only to
+ * libraries without a search path of their own (ld.so(8)), so those lose theirs.
+ */
+export function relocate(tree: string, prefix: string, elves: readonly Elf[], runTool: RunTool): void {
+  const loader = loaderIn(tree);
+  const libraries = dirname(loader);
+  const searchPath = [libraries, `${libraries}/ceph`, `${libraries}/libnfsidmap`, "usr/lib/ganesha"]
+    .map((directory) => join(prefix, directory))
+    .join(":");
+  for (const { path, interpreter, soname, hasSearchPath } of elves) {
+    // The C library and a few others can also be executed, but they are only ever loaded.
+    if (interpreter !== null && soname === null) {
+      runTool("patchelf", ["--set-interpreter", join(prefix, loader), path]);
+      runTool("patchelf", ["--force-rpath", "--set-rpath", searchPath, path]);
+    } else if (hasSearchPath) runTool("patchelf", ["--remove-rpath", path]);
+  }
+
+  // These two paths are compiled in, and neither an environment variable nor an option overrides them.
+  const [ganesha = "libganesha_nfsd.so"] = globSync("usr/lib/ganesha/libganesha_nfsd.so.*", { cwd: tree });
+  symlinkSync(`${libraries}/ganesha`, join(tree, "ganesha"));
+  patchString(join(tree, ganesha), `/${libraries}/ganesha`, join(prefix, "ganesha"));
+  symlinkSync("etc/keepalived/keepalived.config-opts", join(tree, "vrrp.opts"));
+  patchString(
+    join(tree, "usr/sbin/keepalived"),
+    "/etc/keepalived/keepalived.config-opts",
+    join(prefix, "vrrp.opts"),
+  );
+}
+
+function patchString(path: string, from: string, to: string): void {
+  writeFileSync(path, replaceString(readFileSync(path), from, to));
+}
+
+/** Replace the only occurrence of a C string in a binary with one that is no longer. */
+export function replaceString(binary: Buffer, from: string, to: string): Buffer {
+  const original = Buffer.from(`${from}\0`);
+  const offset = binary.indexOf(original);
+  if (offset === -1 || binary.lastIndexOf(original) !== offset) {
+    throw new Error(`The binary does not contain the string ${from} exactly once`);
+  }
+  if (Buffer.byteLength(to) >= original.length) throw new Error(`${to} does not fit in the place of ${from}`);
+  const patched = Buffer.from(binary).fill(0, offset, offset + original.length);
+  patched.write(to, offset);
+  return patched;
+}

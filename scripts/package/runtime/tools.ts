@@ -1,0 +1,37 @@
+import { createHash } from "node:crypto";
+import { existsSync, globSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import type { Archive } from "../archive.ts";
+import { run } from "../run.ts";
+
+const packages: readonly string[] = ["binutils", "patchelf", "python3"];
+
+/** Runs a build tool to its end and returns its standard output. */
+export type RunTool = (tool: "patchelf" | "python3" | "readelf", args: readonly string[]) => string;
+
+/**
+ * Unpack the build tools into `directory`. They may need a newer C library than this machine has, so each runs through
+ * its own release's dynamic loader.
+ * @param archive of the runtime's Debian release, for this machine's architecture
+ */
+export function buildTools(archive: Archive, directory: string): RunTool {
+  const files = archive.closure(packages);
+  const stamp = join(directory, `.${createHash("sha256").update(files.join()).digest("hex")}`);
+  if (!existsSync(stamp)) {
+    rmSync(directory, { recursive: true, force: true });
+    archive.fetch(packages);
+    archive.unpack(files, directory);
+    writeFileSync(stamp, "");
+  }
+  const loader = join(directory, loaderIn(directory));
+  const environment = { PYTHONHOME: join(directory, "usr"), PYTHONHASHSEED: "0", LC_ALL: "C" };
+  return (tool, args) =>
+    run(loader, ["--library-path", dirname(loader), join(directory, "usr/bin", tool), ...args], environment);
+}
+
+/** The path of the dynamic loader, relative to a tree of unpacked packages. */
+export function loaderIn(tree: string): string {
+  const [loader] = globSync("usr/lib/*-linux-gnu/ld-linux-*.so.*", { cwd: tree });
+  if (loader === undefined) throw new Error(`${tree} contains no dynamic loader`);
+  return loader;
+}

@@ -1,0 +1,115 @@
+// Three stock machines and one package file: a Ceph 20 cluster with Ceph's defaults that serves S3 and NFS.
+// MICROCEPH_TRIAL_SUITES names the Debian release of each machine.
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { Clients, isHealthy } from "./support/clients.ts";
+import { type StockMachine, StockNetwork } from "./support/stock-machines.ts";
+import { builtPackage, stockTree } from "./support/stock-tree.ts";
+
+const suites = (process.env.MICROCEPH_TRIAL_SUITES ?? "trixie trixie trixie").split(" ");
+const runningServices =
+  "systemctl list-units --plain --no-legend --type=service --state=running | cut -d ' ' -f 1";
+
+let network: StockNetwork;
+let machines: StockMachine[];
+let n1: StockMachine;
+let n2: StockMachine;
+let n3: StockMachine;
+let clients: Clients;
+
+beforeAll(async () => {
+  const trees = new Map<string, string>();
+  for (const suite of new Set(suites)) {
+    trees.set(suite, await stockTree(suite, [builtPackage(), "ceph-common", ...Clients.packages]));
+  }
+  network = await StockNetwork.create();
+  machines = await Promise.all(suites.map((suite) => network.add(trees.get(suite) ?? "")));
+  [n1, n2, n3] = machines as [StockMachine, StockMachine, StockMachine];
+  for (const machine of machines) machine.put(builtPackage(), "/root/microceph-mesh.deb");
+});
+afterAll(() => network?.remove());
+
+it("installs with one command, also beside ceph-common, and starts no other service", async () => {
+  await n2.ok("apt-get install -y --no-install-recommends ceph-common");
+  await Promise.all(
+    machines.map(async (machine) => {
+      const before = (await machine.ok(runningServices)).split("\n");
+      await machine.ok("apt-get install -y ./microceph-mesh.deb");
+      const started = (await machine.ok(runningServices))
+        .split("\n")
+        .filter((name) => !before.includes(name));
+      expect(
+        started.filter((name) => !name.startsWith("microceph")),
+        machine.name,
+      ).toEqual([]);
+      expect(await machine.ok("ceph --version"), machine.name).toMatch(/^ceph version 20\./);
+      expect(await machine.ok("microceph --version"), machine.name).toMatch(/^ceph 20\./m);
+    }),
+  );
+});
+
+it("forms a healthy Ceph 20 cluster", async () => {
+  for (const machine of machines) {
+    await machine.until("microceph waitready --timeout 120");
+    await machine.ok("microceph disk add loop,4G,1");
+  }
+  // The machines share one file system, which may be fuller than a monitor likes.
+  await n1.ok("ceph config set mon mon_data_avail_warn 1");
+  await n2.until(isHealthy);
+  const { overall } = JSON.parse(await n3.ok("ceph versions"));
+  expect(Object.keys(overall)).toEqual([expect.stringMatching(/^ceph version 20\./)]);
+});
+
+it("serves S3 at a virtual IP, NFS, CephFS, RBD and the dashboard", async () => {
+  clients = await Clients.setUp(n1, n3);
+  await clients.check();
+  await n1.ok("microceph enable dashboard && microceph enable prometheus");
+  const { dashboard, prometheus } = JSON.parse(await n1.ok("ceph mgr services"));
+  await n3.until(`curl -kfsSL ${dashboard} | grep -q '<cd-root'`);
+  await n3.until(`curl -fsS ${prometheus}metrics | grep -q ^ceph_health_status`);
+  expect(await n1.ok("ceph orch status")).toContain("Available: Yes");
+  await n1.ok("mkdir /mnt/files && mount -t fuse.ceph -o ceph.id=admin none /mnt/files && umount /mnt/files");
+});
+
+it("loads Ceph's plugins for erasure coding and compression", async () => {
+  await n1.ok(`set -e
+    ceph osd erasure-code-profile set small k=2 m=1
+    ceph osd pool create coded 8 8 erasure small
+    ceph osd pool application enable coded rados
+    ceph osd pool set coded compression_mode force
+    yes | head -c 4000000 >object
+    for algorithm in lz4 snappy zlib zstd; do
+      ceph osd pool set coded compression_algorithm $algorithm
+      rados -p coded put $algorithm object
+      rados -p coded get $algorithm - | cmp - object
+    done`);
+  for (const machine of machines) {
+    const complaints =
+      "grep -hiE 'dlopen|cannot load compressor|unable to initialize.*compressor' /var/lib/microceph/logs/*.log";
+    expect((await machine.type(complaints)).stdout, machine.name).toBe("");
+  }
+});
+
+it("runs no daemon with a library of the host", async () => {
+  for (const machine of machines) {
+    const mapped = await machine.ok(
+      "for pid in $(pgrep -x 'ceph-(mon|mgr|osd|mds)|radosgw|ganesha.nfsd|haproxy|keepalived|etcd'); do cat /proc/$pid/maps; done | awk '/\\.so/ { print $6 }' | sort -u",
+    );
+    expect(mapped).toContain("libceph-common");
+    // The host's name service modules are used on purpose: they know its users and its host names.
+    const foreign = mapped.split("\n").filter((path) => !/^$|^\/opt\/microceph\/20-|\/libnss_/.test(path));
+    expect(foreign, machine.name).toEqual([]);
+  }
+});
+
+it("serves everything again after a power cut of all machines", async () => {
+  for (const machine of machines) await machine.halt("power cut");
+  await Promise.all(machines.map((machine) => machine.boot()));
+  await n1.until(isHealthy);
+  await clients.check();
+});
+
+it("leaves the distribution's tools working after it is removed", async () => {
+  await n2.ok("apt-get remove -y microceph-mesh");
+  expect(await n2.ok("ceph --version")).not.toMatch(/^ceph version 20\./);
+  expect(await n2.ok("ls -A /opt /usr/local/bin 2>/dev/null | grep ceph || true")).toBe("");
+});
