@@ -50,6 +50,15 @@ export function parseElf(path: string, output: string): Elf {
   };
 }
 
+/** Whether the output of `readelf -W --segments` shows two loadable segments at the same addresses. */
+export function hasOverlappingSegments(output: string): boolean {
+  // Type Offset VirtAddr PhysAddr FileSiz MemSiz
+  const segments = [...output.matchAll(/^ +LOAD +\S+ (\S+) \S+ \S+ (\S+)/gm)]
+    .map(([, address, size]) => ({ start: Number(address), end: Number(address) + Number(size) }))
+    .sort((a, b) => a.start - b.start);
+  return segments.some(({ start }, index) => start < (segments[index - 1]?.end ?? 0));
+}
+
 function isElf(path: string): boolean {
   const magic = Buffer.alloc(4);
   const file = openSync(path, "r");

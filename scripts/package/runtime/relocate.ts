@@ -1,7 +1,7 @@
 import { globSync, lstatSync, readFileSync, readlinkSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { run } from "../run.ts";
-import type { Elf } from "./elf.ts";
+import { type Elf, hasOverlappingSegments } from "./elf.ts";
 import { loaderIn, type RunTool } from "./tools.ts";
 
 /** Make absolute symbolic links point into the tree where it has their target, and clear setuid and setgid bits. */
@@ -31,8 +31,12 @@ export function relocate(tree: string, prefix: string, elves: readonly Elf[], ru
   for (const { path, interpreter, soname, hasSearchPath } of elves) {
     // The C library and a few others can also be executed, but they are only ever loaded.
     if (interpreter !== null && soname === null) {
-      runTool("patchelf", ["--set-interpreter", join(prefix, loader), path]);
+      // In the other order, patchelf 0.18 gives Python, which is not position-independent, overlapping segments.
       runTool("patchelf", ["--force-rpath", "--set-rpath", searchPath, path]);
+      runTool("patchelf", ["--set-interpreter", join(prefix, loader), path]);
+      if (hasOverlappingSegments(runTool("readelf", ["-W", "--segments", path]))) {
+        throw new Error(`patchelf damaged ${path}: its segments overlap`);
+      }
     } else if (hasSearchPath) runTool("patchelf", ["--remove-rpath", path]);
   }
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { hostTools, isRuntimeFile, runtimePrograms } from "../../../scripts/package/runtime/contents.ts";
-import { parseElf } from "../../../scripts/package/runtime/elf.ts";
+import { hasOverlappingSegments, parseElf } from "../../../scripts/package/runtime/elf.ts";
 import { replaceString } from "../../../scripts/package/runtime/relocate.ts";
 import { unresolved } from "../../../scripts/package/runtime/unresolved.ts";
 import { programs } from "../../../src/process/programs.ts";
@@ -41,6 +41,15 @@ describe("the check that a runtime is self-contained", () => {
   it("names a symbol that only a newer C library has", () => {
     expect(unresolved([program], [libc("2.39")])).toEqual(["bin/store needs the symbol sqrtf@GLIBC_2.43"]);
     expect(unresolved([program], [libc("2.43")])).toEqual([]);
+  });
+});
+
+describe("a patched executable", () => {
+  it("counts as damaged if its segments overlap", () => {
+    const segments = (size: string) => `  LOAD  0x000000 0x3fe000 0x3fe000 ${size} ${size} RW  0x1000
+  LOAD  0x002000 0x400000 0x400000 0x021000 0x021000 R   0x1000`;
+    expect(hasOverlappingSegments(segments("0x002000"))).toBe(false);
+    expect(hasOverlappingSegments(segments("0x002001"))).toBe(true);
   });
 });
 
