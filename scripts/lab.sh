@@ -12,6 +12,8 @@ for word in "$@"; do
   case "$before:$word" in
     --ceph:20 | --ceph:18 | --ceph:16) releases="$releases $word" ;;
     *:--ceph=*) releases="$releases ${word#--ceph=}" ;;
+    client:up) ;;
+    client:exec) break ;;
     *:up | *:add | *:start)
       build=
       starts=yes

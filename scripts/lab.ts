@@ -1,9 +1,12 @@
 // The lab's command line: npm run -s lab -- VERB …
+import { text } from "node:stream/consumers";
 import { enterArguments, nodeEnvironment } from "./lab/enter.ts";
 import { type LabRequest, labArguments, usage } from "./lab/lab-arguments.ts";
+import { removeClient, runningClient, shellLine, startClient } from "./lab/lab-client.ts";
 import { LabError } from "./lab/lab-error.ts";
 import { LabHosts } from "./lab/lab-hosts.ts";
 import { labStatus, statusText } from "./lab/lab-status.ts";
+import { clientAddress } from "./lab/layout.ts";
 import { daemonSteps } from "./lab/node-steps.ts";
 import * as verbs from "./lab/node-verbs.ts";
 import { findProgram } from "./lab/run.ts";
@@ -84,6 +87,35 @@ async function perform(lab: LabHosts, request: Exclude<LabRequest, { verb: "help
       return verbs.partitionNodes(lab, request.groups);
     case "renumber":
       return verbs.renumberNode(lab, request.node, request.address);
+    case "client":
+      return performOnClient(lab, request);
+  }
+}
+
+async function performOnClient(
+  lab: LabHosts,
+  request: Extract<LabRequest, { verb: "client" }>,
+): Promise<void> {
+  switch (request.action) {
+    case "up": {
+      const address = clientAddress(lab.record().number);
+      console.error("client: starting; the first start on this machine builds an image, which takes minutes");
+      await startClient(lab);
+      console.error(`client: running at ${address}`);
+      return;
+    }
+    case "exec": {
+      const client = runningClient(lab);
+      const script = request.command.length > 0 ? shellLine(request.command) : await text(process.stdin);
+      const { code, output } = await client.run(script, 24 * 3_600_000);
+      process.stdout.write(output);
+      process.exitCode = code;
+      return;
+    }
+    case "reboot":
+      return runningClient(lab).reboot();
+    case "down":
+      return removeClient(lab);
   }
 }
 

@@ -39,6 +39,9 @@ Nodes are n1, n2, … with addresses 10.77.L.11, .12, …; L is 0 for the defaul
   steps NODE                  the steps that the node's daemons have taken
   partition n1,n2 n3 …        groups that reach each other no more (nodes not named: one more group)
   renumber NODE IP            another IPv4 address
+  client up                   start a virtual machine with stock Debian 13 and its Ceph and NFS clients at 10.77.L.9
+  client exec [-- CMD…]       run CMD on the client as root; without CMD, run the script on standard input
+  client reboot | client down reboot the client and keep its disk | remove the client and its disk
 `;
 
 export type LabRequest =
@@ -56,6 +59,7 @@ export type LabRequest =
   | { verb: "add"; node: string; ceph: CephRelease | undefined; bare: boolean }
   | { verb: "upgrade"; node: string; ceph: CephRelease }
   | { verb: "down" | "help" }
+  | { verb: "client"; action: "up" | "exec" | "reboot" | "down"; command: string[] }
   | { verb: "status"; json: boolean }
   | { verb: "exec"; node: string; command: string[] }
   | { verb: "shell" | "log" | "start" | "cut" | "fill" | "drain" | "steps"; node: string }
@@ -160,7 +164,7 @@ function splitCommand(args: readonly string[]): { own: string[]; command: string
     const arg = args[at] ?? "";
     if (arg === "--name") at += 1;
     else if (!arg.startsWith("-") || words.length === 2) words.push(arg);
-    if (words[0] === "exec" && words.length === 3) break;
+    if (words.length === 3 && words.slice(0, 2).includes("exec")) break;
   }
   return { own: args.slice(0, at), command: args.slice(args[at] === "--" ? at + 1 : at) };
 }
@@ -178,8 +182,17 @@ function request(verb: string, rest: string[], values: Values, command: string[]
   const only = (count: number): void => {
     if (rest.length > count) fail(`${verb} does not take "${rest[count]}"`);
   };
-  if (verb !== "exec" && command.length > 0) fail(`${verb} takes nothing after --`);
+  const takesCommand = verb === "exec" || (verb === "client" && rest[0] === "exec");
+  if (!takesCommand && command.length > 0) fail(`${verb} takes nothing after --`);
   switch (verb) {
+    case "client": {
+      only(1);
+      const action = rest[0];
+      if (action !== "up" && action !== "exec" && action !== "reboot" && action !== "down") {
+        return fail(`client takes up, exec, reboot or down, not "${action ?? ""}"`);
+      }
+      return { verb, action, command };
+    }
     case "up": {
       only(0);
       const admission = values.admission;

@@ -1,12 +1,21 @@
 import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { DebianMachine } from "../vm/debian-machine.ts";
 import { createHolder, ensureMountPoints, holderOf, killHolders, removeMountPoints } from "./holder.ts";
 import { LabError } from "./lab-error.ts";
 import { locked, takeLock } from "./lab-lock.ts";
 import { releaseNumber, reserveNumber } from "./lab-numbers.ts";
 import { type LabRecord, type NodeRecord, readLabRecord, withNode, writeLabRecord } from "./lab-record.ts";
 import { LabSwitch, switchesOf } from "./lab-switch.ts";
-import { address6, defaultAddress, isNodeName, labRoot, type NodeFiles, nodeFiles } from "./layout.ts";
+import {
+  address6,
+  clientDirectory,
+  defaultAddress,
+  isNodeName,
+  labRoot,
+  type NodeFiles,
+  nodeFiles,
+} from "./layout.ts";
 import { endMachine } from "./machine.ts";
 import { clockEnvironment } from "./node-clock.ts";
 import { findDaemon, startDaemon, waitForApi } from "./node-daemon.ts";
@@ -155,6 +164,7 @@ export class LabHosts {
     const known = existsSync(this.dir);
     const lock = await takeLock(join(this.root, `.lock-${this.name}`));
     try {
+      await new DebianMachine(clientDirectory(this.dir)).powerOff();
       await killHolders(this.dir);
       const numbers = await switchesOf(this.dir);
       const recorded = readLabRecord(this.dir)?.number;

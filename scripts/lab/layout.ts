@@ -59,6 +59,15 @@ export function address6(lab: number, node: string): string {
   return `fd77:${lab}::${10 + nodeNumber(node)}`;
 }
 
+/** The address of the lab's client, a virtual machine. */
+export function clientAddress(lab: number): string {
+  return `10.77.${lab}.9`;
+}
+
+export function clientDirectory(labDir: string): string {
+  return join(labDir, "client");
+}
+
 export function switchNamespace(lab: number): string {
   return `mcl${lab}-sw`;
 }

@@ -7,9 +7,6 @@
 # release of Ceph today.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
-trees=${MICROCEPH_LAB_TREES:-/var/cache/microceph-lab}
-PATH="$PATH:/usr/local/sbin:/usr/sbin:/sbin"
-export PATH
 
 programs='ceph-mon ceph-mgr ceph-osd ceph-mds ceph-common radosgw haproxy keepalived curl openssl etcd-server etcd-client
 iproute2 iputils-ping util-linux mount fdisk procps nftables avahi-daemon avahi-utils dbus kmod udev e2fsprogs faketime
@@ -18,11 +15,8 @@ clients='s3cmd awscli rclone python3-swiftclient chromium prometheus ceph-fuse r
 nfs-ganesha-ceph libnfs-utils ceph-mgr-dashboard'
 oldest_days=60
 
-say() { echo "setup: $*" >&2; }
-fail() { # CODE EXIT TEXT
-  echo "Error: $3 [$1]" >&2
-  exit "$2"
-}
+# shellcheck source=scripts/lab/tree-tools.sh
+. "$here/tree-tools.sh"
 
 # Debian's releases that have this one of Ceph; the second is asked where the first has another today.
 suites() {
@@ -33,7 +27,6 @@ suites() {
   esac
 }
 
-recipe() { printf '%s' "$*" | cksum | cut -d ' ' -f 1; }
 has() { [ "$(cat "$trees/ceph-$1/.$2" 2>/dev/null)" = "$3" ]; }
 is_whole() { # RELEASE
   has "$1" programs "$(recipe "$programs")" && [ -x "$trees/ceph-$1/usr/bin/ceph-mon" ] &&
@@ -42,44 +35,6 @@ is_whole() { # RELEASE
 is_old() { [ -n "$(find "$trees/ceph-$1/.programs" -mtime +$oldest_days 2>/dev/null)" ]; }
 # The hosts of a running lab have the tree mounted.
 is_used() { grep -qsF "microceph-lab/ceph-$1/usr" /proc/[0-9]*/mountinfo; }
-
-# mmdebstrap, unpacked beside the trees with what it needs of Perl and with Debian's keys, where the machine lacks them.
-tools=$trees/tools
-bring_tools() {
-  mmdebstrap=$(command -v mmdebstrap || echo "$tools/usr/bin/mmdebstrap")
-  keyring=/usr/share/keyrings/debian-archive-keyring.gpg
-  wanted=
-  [ -x "$mmdebstrap" ] || wanted=mmdebstrap
-  if ! [ -e $keyring ]; then
-    keyring=$tools$keyring
-    [ -e "$keyring" ] || wanted="$wanted debian-archive-keyring"
-  fi
-  perl=$(perl -e 'printf "%vd", $^V' | cut -d . -f 1,2)
-  if ! perl -MDigest::SHA -MMath::BigInt -MTerm::ANSIColor -e 1 2>/dev/null; then
-    PERL5LIB=$(echo "$tools/usr/share/perl/$perl" "$tools"/usr/lib/*/perl/"$perl" | tr ' ' :)
-    export PERL5LIB
-    perl -MDigest::SHA -MMath::BigInt -MTerm::ANSIColor -e 1 2>/dev/null || wanted="$wanted perl-modules-$perl libperl$perl"
-  fi
-  [ -n "$wanted" ] || return 0
-  mkdir -p "$tools/new"
-  # shellcheck disable=SC2086
-  (
-    cd "$tools/new"
-    apt-get -q -o APT::Sandbox::User=root download $wanted >"$log" 2>&1 ||
-      { apt-get -q update >"$log" 2>&1 && apt-get -q -o APT::Sandbox::User=root download $wanted >"$log" 2>&1; }
-  ) || stop_with_log "cannot download $wanted"
-  for package in "$tools"/new/*.deb; do dpkg-deb -x "$package" "$tools"; done
-  rm -rf "$tools/new"
-  case "$wanted" in *libperl*) bring_tools ;; esac
-}
-
-stop_with_log() {
-  tail -n 8 "$log" >&2
-  fail PROGRAM_FAILED 1 "$1; the whole output is in $log"
-}
-
-# The archive that this machine uses, if it is one of Debian.
-archive() { apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 2>/dev/null | grep '/debian/$' | head -n 1; }
 
 # Reads what dpkg says and tells every fifth part of it.
 progress() { # WHAT

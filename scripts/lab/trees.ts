@@ -10,8 +10,10 @@ export function isCephRelease(text: string): text is CephRelease {
   return cephReleases.some((release) => release === text);
 }
 
-const folder = (environment: NodeJS.ProcessEnv): string =>
-  environment.MICROCEPH_LAB_TREES ?? "/var/cache/microceph-lab";
+/** The directory in which trees and the images of virtual machines are cached. */
+export function treesDirectory(environment: NodeJS.ProcessEnv = process.env): string {
+  return environment.MICROCEPH_LAB_TREES ?? "/var/cache/microceph-lab";
+}
 
 /** The release whose programs this process runs with (in-tree.sh): what a host has unless told otherwise. */
 export function ownRelease(environment = process.env): CephRelease {
@@ -22,7 +24,7 @@ export function ownRelease(environment = process.env): CephRelease {
 
 /** Where the programs of a release are; tree.sh makes them. Throws MISSING_PROGRAM. */
 export function treeOf(release: CephRelease, environment = process.env): string {
-  const tree = join(folder(environment), `ceph-${release}`);
+  const tree = join(treesDirectory(environment), `ceph-${release}`);
   if (existsSync(join(tree, ".programs"))) return tree;
   throw new LabError(
     "MISSING_PROGRAM",

@@ -1,7 +1,8 @@
 #!/bin/bash
-# Number 1 of the virtual machine after init.sh: carries out what comes in on the control port, one command after
-# the other, and answers. A request is a line "ID BASE64(command)", a reply "ID EXITCODE BASE64(output)".
-export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LANG=C.UTF-8
+# Runs the commands that arrive on a virtual machine's control port, concurrently and as root (guest-agent.ts is the
+# other end). A request is a line "ID BASE64(command)". A reply is a line "ID EXITCODE BASE64(output)".
+# The agent powers the machine off when the host disconnects. With --persistent it waits for the next connection.
+export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/snap/bin HOME=/root LANG=C.UTF-8
 for word in $(cat /proc/cmdline); do
   case "$word" in hostname=*) hostname "${word#hostname=}" ;; esac
 done
@@ -12,18 +13,23 @@ for name in /sys/class/virtio-ports/*/name; do
     port=/dev/${port##*/}
   fi
 done
+
+answer() { # ID BASE64
+  # The output goes to a file, because a background process of the command would keep a pipe open.
+  output=/run/.agent-$1
+  setsid bash -c "$(base64 -d <<<"$2")" </dev/null >"$output" 2>&1 3>&-
+  reply="$1 $? $(head -c 1000000 "$output" | base64 -w0)"
+  rm -f "$output"
+  # The first newline ends any reply that a disconnection cut short.
+  { flock 4 && printf '\n%s\n' "$reply" >&3; } 4>/run/.agent.lock
+}
+
 exec 3<>"$port"
-echo "ready 0 " >&3
-while read -r id text <&3; do
-  command=$(printf '%s' "$text" | base64 -d)
-  if [ "$command" = poweroff ]; then
-    echo "$id 0 " >&3
-    sync
-    break
-  fi
-  # What it leaves in the background keeps no pipe of ours open: output goes through a file.
-  setsid bash -c "$command" </dev/null >/tmp/.output 2>&1
-  code=$?
-  printf '%s %s %s\n' "$id" "$code" "$(head -c 1000000 /tmp/.output | base64 -w0)" >&3
+# A write to the port blocks until the host is connected, and a read ends when the host disconnects.
+while { flock 4 && echo >&3; } 4>/run/.agent.lock; do
+  while read -r id text <&3; do
+    if [ -n "$id" ]; then answer "$id" "$text" & fi
+  done
+  [ "${1:-}" = --persistent ] || break
 done
 exec /bin/busybox poweroff -f

@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { type ApiReply, callDaemon } from "../../../scripts/lab/control-socket.ts";
+import { startClient } from "../../../scripts/lab/lab-client.ts";
 import { LabHosts, type UpOptions } from "../../../scripts/lab/lab-hosts.ts";
 import { type LabStatus, labStatus, type NodeStatus } from "../../../scripts/lab/lab-status.ts";
 import { checkout } from "../../../scripts/lab/layout.ts";
@@ -11,6 +12,8 @@ import * as verbs from "../../../scripts/lab/node-verbs.ts";
 import { processesOf } from "../../../scripts/lab/processes.ts";
 import type { RunResult } from "../../../scripts/lab/run.ts";
 import type { CephRelease } from "../../../scripts/lab/trees.ts";
+import type { DebianMachine } from "../../../scripts/vm/debian-machine.ts";
+import type { ImageRecipe } from "../../../scripts/vm/image.ts";
 import type { MeshStatus } from "../../../src/features/mesh/contract.ts";
 import type { StatusReport } from "../../../src/features/status/contract.ts";
 
@@ -68,6 +71,11 @@ export class Lab {
 
   start(name: string): Promise<void> {
     return this.hosts.start(name);
+  }
+
+  /** Starts the lab's client, a virtual machine with stock Debian 13. `down` removes it. */
+  client(image?: ImageRecipe): Promise<DebianMachine> {
+    return startClient(this.hosts, image);
   }
 
   disk(name: string, size: string, count = 1): Promise<string[]> {

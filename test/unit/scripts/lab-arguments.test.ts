@@ -34,6 +34,10 @@ describe("labArguments", () => {
     ["heal --all", "0", { verb: "heal", node: undefined }],
     ["partition n1,n2 n3", "0", { groups: [["n1", "n2"], ["n3"]] }],
     ["renumber n1 10.77.0.9", "0", { address: "10.77.0.9" }],
+    ["client up --name b", "b", { verb: "client", action: "up" }],
+    ["client exec", "0", { verb: "client", action: "exec", command: [] }],
+    ["client exec ls -l --name y", "0", { action: "exec", command: ["ls", "-l", "--name", "y"] }],
+    ["client exec --name b -- -x", "b", { action: "exec", command: ["-x"] }],
     ["up --help", "0", { verb: "help" }],
   ];
   it.each(good)("%s", (line, name, request) => {
@@ -66,6 +70,8 @@ describe("labArguments", () => {
     ["clock n1 soon", /takes seconds/],
     ["crash n1", /number of a step/],
     ["up --state-size small", /disk size/],
+    ["client", /up, exec, reboot or down/],
+    ["client reboot -- now", /nothing after --/],
     ["heal", /a node or --all/],
     ["heal n1 --all", /a node or --all/],
     ["partition", /needs groups/],

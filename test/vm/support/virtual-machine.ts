@@ -1,7 +1,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { createConnection, type Socket } from "node:net";
-import { basename, join, resolve } from "node:path";
+import { join, resolve } from "node:path";
+import { type CommandResult, GuestAgent } from "../../../scripts/vm/guest-agent.ts";
+import { acceleratorArguments, controlPortArguments, diskArguments } from "../../../scripts/vm/qemu.ts";
 
 const root = resolve(import.meta.dirname, "../../..");
 const cache = join(root, "node_modules", ".cache", "vm");
@@ -23,19 +24,7 @@ export interface VirtualMachineOptions {
   readonly kernel?: string;
 }
 
-export interface CommandResult {
-  readonly code: number;
-  readonly output: string;
-}
-
-interface Waiting {
-  readonly resolve: (result: CommandResult) => void;
-  readonly reject: (error: Error) => void;
-}
-
 const bootMs = 120_000;
-/** The least that Ceph and Node ask for: programs then leave alone what is slow to emulate (AVX). */
-const processor = "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+aes,+pclmulqdq";
 
 /**
  * A virtual machine that runs the distribution's kernel over this host's own tree, read-only beneath a tmpfs:
@@ -45,11 +34,8 @@ const processor = "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+aes,+pclmulqdq";
 export class VirtualMachine {
   readonly #options: VirtualMachineOptions;
   #qemu: ChildProcess | undefined;
-  #socket: Socket | undefined;
+  #agent: GuestAgent | undefined;
   #console = "";
-  #buffer = "";
-  #next = 0;
-  readonly #waiting = new Map<string, Waiting>();
 
   constructor(options: VirtualMachineOptions) {
     this.#options = options;
@@ -68,20 +54,15 @@ export class VirtualMachine {
     const qemu = spawn(
       "qemu-system-x86_64",
       [
-        ...["-accel", "tcg,thread=multi", "-cpu", processor, "-smp", "2", "-m", String(memoryMiB)],
+        ...acceleratorArguments("tcg"),
+        ...["-smp", "2", "-m", String(memoryMiB)],
         ...["-nic", "none", "-nographic", "-no-reboot", "-device", "virtio-rng-pci"],
         ...["-kernel", join(cache, "vmlinuz"), "-initrd", join(cache, "initramfs.gz")],
         ...["-append", `console=ttyS0 quiet panic=-1 hostname=${name} agent=${agent} ${kernel}`],
         "-virtfs",
         `local,path=${tree},mount_tag=hostroot,security_model=none,readonly=on,multidevs=remap`,
-        ...["-device", "virtio-serial-pci", "-device", "virtserialport,chardev=control,name=control"],
-        ...["-chardev", `socket,path=${socketPath},server=on,wait=off,id=control`],
-        ...disks.flatMap((file, n) => [
-          "-drive",
-          `file=${file},format=raw,if=none,id=disk${n},cache=unsafe`,
-          "-device",
-          `virtio-blk-pci,drive=disk${n},serial=${basename(file, ".img")}`,
-        ]),
+        ...controlPortArguments(socketPath),
+        ...diskArguments(disks),
         ...extra,
       ],
       { stdio: ["ignore", "pipe", "pipe"] },
@@ -92,32 +73,25 @@ export class VirtualMachine {
     };
     qemu.stdout?.on("data", heard);
     qemu.stderr?.on("data", heard);
-    const ended = once(qemu, "close").then(() => this.#end());
-    const ready = this.#expect("ready");
-    await this.#connect(socketPath, ended);
-    const timer = setTimeout(() => qemu.kill("SIGKILL"), bootMs);
-    try {
-      await ready;
-    } finally {
-      clearTimeout(timer);
-    }
+    this.#agent = await GuestAgent.connect(
+      socketPath,
+      () => qemu.exitCode === null && qemu.signalCode === null,
+    ).catch((error: unknown) => {
+      throw new Error(`QEMU ended: ${this.#console}`, { cause: error });
+    });
+    await this.run("true", bootMs);
   }
 
   /** Run a command line of bash in the guest, to its end. */
   async run(command: string, deadlineMs = 900_000): Promise<CommandResult> {
-    const socket = this.#socket;
-    if (socket === undefined) throw new Error("the virtual machine is not running");
-    this.#next += 1;
-    const id = String(this.#next);
-    const result = this.#expect(id);
-    const timer = setTimeout(() => this.#qemu?.kill("SIGKILL"), deadlineMs);
-    socket.write(`${id} ${Buffer.from(command).toString("base64")}\n`);
+    if (this.#agent === undefined) throw new Error("the virtual machine is not running");
     try {
-      return await result;
+      return await this.#agent.run(command, deadlineMs);
     } catch (error) {
-      throw new Error(`while the guest ran: ${command}`, { cause: error });
-    } finally {
-      clearTimeout(timer);
+      await this.powerOff();
+      throw new Error(`while the guest ran: ${command}\nits console:\n${this.#console.slice(-4000)}`, {
+        cause: error,
+      });
     }
   }
 
@@ -132,7 +106,7 @@ export class VirtualMachine {
   async shutDown(): Promise<void> {
     const closed = this.#qemu === undefined ? undefined : once(this.#qemu, "close");
     // It may be gone before it has answered.
-    await this.run("systemctl poweroff").catch(() => undefined);
+    await this.#agent?.run("systemctl poweroff", bootMs).catch(() => undefined);
     await closed;
   }
 
@@ -143,55 +117,5 @@ export class VirtualMachine {
     const closed = once(qemu, "close");
     qemu.kill("SIGKILL");
     await closed;
-  }
-
-  async #connect(path: string, ended: Promise<unknown>): Promise<void> {
-    let over = false;
-    void ended.then(() => {
-      over = true;
-    });
-    for (;;) {
-      if (over) throw new Error(`QEMU ended: ${this.#console}`);
-      const socket = createConnection(path);
-      const connected = await new Promise<boolean>((done) => {
-        socket.once("connect", () => done(true));
-        socket.once("error", () => done(false));
-      });
-      if (connected) {
-        this.#socket = socket;
-        socket.on("error", () => undefined);
-        socket.on("data", (chunk) => this.#data(chunk.toString("latin1")));
-        return;
-      }
-      // QEMU makes the socket within some hundredths of a second, and tells nobody.
-      await new Promise((again) => setTimeout(again, 50));
-    }
-  }
-
-  #expect(id: string): Promise<CommandResult> {
-    return new Promise((done, fail) => this.#waiting.set(id, { resolve: done, reject: fail }));
-  }
-
-  #data(text: string): void {
-    this.#buffer += text;
-    for (;;) {
-      const end = this.#buffer.indexOf("\n");
-      if (end < 0) return;
-      const [id = "", code = "1", output = ""] = this.#buffer.slice(0, end).split(" ");
-      this.#buffer = this.#buffer.slice(end + 1);
-      this.#waiting
-        .get(id)
-        ?.resolve({ code: Number(code), output: Buffer.from(output, "base64").toString() });
-      this.#waiting.delete(id);
-    }
-  }
-
-  #end(): void {
-    this.#socket?.destroy();
-    this.#socket = undefined;
-    for (const { reject } of this.#waiting.values()) {
-      reject(new Error(`the virtual machine ended; its console:\n${this.#console.slice(-4000)}`));
-    }
-    this.#waiting.clear();
   }
 }

@@ -1,0 +1,51 @@
+# shellcheck shell=sh
+# Functions for the scripts that build Debian trees (tree.sh and ../vm/image.sh). The caller sets $log to its log file.
+trees=${MICROCEPH_LAB_TREES:-/var/cache/microceph-lab}
+PATH="$PATH:/usr/local/sbin:/usr/sbin:/sbin"
+export PATH
+
+say() { echo "setup: $*" >&2; }
+fail() { # CODE EXIT TEXT
+  echo "Error: $3 [$1]" >&2
+  exit "$2"
+}
+
+recipe() { printf '%s' "$*" | cksum | cut -d ' ' -f 1; }
+
+# mmdebstrap, unpacked beside the trees with what it needs of Perl and with Debian's keys, where the machine lacks them.
+tools=$trees/tools
+bring_tools() {
+  mmdebstrap=$(command -v mmdebstrap || echo "$tools/usr/bin/mmdebstrap")
+  keyring=/usr/share/keyrings/debian-archive-keyring.gpg
+  wanted=
+  [ -x "$mmdebstrap" ] || wanted=mmdebstrap
+  if ! [ -e $keyring ]; then
+    keyring=$tools$keyring
+    [ -e "$keyring" ] || wanted="$wanted debian-archive-keyring"
+  fi
+  perl=$(perl -e 'printf "%vd", $^V' | cut -d . -f 1,2)
+  if ! perl -MDigest::SHA -MMath::BigInt -MTerm::ANSIColor -e 1 2>/dev/null; then
+    PERL5LIB=$(echo "$tools/usr/share/perl/$perl" "$tools"/usr/lib/*/perl/"$perl" | tr ' ' :)
+    export PERL5LIB
+    perl -MDigest::SHA -MMath::BigInt -MTerm::ANSIColor -e 1 2>/dev/null || wanted="$wanted perl-modules-$perl libperl$perl"
+  fi
+  [ -n "$wanted" ] || return 0
+  mkdir -p "$tools/new"
+  # shellcheck disable=SC2086
+  (
+    cd "$tools/new"
+    apt-get -q -o APT::Sandbox::User=root download $wanted >"$log" 2>&1 ||
+      { apt-get -q update >"$log" 2>&1 && apt-get -q -o APT::Sandbox::User=root download $wanted >"$log" 2>&1; }
+  ) || stop_with_log "cannot download $wanted"
+  for package in "$tools"/new/*.deb; do dpkg-deb -x "$package" "$tools"; done
+  rm -rf "$tools/new"
+  case "$wanted" in *libperl*) bring_tools ;; esac
+}
+
+stop_with_log() {
+  tail -n 8 "$log" >&2
+  fail PROGRAM_FAILED 1 "$1; the whole output is in $log"
+}
+
+# The archive that this machine uses, if it is one of Debian.
+archive() { apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 2>/dev/null | grep '/debian/$' | head -n 1; }
