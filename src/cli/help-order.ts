@@ -2,7 +2,7 @@ import type { Command } from "commander";
 
 /** What help lists first in groups that several features add to. All others follow in the order of the features. */
 const first: Readonly<Record<string, string>> = {
-  microceph: `init cluster disk mesh explain plan history enable certificate disable s3 pool fs nfs remote
+  microceph: `init cluster disk mesh explain plan history enable certificate disable s3 pool fs nfs connect remote
     replication client log events metrics status ui jobs completion doctor waitready`,
   cluster: `bootstrap list rename migrate config network add join token maintenance upgrade rotate-keys reset
     recover backup restore export remove leave failure-domain zone bootstrap-ceph adopt take-over move-in sql`,

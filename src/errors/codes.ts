@@ -417,6 +417,20 @@ export const errorCodes = {
     meaning: "The cluster has adopted this Ceph, and leaves alone what it does not run.",
     remedy: "Use the tools that made the daemon, or see `microceph cluster take-over --dry-run`.",
   },
+  CLIENT_NEEDS_MONITOR: {
+    http: 409,
+    exit: 4,
+    meaning: "After this change, an outside client might not know the address of any monitor.",
+    remedy:
+      "Run `microceph connect KIND NAME` again and paste its output on the client. If the client no longer exists, run `microceph connect remove NAME`.",
+  },
+  CLIENT_CONNECTED: {
+    http: 409,
+    exit: 4,
+    meaning: "The client is connected to Ceph, and could lose unwritten data if its key were revoked.",
+    remedy:
+      "Paste the output of `microceph connect remove NAME --dry-run` on the client first, or add `--force`.",
+  },
   MOVE_REFUSED: {
     http: 409,
     exit: 4,

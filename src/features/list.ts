@@ -22,6 +22,7 @@ export const list = {
   s3: { api: await import("./s3/routes.ts"), words: ["s3"] },
   pools: { api: await import("./pools/routes.ts"), words: ["pool"] },
   "file-systems": { api: await import("./file-systems/routes.ts"), words: ["fs"] },
+  connect: { api: await import("./connect/routes.ts"), words: ["connect"] },
   replication: { api: await import("./replication/routes.ts"), words: ["replication", "cluster", "remote"] },
   config: { api: await import("./config/routes.ts"), words: ["cluster", "client"] },
   log: { api: await import("./log/routes.ts"), words: ["log"] },

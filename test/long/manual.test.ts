@@ -150,7 +150,6 @@ labSuite("a cluster of four: the pages on storage, gateways and operation", () =
       "ceph-fuse --client_fs home /mnt": {
         as: "m=$(mktemp -d) && ceph-fuse --client_fs home $m && mkdir $m/public && umount $m",
       },
-      "ceph fs authorize home client.alice / rw": { first: () => cluster.run("n1", "fs", "create", "home") },
     });
     expect(faults).toEqual([]);
   });
@@ -186,10 +185,6 @@ labSuite("a cluster of four: the pages on storage, gateways and operation", () =
       [second]: here(second),
       [third]: here(third),
       "systemctl disable --now nfs-ganesha": { left: "the lab's hosts have no systemd" },
-      "microceph fs create home": {
-        // The page before this one has made it.
-        first: () => cluster.run("n1", "fs", "remove", "home", "--yes-i-really-mean-it"),
-      },
       "mount -t nfs4 n1.example:/home /mnt": { left: client },
       "microceph nfs export create /pub --fs home --path /public --read-only --squash all": {
         first: () =>

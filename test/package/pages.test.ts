@@ -88,7 +88,6 @@ it("types docs/storage.md, as far as it is about one site", async () => {
     {
       "rbd create images/disk1 --size 10G": { first: () => ok("microceph pool create images") },
       [fuse]: { first: () => ok("apt-get install --yes ceph-fuse"), as: makeFolder },
-      "ceph fs authorize home client.alice / rw": { first: () => ok("microceph fs create home") },
     },
     site,
   );
@@ -123,10 +122,6 @@ it("types docs/gateways.md, and is told each package that is missing", async () 
         ]);
         await ok("apt-get install --yes nfs-ganesha nfs-ganesha-ceph");
       },
-    },
-    "microceph fs create home": {
-      // The page before this one has made it.
-      first: () => ok("microceph fs remove home --yes-i-really-mean-it"),
     },
     "microceph enable nfs --cluster-id share --target n1 --target n2": {
       as: "microceph enable nfs --cluster-id share --target $(hostname)",

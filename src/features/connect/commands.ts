@@ -1,0 +1,139 @@
+import { InvalidArgumentError } from "commander";
+import { type CliCommand, type CommandBuilder, command } from "../../cli/command.ts";
+import type { Table } from "../../cli/render/table.ts";
+import type { Session } from "../../cli/session.ts";
+import { byteSize } from "../../ids/byte-size.ts";
+import type { ClientKind, ClientRow, Connection, ConnectRequest, Disconnection } from "./contract.ts";
+
+type Options = Partial<Omit<ConnectRequest, "kind" | "name" | "newer_key">> & { readonly newerKey?: true };
+
+const fsOption = [
+  "--fs <name>",
+  "existing file system (default: the only one, or a new one named files)",
+] as const;
+const folderOption = [
+  "--folder <name>",
+  "confine the client to /volumes/NAME (default: KIND-CLIENT)",
+] as const;
+const poolOption = ["--pool <name>", "existing RBD pool (default: a new pool named KIND-CLIENT)"] as const;
+
+const shells: Readonly<Record<ClientKind, string>> = {
+  linux: "a root shell on the client",
+  libvirt: "a root shell on the libvirt host",
+  proxmox: "a root shell on one node of the Proxmox cluster",
+  incus: "a root shell on the Incus host",
+  kubernetes: "a shell in which kubectl administers the Kubernetes cluster",
+};
+
+function kindCommand(kind: ClientKind, description: string): CommandBuilder<[string], { newerKey?: true }> {
+  return command(`connect ${kind}`, description)
+    .argument("<name>", "a name for the client: lowercase letters, digits and '-'")
+    .option("--newer-key", "use the key type aes256k; the client needs Linux 7.0 and Ceph 19.2.6 or 20.2.4");
+}
+
+const connect =
+  (kind: ClientKind) =>
+  async (session: Session, name: string, { newerKey, ...storage }: Options): Promise<void> => {
+    const { fs, folder, mount, pool, image, size } = storage;
+    const request = { kind, name, fs, folder, mount, pool, image, size, newer_key: newerKey };
+    const connection = await session.client.connectClient(request);
+    // Standard output carries only the script, so it can be piped to ssh.
+    if (session.format === "table") session.tell(connection, introduction);
+    await session.print(connection, scriptText);
+  };
+
+export const commands: CliCommand[] = [
+  command("connect", "Give an outside client a key and the commands that set it up"),
+
+  kindCommand("linux", "Mount a file system and map an image on a Linux machine; without options, both")
+    .option(...fsOption)
+    .option("--folder <name>", "confine the client to /volumes/NAME (default: the whole file system)")
+    .option("--mount <path>", "mount point on the client (default: /mnt/FS)")
+    .option("--pool <name>", "existing pool of the image (default: images, created if missing)")
+    .option("--image <name>", "image to map (default: the client's name, created with 10GiB if missing)")
+    .option("--size <size>", "create the image with this size, such as 50GiB", imageSize)
+    .run(connect("linux")),
+
+  kindCommand("libvirt", "Add an RBD storage pool to a libvirt host")
+    .option(...poolOption)
+    .run(connect("libvirt")),
+
+  kindCommand("proxmox", "Add RBD and CephFS storage to Proxmox VE; without options, both")
+    .option(...poolOption)
+    .option(...fsOption)
+    .option(...folderOption)
+    .run(connect("proxmox")),
+
+  kindCommand("incus", "Add an RBD storage pool to Incus, or a CephFS pool with --fs")
+    .option(...poolOption)
+    .option(...fsOption)
+    .option(...folderOption)
+    .run(connect("incus")),
+
+  kindCommand("kubernetes", "Add ceph-csi storage classes for RBD and CephFS; without options, both")
+    .option(...poolOption)
+    .option(...fsOption)
+    .option(...folderOption)
+    .run(connect("kubernetes")),
+
+  command("connect list", "List the clients, their storage, and how many monitors each can find")
+    .alias("ls")
+    .list(({ client, print }) => print(client.connectedClients(), clientTable)),
+
+  command("connect remove", "Revoke a client's key and print the commands that undo its setup; data is kept")
+    .argument("<name>")
+    .option("--dry-run", "only print the commands for the client")
+    .option("--force", "revoke the key even though the client is connected")
+    .run(async ({ client, format, print, tell }, name, { dryRun, force }) => {
+      const disconnection = await client.disconnectClient({ name, dry_run: dryRun, force });
+      if (format === "table") tell(disconnection, removalText);
+      await print(disconnection, scriptText);
+    }),
+];
+
+function imageSize(text: string): number {
+  const bytes = byteSize(text, "m");
+  if (bytes === undefined) throw new InvalidArgumentError("expected a size such as 50GiB");
+  return bytes;
+}
+
+function scriptText({ script }: { readonly script: readonly string[] }): string {
+  return `${script.join("\n")}\n`;
+}
+
+function introduction(connection: Connection): string {
+  const { kind, name, notes, older_key: olderKey } = connection;
+  return [
+    ...notes,
+    `${name} may use ${storageOf(connection).join(" and ")}.`,
+    ...(olderKey ? [] : ["Its key has the newer type, which needs Linux 7.0 and Ceph 19.2.6 or 20.2.4."]),
+    `Paste the following block into ${shells[kind]}. The block contains the client's secret key.`,
+    "\n",
+  ].join("\n");
+}
+
+function removalText({ name, removed }: Disconnection): string {
+  return removed
+    ? `Revoked the key of ${name}. Its files and images are kept.\nTo undo the setup on the client, paste the following block there.\n\n`
+    : `Nothing was changed. Paste the following block on the client to undo its setup, then run: microceph connect remove ${name}\n\n`;
+}
+
+function storageOf({ fs, folder, pool, image }: ClientRow): string[] {
+  return [
+    ...(fs === null ? [] : [folder === null ? `file system ${fs}` : `folder ${fs}:/volumes/${folder}`]),
+    ...(pool === null ? [] : [image === null ? `pool ${pool}` : `image ${pool}/${image}`]),
+  ];
+}
+
+function clientTable(clients: readonly ClientRow[]): Table {
+  return {
+    header: ["NAME", "KIND", "CEPH USER", "STORAGE", "KNOWN MONITORS"],
+    rows: clients.map((client) => [
+      client.name,
+      client.kind,
+      client.entity,
+      storageOf(client).join(", "),
+      `${client.known_monitors} of ${client.monitors}`,
+    ]),
+  };
+}

@@ -1,0 +1,115 @@
+import { z } from "zod";
+import { ciphersOf } from "../../ceph/command/ciphers.ts";
+import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
+import { parseAnswer } from "../../ceph/command/schemas.ts";
+import { tolerate } from "../../ceph/command/words.ts";
+import { cephKeyKind } from "../../ceph/config/keyring.ts";
+import { olderKind } from "../../ceph/plan/key-renewal.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import type { Handler } from "../../node/feature.ts";
+import { accessOf, commandsOf } from "../../node/runtime-of.ts";
+import { createClientKey, removeClientKey } from "../config/older-keys.ts";
+import { capabilitiesFor } from "./capabilities.ts";
+import { clientRow, monitorFacts } from "./client-monitors.ts";
+import { hostsOf, monitorList } from "./monitor-list.ts";
+import { provideStorage } from "./provide-storage.ts";
+import { clientRecords, deleteRecord, entityOf, saveRecord } from "./records.ts";
+import { setupScript, undoScript } from "./setup/scripts.ts";
+
+const callMs = 60_000;
+
+const authEntries = z.tuple([z.object({ key: z.string(), caps: z.record(z.string(), z.string()) })]);
+
+async function findUser(
+  ceph: CephCommands,
+  entity: string,
+  call: CallOptions,
+): Promise<z.output<typeof authEntries>[0] | undefined> {
+  const answer = await ceph.run(["auth", "get", entity], call).catch(tolerate("ENOENT"));
+  return answer === undefined ? undefined : parseAnswer("auth get", authEntries, answer)[0];
+}
+
+/**
+ * The order is storage, record, key. A key without a record therefore belongs to somebody else, and a run that was
+ * interrupted completes when it is repeated.
+ */
+export const connectClient: Handler<"connectClient"> = async (request, { cluster, ceph, signal }) => {
+  const { kind, name } = request;
+  const call = { deadlineMs: callMs, signal };
+  const entity = entityOf(name);
+  const user = await findUser(ceph, entity, call);
+  const previous = clientRecords(cluster).find((record) => record.name === name);
+  if (user !== undefined && previous === undefined) {
+    throw new MicrocephError(
+      "NAME_TAKEN",
+      `Ceph already has a user ${entity} that microceph connect did not create; choose another name`,
+    );
+  }
+  const older = user === undefined ? !request.newer_key : cephKeyKind(user.key) === olderKind;
+  if (request.newer_key && (await ciphersOf(ceph, call)) === null) {
+    throw new MicrocephError(
+      "USAGE",
+      "this cluster's Ceph does not support the newer key type; omit --newer-key",
+    );
+  }
+  if (request.newer_key && older) {
+    throw new MicrocephError(
+      "USAGE",
+      `${name} already has a key of the older type, and connect never replaces a key; first run: microceph client rekey ${entity}`,
+    );
+  }
+
+  const { storage, grants, notes } = await provideStorage(cluster, request, previous, call);
+  const caps = capabilitiesFor(kind, grants);
+  const { fsid, monitors } = await ceph.monMap(call);
+  const endpoints = monitorList({ ...monitorFacts(cluster), monitors });
+  const addresses = [...new Set(endpoints.flatMap(hostsOf))];
+  const record = { name, kind, ...storage, addresses };
+  // The record keeps its old addresses until the script exists, so that a failed run does not clear a warning.
+  if (previous === undefined) saveRecord(cluster, record);
+  const key = await createClientKey(cluster, { entity, caps, older }, call);
+  if (previous !== undefined && previous.addresses.join() !== addresses.join()) saveRecord(cluster, record);
+  return {
+    ...clientRow(record, monitors),
+    fsid,
+    key,
+    older_key: cephKeyKind(key) === olderKind,
+    caps,
+    notes,
+    script: setupScript({ ...record, fsid, key, endpoints }),
+  };
+};
+
+const sessions = z.array(z.object({ entity_name: z.string().optional() }));
+
+/** Every mounted or running client holds a session with one monitor. */
+async function isConnected(ceph: CephCommands, entity: string, call: CallOptions): Promise<boolean> {
+  const { quorum } = await ceph.quorumStatus(call);
+  const answers = await Promise.all(
+    quorum.map((name) => ceph.run(["tell", `mon.${name}`, "sessions"], call)),
+  );
+  return answers
+    .flatMap((answer) => parseAnswer("sessions", sessions, answer))
+    .some((session) => session.entity_name === entity);
+}
+
+/** The key is removed before the record, so an interrupted run never leaves a key that nobody lists. */
+export const disconnectClient: Handler<"disconnectClient"> = async (request, { cluster, signal }) => {
+  const { name } = request;
+  const record = clientRecords(cluster).find((one) => one.name === name);
+  if (record === undefined) {
+    throw new MicrocephError("NOT_FOUND", `no client is named ${name}; see: microceph connect list`);
+  }
+  const script = undoScript({ ...record, fsid: accessOf(cluster).fsid });
+  if (request.dry_run) return { name, removed: false, script };
+  const call = { deadlineMs: callMs, signal };
+  if (!request.force && (await isConnected(commandsOf(cluster), entityOf(name), call))) {
+    throw new MicrocephError(
+      "CLIENT_CONNECTED",
+      `${name} is connected to Ceph and could lose unwritten data; first paste the output of \`microceph connect remove ${name} --dry-run\` on the client`,
+    );
+  }
+  await removeClientKey(cluster, entityOf(name), call);
+  deleteRecord(cluster, name);
+  return { name, removed: true, script };
+};

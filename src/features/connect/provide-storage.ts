@@ -1,0 +1,151 @@
+import { z } from "zod";
+import type { CallOptions } from "../../ceph/command/commands.ts";
+import { CephProgram } from "../../ceph/command/rbd.ts";
+import { parseAnswer } from "../../ceph/command/schemas.ts";
+import { tolerate } from "../../ceph/command/words.ts";
+import { waitUntil } from "../../ceph/daemons/wait-until.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import type { Json } from "../../ids/json.ts";
+import type { MemberContext } from "../../node/member/member-context.ts";
+import { commandsOf } from "../../node/runtime-of.ts";
+import { createFolder } from "../file-systems/create-folder.ts";
+import { createFileSystem, fileSystemsOf } from "../file-systems/file-systems.ts";
+import { makePools } from "../pools/pools.ts";
+import type { Grants, ImageObjects } from "./capabilities.ts";
+import type { ClientStorage, ConnectRequest } from "./contract.ts";
+import type { ClientRecord } from "./records.ts";
+import { pathOf, planStorage } from "./storage-plan.ts";
+
+/** Images are thinly provisioned, so the size costs nothing until it is used. */
+const defaultImageBytes = 10 * 2 ** 30;
+const mdsTimeoutMs = 120_000;
+
+const imageInfo = z.object({
+  id: z.string(),
+  size: z.number(),
+  block_name_prefix: z.string(),
+  data_pool: z.string().optional(),
+  features: z.array(z.string()),
+  parent: z.object({ pool: z.string(), id: z.string() }).optional(),
+});
+type ImageInfo = z.output<typeof imageInfo>;
+type Call = CallOptions & { readonly signal: AbortSignal };
+
+export interface ProvidedStorage {
+  readonly storage: ClientStorage;
+  readonly grants: Grants;
+  /** Sentences about what was created. */
+  readonly notes: readonly string[];
+}
+
+/**
+ * Check the request, then create whatever of the client's storage is missing. Every step is idempotent, and nothing that
+ * exists is changed. Throws what `planStorage` throws, OSD_NEEDED, MDS_NEEDED, CEPH_REFUSED.
+ */
+export async function provideStorage(
+  cluster: MemberContext,
+  request: ConnectRequest,
+  record: ClientRecord | undefined,
+  call: Call,
+): Promise<ProvidedStorage> {
+  const ceph = commandsOf(cluster);
+  const rbd = CephProgram.own(cluster.deps.cephNode.deps.paths);
+  const [fileSystems, pools] = await Promise.all([fileSystemsOf(ceph, call), ceph.pools(call)]);
+  const storage = planStorage(request, record, { fileSystems: fileSystems.map(({ name }) => name), pools });
+  const { fs, folder, pool, image } = storage;
+  const existingPool = pools.find(({ name }) => name === pool);
+  const spec = `${pool}/${image}`;
+  const existingImage = image !== null && existingPool ? await readImage(rbd, [spec], call) : undefined;
+  if (image !== null) checkImage(spec, existingImage, request.size, (record ?? request).image != null);
+
+  const notes: string[] = [];
+  let blocks: Grants["blocks"] = null;
+  if (pool !== null) {
+    if (!existingPool?.applications.includes("rbd")) {
+      await makePools(ceph, [pool], { size: undefined, application: "rbd" }, call);
+    }
+    if (existingPool === undefined) notes.push(`Created the pool ${pool}.`);
+    if (record === undefined) await rbd.text("rbd", ["pool", "init", pool], call);
+    if (image !== null && existingImage === undefined) {
+      await rbd.text("rbd", ["create", spec, "--size", `${request.size ?? defaultImageBytes}B`], call);
+      notes.push(`Created the image ${spec}.`);
+    }
+    const info = image === null ? undefined : (existingImage ?? (await readImage(rbd, [spec], call)));
+    if (image !== null && info === undefined) throw missingImage(spec);
+    blocks = { pool, image: image && info ? await objectsOf(rbd, pool, image, info, call) : null };
+  }
+
+  let files: Grants["files"] = null;
+  if (fs !== null) {
+    if (!fileSystems.some(({ name }) => name === fs)) {
+      await createFileSystem(cluster, { name: fs, confirmed: false }, call.signal);
+      notes.push(`Created the file system ${fs}.`);
+    }
+    // A recorded client must get its script even while the file system is down.
+    const { metadata } = await waitUntil(
+      `the start of a metadata server for ${fs}`,
+      async () =>
+        (await fileSystemsOf(ceph, call)).find(
+          ({ name, active }) => name === fs && (record !== undefined || active.length > 0),
+        ),
+      { deadlineMs: mdsTimeoutMs, intervalMs: 500, signal: call.signal },
+    );
+    if (folder !== null && record === undefined) await createFolder(ceph, { name: fs, folder }, call.signal);
+    const metadataPool = (await ceph.pools(call)).find(({ id }) => id === metadata)?.name;
+    if (metadataPool === undefined)
+      throw new MicrocephError("NOT_FOUND", `the file system ${fs} was removed`);
+    files = { fs, path: pathOf(storage), metadataPool };
+  }
+  return { storage, grants: { files, blocks }, notes };
+}
+
+async function readImage(
+  rbd: CephProgram,
+  spec: readonly string[],
+  call: Call,
+): Promise<ImageInfo | undefined> {
+  const answer = await rbd.json("rbd", ["info", ...spec], call).catch(tolerate("ENOENT"));
+  return answer === undefined ? undefined : parseAnswer("rbd info", imageInfo, answer as Json);
+}
+
+const missingImage = (spec: string): MicrocephError =>
+  new MicrocephError("NOT_FOUND", `the image ${spec} does not exist; to create it, add --size 10GiB`);
+
+function checkImage(
+  spec: string,
+  info: ImageInfo | undefined,
+  size: number | undefined,
+  named: boolean,
+): void {
+  if (info === undefined) {
+    if (named && size === undefined) throw missingImage(spec);
+  } else if (size !== undefined && size !== info.size) {
+    throw new MicrocephError(
+      "USAGE",
+      `the image ${spec} already exists with ${info.size} bytes; omit --size, or change the size with rbd resize`,
+    );
+  } else if (info.features.includes("journaling")) {
+    throw new MicrocephError(
+      "USAGE",
+      `Linux cannot map the image ${spec} because it has a journal; mirror it with --type snapshot, or choose another image`,
+    );
+  }
+}
+
+async function objectsOf(
+  rbd: CephProgram,
+  pool: string,
+  name: string,
+  info: ImageInfo,
+  call: Call,
+): Promise<ImageObjects> {
+  const parentPools = new Set<string>();
+  for (let { parent } = info; parent !== undefined; ) {
+    parentPools.add(parent.pool);
+    const ancestor = await readImage(rbd, ["--pool", parent.pool, "--image-id", parent.id], call);
+    if (ancestor?.data_pool !== undefined) parentPools.add(ancestor.data_pool);
+    parent = ancestor?.parent;
+  }
+  const { id, block_name_prefix: dataPrefix, data_pool: dataPool = pool } = info;
+  return { name, id, dataPrefix, dataPool, parentPools: [...parentPools] };
+}

@@ -1,0 +1,115 @@
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import { type ClientKind, type ClientStorage, type ConnectRequest, storageName } from "./contract.ts";
+import type { ClientRecord } from "./records.ts";
+
+const storageOptions = ["fs", "folder", "mount", "pool", "image"] as const;
+type Option = (typeof storageOptions)[number] | "size";
+
+const optionsOf: Readonly<Record<ClientKind, readonly Option[]>> = {
+  linux: ["fs", "folder", "mount", "pool", "image", "size"],
+  libvirt: ["pool"],
+  proxmox: ["fs", "folder", "pool"],
+  incus: ["fs", "folder", "pool"],
+  kubernetes: ["fs", "folder", "pool"],
+};
+
+/** Kinds that get a file system when the request names no storage. Every kind then gets block storage. */
+const filesByDefault: readonly ClientKind[] = ["linux", "proxmox", "kubernetes"];
+
+export interface ExistingStorage {
+  readonly fileSystems: readonly string[];
+  readonly pools: readonly {
+    readonly name: string;
+    readonly applications: readonly string[];
+    readonly erasure: boolean;
+  }[];
+}
+
+/**
+ * Decide which storage a client gets. A recorded client keeps its storage. Defaults may name storage that does not exist
+ * yet; what the operator names must exist. Throws USAGE, NAME_TAKEN, NOT_FOUND.
+ */
+export function planStorage(
+  request: ConnectRequest,
+  record: ClientRecord | undefined,
+  existing: ExistingStorage,
+): ClientStorage {
+  const { kind } = request;
+  const foreign = optionsOf.linux.find((one) => request[one] !== undefined && !optionsOf[kind].includes(one));
+  if (foreign !== undefined) {
+    throw new MicrocephError("USAGE", `--${foreign} does not apply to a client of the kind ${kind}`);
+  }
+  if (record !== undefined) checkUnchanged(request, record);
+  const named = record ?? request;
+  if (named.fs != null && !existing.fileSystems.includes(named.fs)) {
+    const message = `the file system ${named.fs} does not exist; create it with: microceph fs create ${named.fs}`;
+    throw new MicrocephError("NOT_FOUND", message);
+  }
+  if (named.pool != null && !existing.pools.some(({ name }) => name === named.pool)) {
+    const message = `the pool ${named.pool} does not exist; create it with: microceph pool create ${named.pool}`;
+    throw new MicrocephError("NOT_FOUND", message);
+  }
+  const { fs, folder, mount, pool, image } = record ?? chooseStorage(request, existing);
+  const chosen = existing.pools.find(({ name }) => name === pool);
+  if (chosen?.erasure || chosen?.applications.some((application) => application !== "rbd")) {
+    const reason = chosen.erasure ? "is erasure-coded" : `is used for ${chosen.applications.join(", ")}`;
+    throw new MicrocephError("USAGE", `the pool ${pool} ${reason}; name a replicated RBD pool with --pool`);
+  }
+  return { fs, folder, mount, pool, image };
+}
+
+/** Other capabilities would cut the client off from storage that it may be using. */
+function checkUnchanged(request: ConnectRequest, record: ClientRecord): void {
+  const changed = storageOptions.find((one) => request[one] !== undefined && request[one] !== record[one]);
+  if (request.kind === record.kind && changed === undefined) return;
+  const difference =
+    request.kind !== record.kind || changed === undefined
+      ? `as a ${record.kind} client`
+      : record[changed] === null
+        ? `without --${changed}`
+        : `with --${changed} ${record[changed]}`;
+  throw new MicrocephError(
+    "NAME_TAKEN",
+    `${record.name} is already connected ${difference}; choose another name, or first run: microceph connect remove ${record.name}`,
+  );
+}
+
+function chooseStorage(request: ConnectRequest, existing: ExistingStorage): ClientStorage {
+  const { kind, name } = request;
+  const namesFiles = (request.fs ?? request.folder ?? request.mount) !== undefined;
+  const namesBlocks = (request.pool ?? request.image ?? request.size) !== undefined;
+  const wantsFiles = namesFiles || (!namesBlocks && filesByDefault.includes(kind));
+  const wantsBlocks = namesBlocks || !namesFiles;
+  const fs = wantsFiles ? (request.fs ?? defaultFileSystem(existing.fileSystems)) : null;
+  // Hypervisors name images by their own numbering, so two of them must not share a pool by default.
+  const defaultPool = kind === "linux" ? "images" : `${kind}-${name}`;
+  return {
+    fs,
+    folder: fs === null ? null : (request.folder ?? (kind === "linux" ? null : `${kind}-${name}`)),
+    mount: fs !== null && kind === "linux" ? (request.mount ?? `/mnt/${fs}`) : null,
+    pool: wantsBlocks ? (request.pool ?? defaultPool) : null,
+    image: wantsBlocks && kind === "linux" ? (request.image ?? name) : null,
+  };
+}
+
+function defaultFileSystem(names: readonly string[]): string {
+  const [first = "files", ...others] = names;
+  if (others.length > 0) {
+    throw new MicrocephError(
+      "USAGE",
+      `the cluster has several file systems (${names.join(", ")}); choose one with --fs`,
+    );
+  }
+  if (!storageName.safeParse(first).success) {
+    throw new MicrocephError(
+      "USAGE",
+      `the name of the file system ${first} cannot be used in a setup script`,
+    );
+  }
+  return first;
+}
+
+/** The directory of the file system that the client may use. A folder is a subvolume group. */
+export function pathOf({ folder }: Pick<ClientStorage, "folder">): string {
+  return folder === null ? "/" : `/volumes/${folder}`;
+}

@@ -1,0 +1,87 @@
+import { describe, expect, it } from "vitest";
+import { type ConnectRequest, connectEndpoints } from "../../../../src/features/connect/contract.ts";
+import type { ClientRecord } from "../../../../src/features/connect/records.ts";
+import { type ExistingStorage, planStorage } from "../../../../src/features/connect/storage-plan.ts";
+
+const none = { fs: null, folder: null, mount: null, pool: null, image: null };
+const existing: ExistingStorage = {
+  fileSystems: ["home"],
+  pools: [
+    { name: "vms", applications: ["rbd"], erasure: false },
+    { name: "coded", applications: ["rbd"], erasure: true },
+    { name: "cephfs.home.data", applications: ["cephfs"], erasure: false },
+  ],
+};
+const plan = (request: Partial<ConnectRequest>, record?: ClientRecord, storage = existing) =>
+  planStorage({ kind: "linux", name: "a", newer_key: false, ...request }, record, storage);
+const refusal = (code: string, text: string) =>
+  expect.objectContaining({ code, message: expect.stringContaining(text) });
+
+describe("the storage of a new client", () => {
+  it.each<[Partial<ConnectRequest>, object]>([
+    [{}, { fs: "home", mount: "/mnt/home", pool: "images", image: "a" }],
+    [{ folder: "media" }, { fs: "home", folder: "media", mount: "/mnt/home" }],
+    [{ size: 2 ** 30 }, { pool: "images", image: "a" }],
+    [
+      { pool: "vms", image: "db" },
+      { pool: "vms", image: "db" },
+    ],
+    [{ kind: "libvirt" }, { pool: "libvirt-a" }],
+    [{ kind: "incus" }, { pool: "incus-a" }],
+    [
+      { kind: "incus", fs: "home" },
+      { fs: "home", folder: "incus-a" },
+    ],
+    [{ kind: "proxmox" }, { fs: "home", folder: "proxmox-a", pool: "proxmox-a" }],
+    [{ kind: "kubernetes", pool: "vms" }, { pool: "vms" }],
+  ])("for %j is %j", (request, storage) => {
+    expect(plan(request)).toEqual({ ...none, ...storage });
+  });
+
+  it("is a new file system if there is none, and is not guessed among several", () => {
+    expect(plan({}, undefined, { ...existing, fileSystems: [] }).fs).toBe("files");
+    expect(() => plan({}, undefined, { ...existing, fileSystems: ["a", "b"] })).toThrow(
+      refusal("USAGE", "--fs"),
+    );
+  });
+
+  it.each<[Partial<ConnectRequest>, string, string]>([
+    [{ fs: "hom" }, "NOT_FOUND", "microceph fs create hom"],
+    [{ pool: "vm" }, "NOT_FOUND", "microceph pool create vm"],
+    [{ pool: "coded" }, "USAGE", "erasure-coded"],
+    [{ pool: "cephfs.home.data" }, "USAGE", "is used for cephfs"],
+    [{ kind: "libvirt", fs: "home" }, "USAGE", "--fs does not apply"],
+  ])("for %j is refused with %s", (request, code, text) => {
+    expect(() => plan(request)).toThrow(refusal(code, text));
+  });
+});
+
+describe("the storage of a recorded client", () => {
+  const storage = { ...none, pool: "vms", image: "db" };
+  const record: ClientRecord = { ...storage, name: "a", kind: "linux", addresses: [] };
+
+  it("is kept, with the same options or with none", () => {
+    expect([plan({}, record), plan({ pool: "vms", image: "db" }, record)]).toEqual([storage, storage]);
+  });
+
+  it.each<[Partial<ConnectRequest>, string]>([
+    [{ image: "other" }, "with --image db"],
+    [{ fs: "home" }, "without --fs"],
+    [{ kind: "libvirt" }, "as a linux client"],
+  ])("is not changed by %j", (request, text) => {
+    expect(() => plan(request, record)).toThrow(refusal("NAME_TAKEN", text));
+  });
+});
+
+describe("a request", () => {
+  const accepts = (fields: object): boolean =>
+    connectEndpoints.connectClient.body.safeParse({ kind: "linux", name: "a", ...fields }).success;
+
+  it.each(["a b", "a,b", "a$b", "a'b", "a\nb", "-a", "", "../a"])("cannot put %j into a script", (text) => {
+    expect(accepts({})).toBe(true);
+    for (const field of ["name", "fs", "folder", "pool", "image"]) {
+      expect(accepts({ [field]: text }), field).toBe(false);
+    }
+    expect(accepts({ mount: `/${text}` })).toBe(false);
+  });
+});
