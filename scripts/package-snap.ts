@@ -1,14 +1,15 @@
-// Build the snap from this checkout, of the newest packages that Debian has, into dist/packages:
+// Build the snap from this checkout and the Ceph runtime into dist/packages:
 //   package-snap.ts [--lint]
-// What it is of, is cached in dist/snap: the packages' files, the staged tree, the tools.
+// dist/snap caches the stand-in for the base snap and the packing tools.
 import { globSync, readFileSync, rmSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { Archive, runtimeSuite } from "./package/archive.ts";
 import { run } from "./package/run.ts";
+import { buildRuntime, machineArchitecture } from "./package/runtime/build.ts";
+import { baseStandIn, missingFromBase } from "./package/snap/base.ts";
 import { lintProject, lintTree } from "./package/snap/lint.ts";
 import { packSnap, packTools, toolsArchive } from "./package/snap/pack.ts";
-import { parseProject } from "./package/snap/project.ts";
-import { hookFiles, snapTree, stage } from "./package/snap/stage.ts";
+import { parseProject, triplets } from "./package/snap/project.ts";
+import { hookFiles, snapTree, stageOwnFiles, stageRuntime } from "./package/snap/stage.ts";
 import { buildVersion } from "./package/version.ts";
 
 const root = join(import.meta.dirname, "..");
@@ -16,18 +17,18 @@ const work = join(root, "dist", "snap");
 
 function refuse(faults: readonly string[]): void {
   if (faults.length === 0) return;
-  for (const fault of faults) console.error(`Error: snapcraft.yaml: ${fault} [USAGE]`);
+  for (const fault of faults) console.error(`Error: cannot build the snap: ${fault} [USAGE]`);
   process.exit(2);
 }
 
-const project = parseProject(readFileSync(join(root, "snap", "snapcraft.yaml"), "utf8"));
+const project = parseProject(readFileSync(join(root, "snap", "snap.yaml"), "utf8"));
 refuse(lintProject(project));
 if (process.argv.includes("--lint")) {
-  console.log("package: snapcraft.yaml has no fault");
+  console.log("package: snap.yaml has no fault");
   process.exit(0);
 }
-const architecture = run("dpkg", ["--print-architecture"]).trim();
-if (!(architecture in project.platforms)) {
+const architecture = machineArchitecture();
+if (!(architecture in triplets)) {
   console.error(`Error: there is no snap for ${architecture} [MISSING_PROGRAM]`);
   process.exit(3);
 }
@@ -40,14 +41,16 @@ if (changed)
 const startedAt = performance.now();
 const seconds = (): string => ((performance.now() - startedAt) / 1000).toFixed(1);
 run(process.execPath, [join(root, "scripts", "build.ts"), "--quiet"]);
-const archive = new Archive(join(work, "archive"), { suite: runtimeSuite });
-archive.update();
+const runtime = buildRuntime(root, architecture);
 const tree = join(work, "tree");
-stage(archive, { root, tree, project, version, architecture });
-refuse(lintTree(project, snapTree(tree), { architecture, hookFiles: hookFiles(root) }));
+stageOwnFiles({ root, tree, project, version, architecture, runtime });
+// The runtime is added after this check. It uses nothing from the base, and its own build has checked that.
+refuse(missingFromBase(tree, baseStandIn(work), runtime.runTool));
+stageRuntime(tree, runtime);
+refuse(lintTree(project, snapTree(tree), hookFiles(root)));
 console.log(`package: staged in ${seconds()} s`);
 const target = join(root, "dist", "packages", `${project.name}_${version}_${architecture}.snap`);
-packSnap(packTools(toolsArchive(work), join(work, "tools")), tree, target, project.compression);
+packSnap(packTools(toolsArchive(work), join(work, "tools")), tree, target);
 // The manual names the snap by a pattern, which must match one.
 for (const file of globSync(join(dirname(target), "*.snap"))) if (file !== target) rmSync(file);
 const mib = Math.round(statSync(target).size / 2 ** 20);

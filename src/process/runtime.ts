@@ -47,7 +47,7 @@ export function pathWithRuntime(path: string, runtime: string): string {
   return runtime === systemRuntime ? path : `${runtime}/bin:${path}:${runtime}/host-tools`;
 }
 
-/** The runtime that an executable belongs to. */
+/** The runtime that an executable belongs to. In the snap, the real path starts with the directory of a revision. */
 export function runtimeOfExecutable(path: string): string {
-  return new RegExp(`^${runtimesDirectory}/[^/]+`).exec(path)?.[0] ?? systemRuntime;
+  return new RegExp(`${runtimesDirectory}/[^/]+`).exec(path)?.[0] ?? systemRuntime;
 }

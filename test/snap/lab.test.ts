@@ -42,11 +42,17 @@ labSuite("the snap's image on three hosts", () => {
     expect(programs.some((program) => program.startsWith("/snap/microceph/x1/"))).toBe(true);
   });
 
-  it("has every library of what the daemon runs, its own or the base's", async () => {
-    const programs =
-      "ceph-mon ceph-mgr ceph-osd ceph-mds radosgw rbd-mirror cephfs-mirror ganesha.nfsd haproxy keepalived etcd etcdctl ip ping cryptsetup openssl sfdisk kmod python3 blkid wipefs setpriv flock losetup";
-    const look = `for one in ${programs}; do ldd "$(command -v $one)" 2>&1 | grep -E "not found|missing file" | sed "s|^|$one: |"; done`;
-    expect(await app("n1", ["sh", "-c", look])).toBe("");
+  it("can start every program on its PATH, on a base with an older C library", async () => {
+    expect(await app("n1", ["sh", "-c", "getconf GNU_LIBC_VERSION"])).toBe("glibc 2.36\n");
+    // The shell reports 126 or 127 if a program cannot be loaded. The loader names a missing symbol version.
+    const script = `
+      for path in "$SNAP"/usr/bin/* "$SNAP"/usr/sbin/*; do
+        name=\${path##*/}
+        case $(command -v "$name") in /snap/*) ;; *) echo "$name is taken from the base" ;; esac
+        output=$(timeout 60 "$name" --version 2>&1 </dev/null)
+        case "$? $output" in 12[67]* | *GLIBC*) echo "$name: $output" ;; esac
+      done`;
+    expect(await app("n1", ["sh", "-c", script], minutes(4))).toBe("");
   });
 
   it("takes disks and becomes healthy", async () => {

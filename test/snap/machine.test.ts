@@ -1,121 +1,165 @@
-// The snap in the hands of a real snapd: a virtual machine with systemd, where it is installed, becomes a cluster of one
-// node with three disks, is stopped, started, set and removed. There is no AppArmor: confinement is not tried.
-import { mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { basename, join } from "node:path";
-import { afterAll, beforeAll, expect, it } from "vitest";
+// The snap under a real snapd and AppArmor, in a Debian 13 virtual machine. The tests depend on each other: they take one
+// node from installation to removal. With MICROCEPH_KEEP_VM=1 the machine stays up, and the next run continues with it.
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { DebianMachine } from "../../scripts/vm/debian-machine.ts";
 import type { StatusReport } from "../../src/features/status/contract.ts";
-import { machineTree, machineFolder as own } from "../vm/support/machine-tree.ts";
-import { VirtualMachine } from "../vm/support/virtual-machine.ts";
-import { vmSuite } from "../vm/support/vm-suite.ts";
-import { builtSnap, madeBaseSnaps, snapWork } from "./support/built-snap.ts";
+import { snapWork } from "./support/built-snap.ts";
+import { address, delivery, denials, startSnapdMachine } from "./support/snapd-machine.ts";
 
-vmSuite("the snap and a real snapd", () => {
-  let dir = "";
-  let vm: VirtualMachine;
-  const image = builtSnap();
-  const ok = (command: string): Promise<string> => vm.ok(command);
+/** Emulation is more than ten times slower than the host. */
+const stepMs = 30 * 60_000;
+const common = "/var/snap/microceph/common";
+const plugs =
+  `block-devices dm-crypt hardware-observe load-rbd microceph-support mount-observe network-control
+  process-control removable-media system-observe`.split(/\s+/);
+
+/** Denials that stop nothing. Any other denial fails the test. */
+const harmlessDenials: readonly RegExp[] = [];
+
+describe("the snap under snapd and AppArmor", { timeout: stepMs }, () => {
+  const dir = join(snapWork, "machine");
+  const keep = process.env.MICROCEPH_KEEP_VM === "1";
+  let vm: DebianMachine;
+  const ok = (script: string): Promise<string> => vm.ok(`set -eo pipefail\n${script}`, stepMs);
+  /** Repeats a command until it succeeds, for at most ten minutes. Returns its standard output. */
+  const eventually = (command: string): Promise<string> =>
+    ok(`until output=$({ ${command}; } 2>/run/last-error); do
+          [ $SECONDS -lt 600 ] || { echo "$output"; cat /run/last-error; exit 1; }
+          sleep 5
+        done
+        echo "$output"`);
   const status = async (): Promise<StatusReport> =>
-    JSON.parse(
-      await ok("until snap run microceph status --format json 2>/dev/null; do sleep 1; done"),
-    ) as StatusReport;
-  /** Ceph's daemons by number. */
-  const daemons = async (): Promise<string[]> => {
-    const { output } = await vm.run("pgrep -x 'ceph-(mon|mgr|mds|osd)' | sort -n");
-    return output.trim().split("\n");
-  };
+    JSON.parse(await eventually("microceph status --format json")) as StatusReport;
+  /** The process ID and name of each supervised daemon. */
+  const daemons = (): Promise<string> =>
+    ok("pgrep -l '^(ceph-(mon|mgr|mds|osd)|radosgw|ganesha.nfsd|haproxy|keepalived)$' | sort -n");
+  const s3 = (args: string): string => `curl -fsS --max-time 120 -K /root/s3.curl ${args}`;
+  const mountNfs = `timeout 300 mount -t nfs4 ${address}:/home /mnt`;
+  const install = `snap install --dangerous ${delivery}/microceph.snap`;
 
   beforeAll(async () => {
-    const bases = madeBaseSnaps();
-    dir = mkdtempSync(join(tmpdir(), "vm-"));
-    const disk = join(dir, "snapd.img");
-    writeFileSync(disk, "");
-    truncateSync(disk, 8 * 2 ** 30);
-    const tree = machineTree({
-      folder: join(snapWork, "vm", "tree"),
-      packages: ["snapd"],
-      firstScript: join(import.meta.dirname, "support/machine/systemd.sh"),
-      files: [...bases, image],
-    });
-    vm = new VirtualMachine({
-      ...{ name: "v1", dir, disks: [disk], tree, agent: `${own}/systemd.sh` },
-      kernel: "apparmor=0",
-      memoryMiB: 4096,
-    });
-    await vm.boot();
-    await ok("snap wait system seed.loaded");
-    // The base snaps, which a machine of the world outside gets from the store.
-    for (const base of bases) await ok(`snap install --dangerous ${own}/${basename(base)}`);
-  });
+    if (!keep) await new DebianMachine(dir).remove();
+    vm = await startSnapdMachine(dir, ["plain", "secret"]);
+  }, stepMs);
   afterAll(async () => {
-    await vm?.powerOff();
-    rmSync(dir, { recursive: true, force: true });
+    if (!keep) await vm?.remove();
   });
 
-  it("is installed with what was laid ready, and its daemon runs, fresh", async () => {
-    await ok(
-      [
-        "mkdir -p /var/snap/microceph/common",
-        `cp ${own}/ceph-extra.conf /var/snap/microceph/common/`,
-        "echo admission=closed >/var/snap/microceph/common/preset",
-        "echo 'options=--lease-ttl 60 --extra-ceph-config /var/snap/microceph/common/ceph-extra.conf' >>/var/snap/microceph/common/preset",
-        `snap install --dangerous ${own}/${basename(image)}`,
-      ].join("\n"),
-    );
-    expect(await ok("snap services microceph")).toMatch(/microceph\.daemon +enabled +active/);
-    expect(await ok("systemctl show -p KillMode --value snap.microceph.daemon")).toBe("process\n");
-    // A machine of its own has things to say of itself (`snap warnings`), which `snap` mentions on standard error.
+  it("installs with preset settings, confined", async () => {
+    await ok(`snap wait system seed.loaded
+      snap install --dangerous --no-wait ${delivery}/snapd.snap
+      # After restarting itself, snapd would wait five minutes before it continues the installation.
+      while ! snap changes | grep -q 'Done.*Install "snapd"' && [ $SECONDS -lt 600 ]; do
+        snap debug ensure-state-soon || true
+        sleep 5
+      done
+      snap install --dangerous ${delivery}/core24.snap
+      mkdir -p ${common}
+      cp ${delivery}/ceph-extra.conf ${common}/
+      printf '%s\\n' admission=closed 'options=--lease-ttl 60 --extra-ceph-config ${common}/ceph-extra.conf' >${common}/preset
+      ${install}
+      for plug in ${plugs.join(" ")}; do snap connect microceph:$plug; done
+      snap restart microceph`);
+    expect(await ok("snap connections microceph")).not.toMatch(/ microceph:\S+ +- +-$/m);
     expect(await ok("snap get microceph admission 2>/dev/null")).toBe("closed\n");
     expect((await status()).self.state).toBe("fresh");
+    expect(
+      await ok("cat /proc/$(systemctl show -p MainPID --value snap.microceph.daemon)/attr/current"),
+    ).toBe("snap.microceph.daemon (enforce)\n");
     expect(await ok("cat /var/snap/microceph/current/conf/metadata.yaml")).toMatch(
       /^microceph-git: 0.*\nceph-version: [0-9.]+\n$/,
     );
-    expect(await ok("snap info microceph | grep '^summary'; snap tasks --last=install | tail -3")).toContain(
-      "Ceph that",
+  });
+
+  it("creates a cluster with a plain and an encrypted disk", async () => {
+    await ok(`microceph cluster bootstrap
+      microceph disk add /dev/disk/by-id/virtio-plain
+      microceph disk add --encrypt /dev/disk/by-id/virtio-secret`);
+    await eventually("microceph.ceph osd stat | grep '2 osds: 2 up'");
+    expect(await ok("lsblk -nro FSTYPE,TYPE /dev/disk/by-id/virtio-secret")).toMatch(
+      /^crypto_LUKS disk\n.* crypt\n$/,
     );
   });
 
-  it("becomes a cluster with three disks, HEALTH_OK", async () => {
-    await ok("snap run microceph cluster bootstrap");
-    await ok("snap run microceph disk add loop,1G,3");
-    await ok(
-      'for n in $(seq 120); do snap run microceph status --format json 2>/dev/null | grep -q \'"status": *"HEALTH_OK"\' && exit; sleep 2; done; snap run microceph status; exit 1',
-    );
-    const { health } = await status();
-    expect([health?.status, health?.osds.up]).toEqual(["HEALTH_OK", 3]);
-    expect(await ok("snap run microceph.ceph --connect-timeout 120 osd stat")).toContain("3 osds: 3 up");
+  it("maps an image with the kernel's client", async () => {
+    await ok(`microceph pool create images
+      microceph.rbd create images/disk --size 16M
+      device=$(microceph.rbd map images/disk)
+      echo block | dd of=$device conv=fsync
+      microceph.rbd unmap $device`);
+    expect(await ok("microceph.rbd export --no-progress images/disk - | tr -d '\\0'")).toBe("block\n");
   });
 
-  it("leaves Ceph's daemons alone when it is stopped and started", async () => {
+  it("serves S3", async () => {
+    await ok("microceph enable rgw");
+    const user = await ok("microceph s3 user create alice --format json");
+    const key = ["access", "secret"].map((part) => new RegExp(`"${part}_key": *"([^"]+)"`).exec(user)?.[1]);
+    await ok(`printf '%s\\n' 'aws-sigv4 aws:amz:default:s3' 'user ${key.join(":")}' >/root/s3.curl`);
+    await eventually(s3(`-X PUT http://${address}/bucket`));
+    await ok(s3(`-X PUT -H 'Content-Type: text/plain' --data-binary object http://${address}/bucket/key`));
+    expect(await ok(s3(`http://${address}/bucket/key`))).toBe("object");
+  });
+
+  it("serves NFS", async () => {
+    await ok(`microceph fs create home
+      microceph enable nfs --cluster-id share
+      microceph nfs export create /home --fs home`);
+    await eventually(mountNfs);
+    await ok("echo file >/mnt/file; umount /mnt");
+    expect(await ok(`${mountNfs}; cat /mnt/file; umount /mnt`)).toBe("file\n");
+  });
+
+  it("keeps Ceph's daemons running through refreshes that delete their revision, and through a revert", async () => {
     const before = await daemons();
-    expect(before.length).toBeGreaterThanOrEqual(5);
-    await ok("snap stop microceph");
-    expect(await ok("snap services microceph")).toMatch(/microceph\.daemon +enabled +inactive/);
-    expect(await daemons()).toEqual(before);
-    await ok("snap start microceph");
+    expect(before).toContain("radosgw");
+    await ok(`${install}; ${install}`);
+    expect(await ok("ls /snap/microceph")).toBe("current\nx2\nx3\n");
+    await ok("snap revert microceph");
     expect((await status()).self.state).toBe("member");
-    expect(await daemons()).toEqual(before);
+    expect(await ok(`readlink ${common}/runtimes/*`)).toMatch(/^\/snap\/microceph\/x2\/\S+\n$/);
+    expect(await daemons()).toBe(before);
+    // The gateway's supervisor dates from the deleted revision.
+    await ok("pid=$(pgrep -x radosgw); kill -KILL $pid; tail --pid=$pid -f /dev/null");
+    expect(await eventually(s3(`http://${address}/bucket/key`))).toBe("object\n");
   });
 
-  it("refuses settings that are wrong, and restarts for those that are right", async () => {
-    const pid = await ok("systemctl show -p MainPID --value snap.microceph.daemon");
-    const wrong = await vm.run("snap set microceph admission=everyone");
-    expect([wrong.code, wrong.output]).toEqual([
-      1,
-      expect.stringContaining("admission is auto, approve or closed"),
-    ]);
-    const unknown = await vm.run("snap set microceph options=--no-such-option");
-    expect([unknown.code, unknown.output]).toEqual([1, expect.stringContaining("no-such-option")]);
-    expect(await ok("snap get microceph admission 2>/dev/null")).toBe("closed\n");
-    expect(await ok("systemctl show -p MainPID --value snap.microceph.daemon")).toBe(pid);
-    await ok("snap set microceph log-level=debug");
-    expect(await ok("systemctl show -p MainPID --value snap.microceph.daemon")).not.toBe(pid);
-    await status();
+  it("rejects invalid settings, and restarts only microcephd for valid ones", async () => {
+    const mainPid = (): Promise<string> => ok("systemctl show -p MainPID --value snap.microceph.daemon");
+    const [pid, before] = [await mainPid(), await daemons()];
+    expect(await vm.run("snap set microceph options=--no-such-option")).toEqual({
+      code: 1,
+      output: expect.stringContaining("no-such-option"),
+    });
+    expect(await mainPid()).toBe(pid);
+    await ok("snap set microceph admission=approve");
+    expect(await mainPid()).not.toBe(pid);
+    expect((await status()).self.state).toBe("member");
+    expect(await daemons()).toBe(before);
   });
 
-  it("is gone with all that it ran when it is removed", async () => {
+  it("serves all data again after a reboot", async () => {
+    await vm.reboot();
+    await eventually("[ $(pgrep -cx ceph-osd) = 2 ] && microceph.ceph osd stat | grep '2 osds: 2 up'");
+    expect(await eventually(s3(`http://${address}/bucket/key`))).toBe("object\n");
+    await eventually(mountNfs);
+    expect(await ok("cat /mnt/file; umount /mnt")).toBe("file\n");
+    expect(
+      await ok("device=$(microceph.rbd map images/disk); head -n 1 $device; microceph.rbd unmap $device"),
+    ).toBe("block\n");
+  });
+
+  it("leaves no process and no open encrypted disk when it is removed", async () => {
     await ok("snap remove --purge microceph");
-    expect((await vm.run("pgrep -l 'ceph-|etcd|^node$' 2>/dev/null")).output).toBe("");
-    expect((await vm.run("ls -d /var/snap/microceph /snap/microceph/x1")).output).not.toMatch(/^\//m);
+    expect(await ok("grep -ls '^snap\\.microceph' /proc/[0-9]*/attr/current || true")).toBe("");
+    expect(await ok("ls /dev/mapper")).toBe("control\n");
+    expect(await ok("ls /var/snap /snap /opt")).not.toMatch(/^microceph$/m);
+  });
+
+  it("was denied nothing that it needs", async () => {
+    const denied = await denials(vm);
+    // Some harmless denials always occur, so an empty list would mean that the log was not read.
+    expect(denied).not.toEqual([]);
+    expect(denied.filter((line) => !harmlessDenials.some((pattern) => pattern.test(line)))).toEqual([]);
   });
 });

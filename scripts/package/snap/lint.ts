@@ -1,12 +1,12 @@
 import { type Program, programs } from "../../../src/process/programs.ts";
 import { snapInterfaces } from "./interfaces.ts";
-import { type SnapProject, triplets } from "./project.ts";
+import type { SnapProject } from "./project.ts";
 
 /** What lies in the folder that is packed: paths below it. */
 export interface SnapTree {
   /** Whether it is a file that may be executed. */
   isProgram(path: string): boolean;
-  isFolder(path: string): boolean;
+  exists(path: string): boolean;
 }
 
 /** Hooks that snapd runs, without those of interfaces (https://snapcraft.io/docs/supported-snap-hooks). */
@@ -23,11 +23,10 @@ const offLimits: readonly string[] =
   );
 
 /**
- * What the daemon starts and the snap need not bring: a confined one may run these of its base
- * (interfaces/apparmor/template.go of snapcore/snapd), only Debian's package uses systemd, and etcd has `etcdutl` since
- * 3.5.
+ * Programs that the snap need not contain. AppArmor lets a snap run `snapctl` and `sync` from its base
+ * (interfaces/apparmor/template.go of snapcore/snapd), and only the Debian package uses systemd.
  */
-const fromOutside: ReadonlySet<Program> = new Set(["etcdutl", "flock", "snapctl", "sync", "systemd-run"]);
+const fromOutside: ReadonlySet<Program> = new Set(["snapctl", "sync", "systemd-run"]);
 /** Where programs lie in a tree: the PATH of the snap. */
 const programFolders: readonly string[] = ["usr/sbin", "usr/bin", "sbin", "bin"];
 
@@ -40,15 +39,10 @@ function within(path: string, folder: string): boolean {
 /** What is wrong with it that `snap pack` does not notice, or only on the machine where it is installed. */
 export function lintProject(project: SnapProject): string[] {
   const faults: string[] = [];
-  const { name, summary, base, parts, platforms, plugs, slots, apps, hooks } = project;
+  const { name, summary, base, plugs, slots, apps, hooks } = project;
   if (summary.length > 78) faults.push(`the summary has ${summary.length} characters; 78 are shown`);
   if (summary.includes("\n") || summary !== summary.trim()) faults.push("the summary is not one line");
   if (!/^core(?:18|20|22|24)$/.test(base)) faults.push(`there is no base ${base}`);
-  if (Object.keys(platforms).length === 0) faults.push("it is for no processor");
-  for (const platform of Object.keys(platforms)) {
-    if (!(platform in triplets)) faults.push(`there is no processor ${platform}`);
-  }
-  if (!(project["adopt-info"] in parts)) faults.push(`adopt-info names no part: ${project["adopt-info"]}`);
   if (!(name in apps)) faults.push(`no app is called ${name}, so there is no command of that name`);
 
   for (const [kind, declared] of [
@@ -133,7 +127,7 @@ function layoutFaults({ layout }: SnapProject): string[] {
 export function lintTree(
   { apps, hooks, layout }: SnapProject,
   tree: SnapTree,
-  built: { readonly architecture: string; readonly hookFiles: readonly string[] },
+  hookFiles: readonly string[],
 ): string[] {
   const faults: string[] = [];
   for (const [label, { command }] of Object.entries(apps)) {
@@ -143,22 +137,19 @@ export function lintTree(
   for (const program of programs) {
     if (fromOutside.has(program) || programFolders.some((folder) => tree.isProgram(`${folder}/${program}`)))
       continue;
-    faults.push(`the daemon starts ${program}, which no package of the snap brings`);
+    faults.push(`the daemon starts ${program}, which the snap does not contain`);
   }
   for (const hook of Object.keys(hooks)) {
-    if (!built.hookFiles.includes(hook)) faults.push(`hook ${hook} has no file in snap/hooks`);
+    if (!hookFiles.includes(hook)) faults.push(`hook ${hook} has no file in snap/hooks`);
   }
-  for (const hook of built.hookFiles) {
+  for (const hook of hookFiles) {
     if (!knownHooks.has(hook)) faults.push(`snapd runs no hook ${hook}`);
     if (!tree.isProgram(`meta/hooks/${hook}`)) faults.push(`hook ${hook} may not be executed`);
   }
   for (const [place, how] of Object.entries(layout)) {
-    const target = (Object.values(how)[0] ?? "").replaceAll(
-      "$CRAFT_ARCH_TRIPLET_BUILD_FOR",
-      triplets[built.architecture] ?? "",
-    );
-    if (target.startsWith("$SNAP/") && "bind" in how && !tree.isFolder(target.slice("$SNAP/".length))) {
-      faults.push(`layout ${place}: there is no folder ${target}`);
+    const target = Object.values(how)[0] ?? "";
+    if (target.startsWith("$SNAP/") && !tree.exists(target.slice("$SNAP/".length))) {
+      faults.push(`layout ${place}: ${target} does not exist`);
     }
   }
   return faults;

@@ -31,7 +31,7 @@ export function packTools(archive: Archive, folder: string): string {
 }
 
 /** `snap pack`: what snapd itself would refuse of the tree is refused here. The image is owned by root. */
-export function packSnap(tools: string, tree: string, target: string, compression: "lzo" | "xz"): void {
+export function packSnap(tools: string, tree: string, target: string): void {
   mkdirSync(dirname(target), { recursive: true });
   const libraries = ["usr/lib", "lib"].flatMap((lib) => {
     const folder = join(tools, lib);
@@ -40,7 +40,8 @@ export function packSnap(tools: string, tree: string, target: string, compressio
       .filter((name) => name.includes("-linux-gnu"))
       .map((name) => join(folder, name));
   });
-  const said = ["pack", `--compression=${compression}`, `--filename=${target}.new`, tree];
+  // Programs start much faster from lzo than from xz, the only other compression that snapd accepts.
+  const said = ["pack", "--compression=lzo", `--filename=${target}.new`, tree];
   run(join(tools, "usr/bin/snap"), said, {
     PATH: `${join(tools, "usr/bin")}:${process.env.PATH ?? ""}`,
     LD_LIBRARY_PATH: libraries.join(":"),

@@ -1,12 +1,12 @@
-// Put our own programs, and the Node that they run on, into the tree of a snap:
-//   programs.ts TREE
 import { chmodSync, cpSync, mkdirSync, writeFileSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { dirname, join } from "node:path";
 import { programs } from "../programs.ts";
+import type { RuntimePackage } from "../runtime/build.ts";
 import { bundledPackages, licenceTexts, sbom } from "../sbom.ts";
 import { buildVersion } from "../version.ts";
 
-export function stagePrograms(root: string, tree: string): void {
+/** Add our own programs, the Node that runs them, their licences and the SBOM to the tree of a snap. */
+export function stagePrograms(root: string, tree: string, runtimePackages: readonly RuntimePackage[]): void {
   const { version, epoch } = buildVersion(root);
   const packages = bundledPackages(root, process.arch);
   const copy = (from: string, path: string, mode = 0o644): void => {
@@ -22,11 +22,5 @@ export function stagePrograms(root: string, tree: string): void {
   copy("CHANGELOG.md", join(doc, "CHANGELOG.md"));
   writeFileSync(join(tree, doc, "THIRD-PARTY-LICENSES"), licenceTexts(root, packages));
   const at = new Date(epoch * 1000).toISOString();
-  writeFileSync(join(tree, doc, "sbom.cdx.json"), sbom(packages, { version, at }));
-}
-
-if (import.meta.main) {
-  const [tree] = process.argv.slice(2);
-  if (tree === undefined) throw new Error("programs.ts takes the folder of a tree");
-  stagePrograms(join(import.meta.dirname, "..", "..", ".."), resolve(tree));
+  writeFileSync(join(tree, doc, "sbom.cdx.json"), sbom(packages, { version, at }, runtimePackages));
 }

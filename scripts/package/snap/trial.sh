@@ -8,13 +8,12 @@ root=$(cd "$(dirname "$0")/../../.." && pwd)
   echo "Error: the image is mounted by root [NEEDS_ROOT]" >&2
   exit 3
 }
-sh "$root/scripts/setup.sh" --quiet --with-vm
-command -v debootstrap >/dev/null 2>&1 || apt-get install -y --no-install-recommends debootstrap >/dev/null
+sh "$root/scripts/setup.sh" --quiet
 [ -n "${MICROCEPH_TRIAL_SNAP:-}" ] || sh "$root/scripts/package.sh" snap
 cd "$root"
 vitest="sh scripts/run.sh node_modules/vitest/vitest.mjs run --project snap --passWithNoTests"
 # The lab needs a tree's programs; the base snap and the virtual machine need this machine's apt and QEMU.
 sh scripts/run.sh test/snap/support/built-snap.ts >/dev/null
-sh scripts/lab/in-tree.sh $vitest --exclude '**/machine.test.ts' "$@"
+sh scripts/lab/in-tree.sh $vitest --exclude '**/{base,machine}.test.ts' "$@"
 $vitest --exclude '**/lab.test.ts' "$@"
 [ $# != 0 ] || exec sh scripts/package/snap/pages.sh

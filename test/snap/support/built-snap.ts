@@ -1,5 +1,6 @@
 import { execFileSync } from "node:child_process";
 import {
+  copyFileSync,
   existsSync,
   globSync,
   mkdirSync,
@@ -9,13 +10,12 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { parse, stringify } from "yaml";
 import { z } from "zod";
 import { checkout } from "../../../scripts/lab/layout.ts";
-import { Archive, runtimeSuite } from "../../../scripts/package/archive.ts";
+import { baseStandIn } from "../../../scripts/package/snap/base.ts";
 import { packSnap, packTools, toolsArchive } from "../../../scripts/package/snap/pack.ts";
-import { basePackages } from "../../../scripts/package/snap/stage.ts";
 
 /** What `npm run package -- snap` keeps, and what the tests add to it. */
 export const snapWork: string = join(checkout, "dist", "snap");
@@ -23,7 +23,7 @@ export const snapWork: string = join(checkout, "dist", "snap");
 const meta = z.looseObject({
   version: z.string(),
   environment: z.record(z.string(), z.string()),
-  layout: z.record(z.string(), z.object({ bind: z.string() })),
+  layout: z.record(z.string(), z.record(z.string(), z.string())),
   apps: z.record(z.string(), z.looseObject({ command: z.string() })),
 });
 
@@ -37,57 +37,35 @@ export function builtSnap(): string {
   return newest;
 }
 
-function archive(): Archive {
-  return new Archive(join(snapWork, "archive"), { suite: runtimeSuite });
-}
-
-/** Mount points that snap-confine wants of a base, and that packages do not bring. */
-const mountPoints =
-  "dev etc/alternatives home media mnt proc root run snap sys tmp var/lib/extrausers var/lib/snapd var/log var/snap var/tmp usr/lib/snapd usr/src lib/modules lib/firmware".split(
-    " ",
-  );
-
-/**
- * A base of the distribution's own packages in the place of Ubuntu's: it shows that the snap has all that the base has
- * not, and not that Ubuntu's has it.
- */
-export function madeBase(): string {
-  const tree = join(snapWork, "base");
-  if (existsSync(`${tree}.stamp`)) return tree;
-  rmSync(tree, { recursive: true, force: true });
-  const packages = archive();
-  packages.fetch(basePackages);
-  packages.unpack(packages.closure(basePackages), tree);
-  for (const folder of mountPoints) mkdirSync(join(tree, folder), { recursive: true });
-  // Debian makes these links at the installation.
-  symlinkSync("dash", join(tree, "bin/sh.new"));
-  execFileSync("mv", ["-T", join(tree, "bin/sh.new"), join(tree, "bin/sh")]);
-  symlinkSync("/usr/lib/snapd/snapctl", join(tree, "usr/bin/snapctl"));
-  writeFileSync(`${tree}.stamp`, "");
-  return tree;
-}
-
-/** Snaps of the names that snapd asks for first, so that it needs no store: `core24`, and `snapd` itself. */
-export function madeBaseSnaps(): string[] {
-  const tools = packTools(toolsArchive(snapWork), join(snapWork, "tools"));
-  const base = madeBase();
-  const snapd = join(snapWork, "snapd");
-  rmSync(snapd, { recursive: true, force: true });
-  for (const path of ["usr/lib", "usr/bin"]) mkdirSync(join(snapd, path), { recursive: true });
-  execFileSync("cp", ["-a", join(tools, "usr/lib/snapd"), join(snapd, "usr/lib/snapd")]);
-  execFileSync("cp", ["-a", join(tools, "usr/bin/snap"), join(snapd, "usr/bin/snap")]);
-  return [
-    { name: "snapd", type: "snapd", tree: snapd },
-    { name: "core24", type: "base", tree: base },
-  ].map(({ name, type, tree }) => {
+/** Stand-ins for the two snaps that snapd would otherwise download from the store: `snapd` and `core24`. */
+export function standInSnaps(): string[] {
+  const base = baseStandIn(snapWork);
+  const directory = join(snapWork, `snaps-${basename(base)}`);
+  const pack = (name: string, type: string, fill: (tree: string, tools: string) => void): string => {
+    const target = join(directory, `${name}.snap`);
+    if (existsSync(target)) return target;
+    const tools = packTools(toolsArchive(snapWork), join(snapWork, "tools"));
+    const tree = join(directory, name);
+    rmSync(tree, { recursive: true, force: true });
     mkdirSync(join(tree, "meta"), { recursive: true });
-    const said = { name, version: "0", type, summary: "made for a test", description: "made for a test" };
-    writeFileSync(join(tree, "meta", "snap.yaml"), stringify(said));
-    const target = join(snapWork, `${name}.snap`);
-    if (existsSync(target) && statSync(target).mtimeMs > statSync(`${base}.stamp`).mtimeMs) return target;
-    packSnap(tools, tree, target, "lzo");
+    fill(tree, tools);
+    const summary = "A stand-in for tests";
+    const metadata = { name, version: "0", type, summary, description: summary };
+    writeFileSync(join(tree, "meta", "snap.yaml"), stringify(metadata));
+    packSnap(tools, tree, target);
+    rmSync(tree, { recursive: true });
     return target;
-  });
+  };
+  return [
+    pack("snapd", "snapd", (tree, tools) => {
+      const paths = ["usr/lib/snapd", "usr/bin/snap", "etc/apparmor.d"];
+      execFileSync("cp", ["-a", "--parents", ...paths, tree], { cwd: tools });
+      // With AppArmor, snapd derives a profile for the snap's snap-confine from this file, under either name.
+      const profile = join(tree, "etc/apparmor.d/usr.lib.snapd.snap-confine");
+      copyFileSync(`${profile}.real`, profile);
+    }),
+    pack("core24", "base", (tree) => execFileSync("cp", ["-a", `${base}/.`, tree])),
+  ];
 }
 
 /** A folder for view.sh, with the image mounted below; `close` takes the mount away. */
@@ -120,7 +98,7 @@ export function snapView(image: string, cephConfig: string): { readonly folder: 
   put(
     "layout",
     lines(
-      Object.entries(layout).map(([place, { bind }]) => [place, bind] as const),
+      Object.entries(layout).map(([place, how]) => [place, Object.values(how).join()] as const),
       " ",
     ),
   );
@@ -133,7 +111,7 @@ export function snapView(image: string, cephConfig: string): { readonly folder: 
   );
   put("ceph-extra.conf", readFileSync(cephConfig, "utf8"));
   rmSync(join(folder, "base"), { force: true });
-  symlinkSync(madeBase(), join(folder, "base"));
+  symlinkSync(baseStandIn(snapWork), join(folder, "base"));
   execFileSync("cp", [join(import.meta.dirname, "snapctl"), join(folder, "snapctl")]);
   // The lab starts one program with the daemon's own arguments.
   const start = `#!/bin/sh\nexec "${join(import.meta.dirname, "view.sh")}" "${folder}" daemon "$@"\n`;
@@ -142,4 +120,4 @@ export function snapView(image: string, cephConfig: string): { readonly folder: 
 }
 
 // For scripts/package/snap/pages.sh.
-if (import.meta.main) process.stdout.write(madeBaseSnaps().join("\n"));
+if (import.meta.main) process.stdout.write(standInSnaps().join("\n"));

@@ -31,7 +31,7 @@ make() {
   cp "$view/ceph-extra.conf" "$root$common/"
   cp --remove-destination "$view/snapctl" "$root/usr/bin/snapctl"
   while read -r place source; do
-    mkdir -p "$root$place" "$root$source"
+    [ -f "$root$source" ] || mkdir -p "$root$place" "$root$source"
     mount --bind "$root$source" "$root$place"
   done <"$view/layout"
   exec chroot "$root" sleep 2147483647

@@ -6,7 +6,9 @@ import {
   mkdirSync,
   mkdtempSync,
   readFileSync,
+  readlinkSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -39,6 +41,7 @@ function hook(
       PATH: `${folder}/bin:/usr/bin:/bin`,
       ...{ SNAP: folder, SNAP_DATA: join(folder, "data"), SNAP_COMMON: join(folder, "common") },
       SNAP_INSTANCE_NAME: "microceph",
+      MICROCEPH_STATE_DIR: join(folder, "common/state"),
     },
   });
   const calls = existsSync(join(folder, "calls"))
@@ -58,11 +61,15 @@ beforeEach(() => {
   );
   program("bin/microceph", "exit 0");
   program("bin/metadata", "exit 0");
-  cpSync(join(hooks, "..", "local", "bin", "settings"), join(folder, "bin/settings"));
+  for (const script of ["bin/settings", "bin/link-runtime"]) {
+    cpSync(join(hooks, "../local", script), join(folder, script));
+  }
   program(
     "usr/lib/microceph-mesh/bin/microcephd",
     'case $1 in --no-*) echo "Error: $1 is unknown" >&2; exit 2 ;; esac',
   );
+  mkdirSync(join(folder, "opt/microceph/20-bbbbbbb"), { recursive: true });
+  symlinkSync("../../../opt/microceph/20-bbbbbbb", join(folder, "usr/lib/microceph-mesh/runtime"));
   writeFileSync(join(folder, "current"), "active");
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
@@ -106,6 +113,15 @@ describe("the hook configure", () => {
     expect(hook("configure").calls).toEqual(["snapctl restart microceph.daemon"]);
   });
 
+  it("links the runtime to this revision, and keeps the links of other runtimes", () => {
+    const link = (id: string): string => join(folder, "common/runtimes", id);
+    mkdirSync(link(""));
+    for (const id of ["20-aaaaaaa", "20-bbbbbbb"]) symlinkSync(tmpdir(), link(id));
+    expect(hook("configure").code).toBe(0);
+    expect(readlinkSync(link("20-aaaaaaa"))).toBe(tmpdir());
+    expect(readlinkSync(link("20-bbbbbbb"))).toBe(join(folder, "opt/microceph/20-bbbbbbb"));
+  });
+
   it("leaves a daemon alone that was stopped", () => {
     writeFileSync(join(folder, "current"), "inactive");
     expect(hook("configure", { window: "shut" })).toMatchObject({ code: 0, calls: [] });
@@ -144,9 +160,40 @@ describe("the hook pre-refresh", () => {
     writeFileSync(join(folder, "current"), "inactive");
     expect(hook("pre-refresh")).toMatchObject({ code: 0, calls: [] });
   });
+
+  it("refuses while the node depends on the runtime of an earlier revision", () => {
+    const unit = join(folder, "common/state/supervisors/osd.1");
+    mkdirSync(unit, { recursive: true });
+    hook("configure");
+    symlinkSync(tmpdir(), join(folder, "common/runtimes/20-aaaaaaa"));
+    writeFileSync(join(unit, "run.sh"), "PATH=/opt/microceph/20-bbbbbbb/bin");
+    expect(hook("pre-refresh").code).toBe(0);
+
+    writeFileSync(join(unit, "run.sh"), "PATH=/opt/microceph/20-aaaaaaa/bin");
+    const refused = { code: 1, said: expect.stringContaining("microceph cluster upgrade run") };
+    expect(hook("pre-refresh")).toMatchObject(refused);
+    writeFileSync(join(unit, "stop"), "");
+    expect(hook("pre-refresh").code).toBe(0);
+
+    symlinkSync("/opt/microceph/20-aaaaaaa", join(folder, "common/state/runtime"));
+    expect(hook("pre-refresh")).toMatchObject(refused);
+  });
 });
 
 describe("the hook check-health", () => {
+  it.each([
+    ["mesh", "daemon-silent"],
+    ["cluster", "cluster-silent"],
+  ])("answers before snapd's limit of 30 seconds if `microceph %s` hangs", (command, code) => {
+    // The clock jumps by 18 seconds after the hook has first read it.
+    program(
+      "bin/date",
+      `if [ -e ${folder}/started ]; then echo 18; else touch ${folder}/started; echo 0; fi`,
+    );
+    program("bin/microceph", `[ "$1" != ${command} ] || exec sleep 30`);
+    expect(hook("check-health").calls.at(-1)).toMatch(new RegExp(`set-health waiting .* --code=${code}$`));
+  });
+
   it("tells snapd how it is, in no more characters than snapd takes", () => {
     expect(hook("check-health").calls.at(-1)).toBe("snapctl set-health okay");
     program("bin/microceph", `[ "$1" = mesh ] || { echo "Error: ${"x".repeat(90)}" >&2; exit 4; }`);

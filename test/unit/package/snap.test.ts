@@ -14,15 +14,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
+import { normalize } from "../../../scripts/package/runtime/relocate.ts";
 import { lintProject, lintTree, type SnapTree } from "../../../scripts/package/snap/lint.ts";
 import { metaYaml, parseProject, type SnapProject } from "../../../scripts/package/snap/project.ts";
-import { normalize, notInBase } from "../../../scripts/package/snap/stage.ts";
+import { programEnvironment } from "../../../src/process/program-environment.ts";
 
 const folder = join(import.meta.dirname, "..", "..", "..", "snap");
-const text = readFileSync(join(folder, "snapcraft.yaml"), "utf8");
+const text = readFileSync(join(folder, "snap.yaml"), "utf8");
 const project = parseProject(text);
 const hookFiles = readdirSync(join(folder, "hooks"));
-const everything: SnapTree = { isProgram: () => true, isFolder: () => true };
+const everything: SnapTree = { isProgram: () => true, exists: () => true };
 
 /** The project with one thing changed, as text, so that the parser sees it too. */
 function changed(from: string, to: string): SnapProject {
@@ -30,10 +31,10 @@ function changed(from: string, to: string): SnapProject {
   return parseProject(text.replace(from, to));
 }
 
-describe("snapcraft.yaml", () => {
+describe("snap.yaml", () => {
   it("has no fault, and every hook is a program", () => {
     expect(lintProject(project)).toEqual([]);
-    expect(lintTree(project, everything, { architecture: "amd64", hookFiles })).toEqual([]);
+    expect(lintTree(project, everything, hookFiles)).toEqual([]);
     for (const hook of hookFiles)
       expect(statSync(join(folder, "hooks", hook)).mode & 0o111, hook).toBe(0o111);
   });
@@ -46,14 +47,12 @@ describe("snapcraft.yaml", () => {
       "interface: kernel-modules",
       "plug load-rbd: snapd has no interface kernel-modules",
     ],
-    ["  arm64:\n", "  arm65:\n", "there is no processor arm65"],
     ["base: core24", "base: core25", "there is no base core25"],
-    ["adopt-info: microceph-mesh", "adopt-info: nothing", "adopt-info names no part: nothing"],
     ["- $SNAP_COMMON/state/conf", "- /etc/ceph", "slot ceph-conf: /etc/ceph is not below"],
     ["bind: $SNAP_COMMON/state/conf", "bind: /var/lib/ceph", "layout /etc/ceph: /var/lib/ceph is not below"],
     ["bind: $SNAP_COMMON/state/conf", "bind: $SNAP_COMMON/../conf", "is not below $SNAP"],
     ["  /etc/ceph:", "  /run/ceph:", "layout /run/ceph: snapd allows none in /run"],
-    ["  /etc/ceph:", "  /usr/share/ceph/conf:", "lies in layout /usr/share/ceph"],
+    ["  /etc/ceph:", "  /opt/microceph/conf:", "lies in layout /opt/microceph"],
     ["  /etc/ceph:", "  /ceph:", "would be a new folder of the root"],
     ["  pre-refresh:\n", "  before-refresh:\n", "snapd runs no hook before-refresh"],
     [
@@ -83,40 +82,29 @@ describe("the folder that is packed", () => {
   it("has every program, hook and layout that the project names", () => {
     const lacks = (missing: string): string[] => {
       const there = (path: string): boolean => path !== missing;
-      const tree = { isProgram: there, isFolder: there };
-      return lintTree(project, tree, { architecture: "amd64", hookFiles });
+      const tree = { isProgram: there, exists: there };
+      return lintTree(project, tree, hookFiles);
     };
     expect(lacks("bin/microcephd-service")).toEqual([
       "app daemon: there is no program bin/microcephd-service",
     ]);
     expect(lacks("meta/hooks/remove")).toEqual(["hook remove may not be executed"]);
-    expect(lacks("usr/lib/x86_64-linux-gnu/ceph")).toHaveLength(1);
+    expect(lacks("etc/netconfig")).toHaveLength(1);
     const without = hookFiles.filter((hook) => hook !== "remove");
-    expect(lintTree(project, everything, { architecture: "amd64", hookFiles: without })).toEqual([
-      "hook remove has no file in snap/hooks",
-    ]);
-    expect(
-      lintTree(project, everything, { architecture: "amd64", hookFiles: [...hookFiles, "begin"] }),
-    ).toEqual(["snapd runs no hook begin"]);
+    expect(lintTree(project, everything, without)).toEqual(["hook remove has no file in snap/hooks"]);
+    expect(lintTree(project, everything, [...hookFiles, "begin"])).toEqual(["snapd runs no hook begin"]);
   });
 });
 
 describe("the packages of the snap", () => {
-  it("are those that the base has not, and those that are named: few of the base's programs may be run", () => {
-    const named = project.parts.ceph?.["stage-packages"] ?? [];
-    const base = ["libblkid1_2.38.1_amd64.deb", "mount_2.38.1_amd64.deb", "util-linux_2.38.1_amd64.deb"];
-    const files = [...base, "ceph-mon_16.2_amd64.deb", "libsnappy1v5_1.1_amd64.deb"];
-    expect(notInBase(files, base, named)).toEqual(files.slice(1));
-  });
-
   it("bring every program that the daemon starts", () => {
-    const tree = { isFolder: () => true, isProgram: (path: string) => !/bin\/(?:wipefs|sync)$/.test(path) };
-    expect(lintTree(project, tree, { architecture: "amd64", hookFiles })).toEqual([
-      "the daemon starts wipefs, which no package of the snap brings",
+    const tree = { exists: () => true, isProgram: (path: string) => !/bin\/(?:wipefs|sync)$/.test(path) };
+    expect(lintTree(project, tree, hookFiles)).toEqual([
+      "the daemon starts wipefs, which the snap does not contain",
     ]);
   });
 
-  it("are unpacked as snapcraft does it: no program runs as its owner, or is the base's by a link", () => {
+  it("contain no setuid program, and no absolute link to a file that the snap has itself", () => {
     const tree = mkdtempSync(join(tmpdir(), "snap-"));
     try {
       for (const folder of ["bin", "sbin"]) mkdirSync(join(tree, folder));
@@ -141,7 +129,7 @@ describe("the packages of the snap", () => {
 });
 
 describe("meta/snap.yaml", () => {
-  it("says what snapcraft.yaml says, for one processor, and nothing of how it is built", () => {
+  it("is snap/snap.yaml with a version and one architecture", () => {
     const meta = parse(metaYaml(project, { version: "1.2.3", architecture: "arm64" })) as Record<
       string,
       unknown
@@ -155,10 +143,19 @@ describe("meta/snap.yaml", () => {
     expect(Object.keys(meta.apps as object)).toEqual(Object.keys(project.apps));
     // The charm looks for `microceph.nfs` among the services.
     expect(meta.apps).toHaveProperty("nfs.daemon");
-    expect(Object.keys(meta.layout as object)).toContain("/usr/lib/aarch64-linux-gnu/ceph");
-    expect(JSON.stringify(meta)).not.toContain("CRAFT");
-    for (const key of ["parts", "platforms", "adopt-info", "compression"])
-      expect(meta).not.toHaveProperty(key);
-    expect(() => metaYaml(project, { version: "1", architecture: "mips" })).toThrow("no processor mips");
+    expect(JSON.stringify(meta)).not.toContain("TRIPLET");
+    expect(() => metaYaml(project, { version: "1", architecture: "mips" })).toThrow("architecture mips");
+  });
+
+  it("gives daemons the same environment as the first release, so that a refresh restarts no gateway", () => {
+    const { environment } = parse(metaYaml(project, { version: "1", architecture: "amd64" })) as SnapProject;
+    const inSnap = (paths: string): string => paths.replace(/[^:]+/g, "/snap/$$SNAP_NAME/current/$&");
+    const triplet = "x86_64-linux-gnu";
+    expect(programEnvironment(environment)).toEqual({
+      PATH: `${inSnap("usr/lib/microceph-mesh/bin:usr/sbin:usr/bin:sbin:bin")}:${programEnvironment({}).PATH}`,
+      LD_LIBRARY_PATH: inSnap(`usr/lib/${triplet}:lib/${triplet}:usr/lib/${triplet}/ceph:usr/lib/ganesha`),
+      PYTHONHOME: inSnap("usr"),
+      LANG: "C.UTF-8",
+    });
   });
 });
