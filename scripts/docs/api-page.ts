@@ -30,11 +30,11 @@ export function apiPage(): string {
       "`since` first repeats the kept events after that number. Events are hints: re-read what they are about.",
     "Query:",
     fieldList(eventsQuery, "input"),
-    "Each line has `seq` (grows in this node's stream, over restarts too; never used twice), `at` (when it was " +
+    "Each line has `seq` (sequence number in this node's stream; increases across restarts and is never reused), `at` (when it was " +
       "noticed, by the clock of `node`), `node` (PeerId of the node that noticed it), `type` and `data`:",
     eventTypes.map(eventItem).join("\n"),
     "## `GET /1.0/metrics`",
-    "Figures of this daemon in Prometheus' text format, without an envelope.",
+    "Metrics of this daemon in the Prometheus text format, without an envelope.",
   ]
     .join("\n\n")
     .concat("\n");

@@ -19,9 +19,9 @@ export function cliPage(): string {
   return [
     "# `microceph`",
     "<!-- Written by scripts/generate-docs.ts. -->",
-    `${program.description()}. Every command needs the daemon, but for help and \`--version\`.`,
-    "The answer goes to standard output; warnings and errors go to standard error, and so does progress where that is a terminal.",
-    "Exit codes: 0 done, 1 failed, 2 not understood, 3 not ready, 4 refused for safety; [errors](errors.md) has each.",
+    `${program.description()}. Every command needs a running \`microcephd\`, except help and \`--version\`.`,
+    "Results go to standard output. Warnings and errors go to standard error, as does progress if standard error is a terminal.",
+    "Exit codes: 0 done, 1 failed, 2 invalid usage, 3 not ready, 4 refused for safety. [Errors](errors.md) lists every error code.",
     "## Options of every command",
     options(program.options),
     ...leaves(program).flatMap(({ path, command }) => section(path, command)),

@@ -32,7 +32,7 @@ const longestParam = 4096;
 
 const jobEnvelope = asyncEnvelope(job);
 const targetQuery = z.strictObject({
-  target: nodeReference.optional().describe("member that answers: name or PeerId prefix"),
+  target: nodeReference.optional().describe("member that handles the request: name or PeerId prefix"),
 });
 
 export interface RoutesOptions {
@@ -140,7 +140,7 @@ function addRoute(
           patienceMs(request),
         ).catch((error: unknown) => {
           if (route.method === "GET" || !isMicrocephError(error, "DEADLINE_EXCEEDED")) throw error;
-          const message = `${target} did not answer in time, and may have begun it: see microceph jobs list --target ${target}`;
+          const message = `${target} did not respond in time but may have started the operation: check with \`microceph jobs list --target ${target}\``;
           throw new MicrocephError("DEADLINE_EXCEEDED", message, { cause: error });
         });
         if (forwarded === undefined) return;
@@ -178,7 +178,7 @@ async function waitThere(
   const asked = { method: "GET", path: `/1.0/jobs/${id}/wait?timeout=${lookSeconds}`, body: null } as const;
   const reply = await forward(target, asked, context);
   if (reply?.status !== 200)
-    throw new MicrocephError("PEER_UNREACHABLE", `${target} tells nothing of its job`);
+    throw new MicrocephError("PEER_UNREACHABLE", `${target} did not report the state of its job`);
   return (reply.body as unknown as { readonly metadata: Job }).metadata;
 }
 
@@ -210,7 +210,7 @@ function addEventStream(app: FastifyInstance, { events, streams }: RoutesDeps): 
 function addMetrics(app: FastifyInstance, { metrics }: RoutesDeps): void {
   app.get(
     "/1.0/metrics",
-    { schema: { operationId: "metrics", summary: "Figures of this daemon in Prometheus' text format" } },
+    { schema: { operationId: "metrics", summary: "Metrics of this daemon in the Prometheus text format" } },
     async (_request, answer) =>
       answer.header("content-type", "text/plain; version=0.0.4; charset=utf-8").send(metrics()),
   );
@@ -258,10 +258,10 @@ function takeTarget(request: FastifyRequest): string | undefined {
   const target = query.target;
   if (target === undefined) return undefined;
   if (typeof target !== "string" || !nodeReference.safeParse(target).success) {
-    throw new MicrocephError("USAGE", "target takes one node: a name or a PeerId prefix");
+    throw new MicrocephError("USAGE", "the target must be a single node name or PeerId prefix");
   }
   if (request.headers[forwardedHeader] !== undefined) {
-    throw new MicrocephError("USAGE", "a forwarded request names no target of its own");
+    throw new MicrocephError("USAGE", "a forwarded request must not specify another target");
   }
   delete query.target;
   return target;

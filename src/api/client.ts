@@ -241,7 +241,7 @@ export function jobError(job: Job): MicrocephError {
 function parseEnvelope(content: string): Envelope {
   const envelope = jsonIn(content) as Envelope | undefined;
   if (typeof envelope === "object" && envelope !== null && "metadata" in envelope) return envelope;
-  throw new MicrocephError("INTERNAL", `the daemon's answer is no envelope: ${content.slice(0, 80)}`);
+  throw new MicrocephError("INTERNAL", `the daemon sent an invalid response: ${content.slice(0, 80)}`);
 }
 
 function connectionError(error: unknown, socketPath: string): MicrocephError {
@@ -261,10 +261,14 @@ function connectionError(error: unknown, socketPath: string): MicrocephError {
       return new MicrocephError("DAEMON_NOT_RUNNING", `no daemon answers on ${socketPath}`, { data });
     case "ECONNRESET":
     case "EPIPE":
-      return new MicrocephError("DAEMON_NOT_RUNNING", "the daemon went away before it answered", { data });
+      return new MicrocephError(
+        "DAEMON_NOT_RUNNING",
+        "the daemon closed the connection before it responded",
+        { data },
+      );
     case "EACCES":
     case "EPERM":
-      return new MicrocephError("PERMISSION_DENIED", `may not open ${socketPath}`, { data });
+      return new MicrocephError("PERMISSION_DENIED", `permission denied for ${socketPath}`, { data });
     default:
       return new MicrocephError("INTERNAL", `cannot talk to the daemon: ${messageOf(error)}`, { data });
   }

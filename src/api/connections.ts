@@ -31,7 +31,7 @@ export function limitConnections(app: FastifyInstance, limits: ConnectionLimits)
     if (!idle.has(socket)) return;
     if (busy.size >= limits.shared + (mayUseReserve(request) ? limits.reserved : 0)) {
       answer.header("retry-after", "1");
-      const message = `too many connections: the daemon answers ${busy.size} callers already`;
+      const message = `too many connections: the daemon is already serving ${busy.size} requests`;
       throw new MicrocephError("TOO_MANY_CONNECTIONS", message, { data: { open: busy.size } });
     }
     idle.delete(socket);

@@ -39,12 +39,14 @@ export async function openControlSocket(
   }
   const existing = await lstat(path).catch(absent);
   if (existing && !existing.isSocket()) {
-    throw new MicrocephError("PORT_IN_USE", `${path} exists and is no socket; move it away`, {
+    throw new MicrocephError("PORT_IN_USE", `${path} exists and is not a socket; move or delete it`, {
       data: { path },
     });
   }
   if (existing && (await isSocketAlive(path))) {
-    throw new MicrocephError("DAEMON_RUNNING", `another microcephd answers on ${path}`, { data: { path } });
+    throw new MicrocephError("DAEMON_RUNNING", `another microcephd is already listening on ${path}`, {
+      data: { path },
+    });
   }
   const temporary = join(dirname(path), `.ctl.${process.pid}`);
   await unlink(temporary).catch(absent);
@@ -76,12 +78,16 @@ export function findGroup(groupFile: string, name: string): number | undefined {
 function socketError(error: unknown, path: string): unknown {
   const code = (error as NodeJS.ErrnoException).code;
   if (code === "EACCES" || code === "EPERM" || code === "EROFS") {
-    return new MicrocephError("PERMISSION_DENIED", `may not make ${path}: ${messageOf(error)}`, {
-      cause: error,
-    });
+    return new MicrocephError(
+      "PERMISSION_DENIED",
+      `permission denied to create ${path}: ${messageOf(error)}`,
+      {
+        cause: error,
+      },
+    );
   }
   if (code === "ENOSPC" || code === "EDQUOT") {
-    return new MicrocephError("DISK_FULL", `no room for ${path}`, { cause: error });
+    return new MicrocephError("DISK_FULL", `no space left to create ${path}`, { cause: error });
   }
   return error;
 }

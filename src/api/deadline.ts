@@ -17,7 +17,7 @@ export async function withDeadline<T>(
     ending.abort(error);
   };
   const timer = setTimeout(() => end("DEADLINE_EXCEEDED", `no answer within ${deadlineMs} ms`), deadlineMs);
-  const onLeave = (): void => end("CANCELLED", "the caller left");
+  const onLeave = (): void => end("CANCELLED", "the client disconnected");
   if (caller.aborted) onLeave();
   else caller.addEventListener("abort", onLeave, { once: true });
   try {

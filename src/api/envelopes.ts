@@ -75,9 +75,10 @@ function issueText(where: string, problem: FastifyFault["validation"][number]): 
 
 /** The error that an error envelope carries; a code from a newer daemon becomes INTERNAL, keeping its name. */
 export function errorFromEnvelope(envelope: Envelope): MicrocephError {
-  const detail = (envelope.metadata ?? {}) as { code?: unknown; data?: unknown };
+  const detail = (envelope.metadata ?? {}) as { code?: unknown; remedy?: unknown; data?: unknown };
   const data = typeof detail.data === "object" && detail.data !== null ? (detail.data as ErrorData) : {};
-  if (isErrorCode(detail.code)) return new MicrocephError(detail.code, envelope.error, { data });
+  const hint = typeof detail.remedy === "string" && detail.remedy !== "" ? detail.remedy : undefined;
+  if (isErrorCode(detail.code)) return new MicrocephError(detail.code, envelope.error, { data, hint });
   return new MicrocephError("INTERNAL", envelope.error || `request failed with ${envelope.error_code}`, {
     data: { ...data, code: String(detail.code) },
   });

@@ -82,6 +82,6 @@ function read(payload: string): Fields {
   try {
     return settings.parse(JSON.parse(payload));
   } catch (error) {
-    throw new MicrocephError("USAGE", "payload: it takes an object in JSON", { cause: error });
+    throw new MicrocephError("USAGE", "the payload must be a JSON object", { cause: error });
   }
 }

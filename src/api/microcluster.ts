@@ -100,7 +100,7 @@ export function addMicrocluster(app: FastifyInstance, handlers: Handlers, succes
     const asked = read(control, request.body);
     const server = await handlers.server({}, context);
     if (asked.bootstrap === (asked.join_token !== "")) {
-      throw new MicrocephError("USAGE", "it takes either bootstrap or a join_token");
+      throw new MicrocephError("USAGE", "specify either bootstrap or join_token");
     }
     if (asked.name !== "" && asked.name.toLowerCase() !== server.name.toLowerCase()) {
       throw new MicrocephError("USAGE", `this node is ${server.name}, not ${asked.name}`);

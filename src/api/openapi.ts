@@ -15,7 +15,7 @@ export async function describeRoutes(
         title: "MicroCeph Mesh",
         version,
         description:
-          "HTTP on the Unix socket control.socket. `?target=NODE` on any path asks another member.",
+          "HTTP API on the Unix socket control.socket. Add `?target=NODE` to any path to forward the request to another member.",
       },
     },
     transform: jsonSchemaTransform,

@@ -3,7 +3,7 @@ import { completionScripts, type Shell } from "./completion-scripts.ts";
 
 export const completionCommand = command(
   "completion",
-  "Print a shell's completion script: . <(microceph completion bash)",
+  "Print a shell completion script, for example: source <(microceph completion bash)",
 )
   .argument("<shell>", "which", Object.keys(completionScripts) as Shell[])
   .run(({ io, tell }, shell) => {

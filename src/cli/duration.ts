@@ -15,5 +15,8 @@ export function parseDuration(text: string): number {
 }
 
 function refuse(text: string): never {
-  throw new MicrocephError("USAGE", `"${text.slice(0, 40)}" is no length of time: write 90s, 30m, 12h or 7d`);
+  throw new MicrocephError(
+    "USAGE",
+    `"${text.slice(0, 40)}" is not a valid duration: use a value such as 90s, 30m, 12h or 7d`,
+  );
 }

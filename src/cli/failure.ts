@@ -1,4 +1,3 @@
-import { errorCodes } from "../errors/codes.ts";
 import { type ExitCode, isMicrocephError, MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import type { CliIo } from "./io.ts";
 import { paintFor } from "./render/paint.ts";
@@ -16,7 +15,7 @@ export function reportFailure(
   const paint = paintFor(io.stderr.isTTY, io.env);
   io.stderr.write(`${paint("red", "Error:")} ${printable(error.message)} [${error.code}]\n`);
   for (const line of candidateLines(error)) io.stderr.write(`  ${printable(line)}\n`);
-  io.stderr.write(`${paint("dim", "Hint:")} ${remedyOf(error, options.command)}\n`);
+  io.stderr.write(`${paint("dim", "Hint:")} ${printable(remedyOf(error, options.command))}\n`);
   if (options.debug) {
     io.stderr.write(`Data: ${printableJson(error.data)}\n`);
     const stack = thrown instanceof Error ? thrown.stack : undefined;
@@ -30,8 +29,8 @@ function remedyOf(error: MicrocephError, command: string): string {
   if (error.code === "USAGE") return `See \`${command} --help\`.`;
   // A fault of this program, not of the daemon: its log would not help.
   return error.cause !== undefined && error.code === "INTERNAL"
-    ? "Run it again with --debug and report what it prints."
-    : errorCodes[error.code].remedy;
+    ? "Run the command again with --debug and report the output."
+    : error.remedy;
 }
 
 /** Nodes that an ambiguous name may have meant, unless the message has them. */

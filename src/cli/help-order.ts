@@ -1,17 +1,51 @@
 import type { Command } from "commander";
 
-/** What help lists first in groups that several features add to. All others follow in the order of the features. */
-const first: Readonly<Record<string, string>> = {
-  microceph: `init cluster disk mesh explain plan history enable certificate disable s3 pool fs nfs connect remote
-    replication client log events metrics status ui jobs completion doctor waitready`,
-  cluster: `bootstrap list rename migrate config network add join token maintenance upgrade rotate-keys reset
-    recover backup restore export remove leave failure-domain zone bootstrap-ceph adopt take-over move-in sql`,
-  disable: "mon mgr mds rgw nfs ingress rbd-mirror cephfs-mirror dashboard prometheus",
+/** The sections of a group's help, as heading → commands. Commands that are not listed follow in a last section. */
+const sections: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  microceph: {
+    "Set up the cluster:": "init cluster mesh disk",
+    "Provide storage:": "connect fs nfs s3 pool client",
+    "Manage services:": "enable disable certificate",
+    "Monitor and troubleshoot:": "status doctor ui explain plan history events jobs metrics log",
+    "Replicate to another site:": "remote replication",
+    "Scripting:": "waitready completion",
+  },
+  cluster: {
+    "Create a cluster and add members:": "bootstrap add join token bootstrap-ceph",
+    "Manage members:": "list rename maintenance migrate remove leave reset",
+    "Configure:": "config network failure-domain zone rotate-keys export",
+    "Upgrade, back up and recover:": "upgrade backup restore recover",
+    "Migrate from another Ceph or MicroCeph:": "adopt move-in take-over sql",
+  },
+  enable: {
+    "Gateways:": "rgw nfs ingress",
+    "Core daemons:": "mon mgr mds",
+    "Replication:": "rbd-mirror cephfs-mirror",
+    "Monitoring:": "dashboard prometheus",
+  },
+  disable: {
+    "Gateways:": "rgw nfs ingress",
+    "Core daemons:": "mon mgr mds",
+    "Replication:": "rbd-mirror cephfs-mirror",
+    "Monitoring:": "dashboard prometheus ui",
+  },
 };
 
-export function sortForHelp(group: Command): void {
-  const words = first[group.name()]?.split(/\s+/) ?? [];
-  // Found before the sorting: a function that is called often is compiled anew, which costs 3 MB at the start.
-  const places = new Map(group.commands.map((one) => [one, [...words, one.name()].indexOf(one.name())]));
-  (group.commands as Command[]).sort((a, b) => Number(places.get(a)) - Number(places.get(b)));
+const lastHeading = "Other commands:";
+
+/** Sort the commands of a group by task, and put each under its heading. */
+export function groupForHelp(group: Command): void {
+  const headings = sections[group.name()];
+  if (headings === undefined) return;
+  const commands = group.commands as Command[];
+  const unlisted = new Map(commands.splice(0).map((command) => [command.name(), command]));
+  for (const [heading, names] of Object.entries(headings)) {
+    for (const name of names.split(" ")) {
+      const command = unlisted.get(name);
+      if (command !== undefined) commands.push(command.helpGroup(heading));
+      unlisted.delete(name);
+    }
+  }
+  for (const command of unlisted.values()) commands.push(command.helpGroup(lastHeading));
+  group.commandsGroup(lastHeading).helpCommand(true);
 }

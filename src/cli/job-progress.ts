@@ -67,7 +67,11 @@ export async function followJob(
     return ended;
   } catch (error) {
     if (signal.aborted && isMicrocephError(error, "CANCELLED")) {
-      throw new MicrocephError("CANCELLED", `no longer waiting; the daemon goes on with job ${started.id}`);
+      throw new MicrocephError(
+        "CANCELLED",
+        `stopped waiting; job ${started.id} continues in the background`,
+        { hint: "Follow the job with `microceph jobs show ID`, or stop it with `microceph jobs cancel ID`." },
+      );
     }
     throw error;
   } finally {

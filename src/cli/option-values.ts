@@ -18,13 +18,14 @@ export function truth(text: string): boolean {
 /** Ceph's own word for what loses data. */
 export const confirmOption = "--yes-i-really-mean-it";
 
-export const watchOption = ["--watch", "show it again every two seconds, until Ctrl-C"] as const;
+export const watchOption = ["--watch", "refresh every two seconds until you press Ctrl-C"] as const;
 
 /** Beside `--format json`, which has more fields, where MicroCeph's clients read its own. */
-export const jsonOption = ["--json", "the fields of MicroCeph's JSON"] as const;
+export const jsonOption = ["--json", "print JSON with the same fields as Canonical's MicroCeph"] as const;
 
 export function numberFromOne(text: string): number {
-  if (!/^\d{1,6}$/.test(text) || Number(text) < 1) throw new InvalidArgumentError("it is a number from 1 on");
+  if (!/^\d{1,6}$/.test(text) || Number(text) < 1)
+    throw new InvalidArgumentError("It must be a whole number of at least 1.");
   return Number(text);
 }
 
@@ -35,4 +36,4 @@ export function portNumber(text: string): number {
   throw new MicrocephError("USAGE", `--port takes a number up to 65535, not "${text.slice(0, 40)}"`);
 }
 
-export const nodeHelp = "name, or PeerId prefix of six or more characters";
+export const nodeHelp = "node name, or a PeerId prefix of at least six characters";

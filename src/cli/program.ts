@@ -1,4 +1,4 @@
-import { Command, CommanderError, Option } from "commander";
+import { Command, CommanderError, Help, Option } from "commander";
 import { type ExitCode, MicrocephError } from "../errors/microceph-error.ts";
 import { loadCommands } from "../features/commands.ts";
 import { installedVersions } from "../version/installed.ts";
@@ -7,8 +7,10 @@ import { pathOf } from "./command.ts";
 import { candidates } from "./completion.ts";
 import { completionCommand } from "./completion-command.ts";
 import { reportFailure } from "./failure.ts";
-import { sortForHelp } from "./help-order.ts";
+import { helpFooter } from "./help-footer.ts";
+import { groupForHelp } from "./help-order.ts";
 import type { CliIo } from "./io.ts";
+import { withOptionNames } from "./option-names.ts";
 import { line } from "./render/words.ts";
 import { formats, Session } from "./session.ts";
 
@@ -18,19 +20,28 @@ import { formats, Session } from "./session.ts";
  */
 export async function buildProgram(io: CliIo, args: readonly string[] = []): Promise<Command> {
   const program = new Command("microceph")
-    .description("Ceph that clusters itself: asks the microcephd of this node")
-    .version("", "--version", "print the versions of the product, Ceph, etcd and the mesh protocol")
+    .description("Set up and manage a self-clustering Ceph storage cluster")
+    .version("", "--version", "print the versions of MicroCeph Mesh, Ceph, etcd and the mesh protocol")
     .helpOption("-h, --help", "print help")
-    .option("--state-dir <dir>", "state directory of the daemon (/var/lib/microceph; MICROCEPH_STATE_DIR)")
+    .option(
+      "--state-dir <dir>",
+      "state directory of the daemon (default: MICROCEPH_STATE_DIR, or /var/lib/microceph)",
+    )
     .addOption(
-      new Option("--format <format>", "output; csv and compact for plain lists only")
+      new Option("--format <format>", "output format; csv and compact work only for lists")
         .choices(formats)
         .default("table"),
     )
-    .option("-d, --debug", "show requests, error data and stacks")
-    .option("-v, --verbose", "show requests")
+    .option("-d, --debug", "print API requests, error data and stack traces")
+    .option("-v, --verbose", "print API requests")
     .exitOverride()
-    .configureHelp({ showGlobalOptions: true })
+    .configureHelp({
+      optionDescription(this: Help, option) {
+        // The default of a repeatable option is an empty list; its description says what that means.
+        return Help.prototype.optionDescription.call(this, option).replace(" (default: [])", "");
+      },
+    })
+    .addHelpText("afterAll", ({ command }) => helpFooter(command))
     .configureOutput({
       // The versions are asked of the programs first.
       writeOut: (text) => (text === "\n" ? undefined : io.stdout.write(text)),
@@ -43,7 +54,7 @@ export async function buildProgram(io: CliIo, args: readonly string[] = []): Pro
   const named = [below(`${word} ${next}`), below(word)].find((found) => found.length > 0);
   attach(program, named ?? commands, io);
   for (const command of [program, ...program.commands]) {
-    sortForHelp(command);
+    groupForHelp(command);
     if (command.commands.length > 0) command.usage("[options] COMMAND");
   }
   return program;
@@ -119,7 +130,7 @@ function typedCommand(program: Command, args: readonly string[]): Command {
 
 /** What commander refuses is a usage error. */
 function coded(error: unknown, typed: Command): unknown {
-  if (!(error instanceof CommanderError)) return error;
+  if (!(error instanceof CommanderError)) return withOptionNames(error, typed);
   if (error.code === "commander.help") {
     const names = typed.commands.map((command) => command.name()).join(", ");
     return new MicrocephError("USAGE", `\`${pathOf(typed)}\` takes one of: ${names}`);

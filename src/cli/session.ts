@@ -46,7 +46,7 @@ export class Session {
     if ((this.format === "csv" || this.format === "compact") && !lists) {
       throw new MicrocephError(
         "USAGE",
-        `--format ${this.format} is for plain lists: use table, json or yaml`,
+        `--format ${this.format} works only for lists: use table, json or yaml`,
       );
     }
     this.paint = paintFor(io.stdout.isTTY, io.env);

@@ -15,374 +15,389 @@ export const errorCodes = {
   INTERNAL: {
     http: 500,
     exit: 1,
-    meaning: "The daemon met a fault of its own.",
-    remedy: "Look at the daemon's log (its standard output) around this time and report it with those lines.",
+    meaning: "The daemon hit an unexpected internal error.",
+    remedy: "Report the error, with the lines that microcephd logged around this time (its standard output).",
   },
   USAGE: {
     http: 400,
     exit: 2,
-    meaning: "The command line or request is not understood.",
+    meaning: "The command line or the API request is invalid.",
     remedy: "See `microceph COMMAND --help`, or `microcephd --help` for the daemon.",
   },
   BODY_TOO_LARGE: {
     http: 413,
     exit: 2,
-    meaning: "The request is larger than the 1 MiB that the API takes.",
-    remedy: "Check that you named the right file, or send the request in parts. Nothing was changed.",
+    meaning: "The request exceeds the API's limit of 1 MiB.",
+    remedy: "Check that you specified the right file, or split the request. Nothing was changed.",
   },
   TOO_MANY_CONNECTIONS: {
     http: 429,
     exit: 3,
-    meaning: "The daemon answers 512 callers at a time, and 64 more commands of `microceph`.",
-    remedy: "End the program that keeps connections or event streams open; `ss -xp` lists them.",
+    meaning:
+      "The daemon has reached its limit of 512 concurrent requests, plus 64 reserved for the `microceph` command.",
+    remedy: "Stop the program that holds connections or event streams open. `ss -xp` lists the connections.",
   },
   DAEMON_NOT_RUNNING: {
     http: 503,
     exit: 3,
-    meaning: "No daemon answers on the control socket.",
-    remedy: "Start microcephd, or name its state directory with --state-dir.",
+    meaning: "microcephd does not respond on the control socket.",
+    remedy: "Start microcephd. If it uses a different state directory, pass that directory with --state-dir.",
   },
   DAEMON_RUNNING: {
     http: 409,
     exit: 4,
-    meaning: "Another daemon runs on the same state directory.",
-    remedy: "Use the running one, or stop it first.",
+    meaning: "Another microcephd is already using this state directory.",
+    remedy: "Use the running daemon, or stop it first.",
   },
   PERMISSION_DENIED: {
     http: 403,
     exit: 1,
-    meaning: "The control socket or a file may not be opened by this user.",
+    meaning: "This user has no permission to open the control socket or a file.",
     remedy:
-      "Run as root or as a member of the group microceph. Where root may not either: `journalctl -k | grep apparmor`.",
+      "Run the command as root or as a member of the microceph group. If root is denied too, check AppArmor: `journalctl -k | grep apparmor`.",
   },
   LOGIN_NEEDED: {
     http: 401,
     exit: 3,
-    meaning: "The web page was asked without a session, or with a link that was used or has expired.",
+    meaning:
+      "The request to the web page has no session, or the sign-in link was already used or has expired.",
     remedy: "Run `microceph ui` on a member, and open the link that it prints.",
   },
   NOT_INITIALIZED: {
     http: 503,
     exit: 3,
     meaning: "This node is not a member of a cluster yet.",
-    remedy: "Run `microceph mesh status` to see what it waits for, or `microceph cluster bootstrap`.",
+    remedy:
+      "Run `microceph mesh status` to see what this node is waiting for, or create a cluster with `microceph cluster bootstrap`.",
   },
   NOT_READY: {
     http: 503,
     exit: 3,
-    meaning: "It did not become ready in the given time.",
-    remedy: "The message says what it waits for; look at `microceph mesh status` and `microceph status`.",
+    meaning: "The node, the cluster or a service is not ready yet.",
+    remedy: "Check `microceph mesh status` and `microceph status`, then try again.",
   },
   ALREADY_INITIALIZED: {
     http: 409,
     exit: 4,
-    meaning: "This node is a member of a cluster already.",
-    remedy: "Run `microceph status`. Nothing was changed.",
+    meaning: "The node is already a member of a cluster.",
+    remedy: "Run `microceph status` to see the cluster. Nothing was changed.",
   },
   NOT_FOUND: {
     http: 404,
     exit: 1,
-    meaning: "What was named does not exist.",
-    remedy: "Check the name; `microceph mesh status` lists nodes, `microceph disk list` disks.",
+    meaning: "The requested object does not exist.",
+    remedy:
+      "Check the name. `microceph mesh status` lists the nodes; other objects have a `list` command, such as `microceph pool list`.",
   },
   AMBIGUOUS_NODE: {
     http: 409,
     exit: 2,
-    meaning: "The name or prefix fits more than one node.",
-    remedy: "Use one of the listed PeerIds, or a longer prefix of it.",
+    meaning: "The name or prefix matches more than one node.",
+    remedy: "Use one of the listed PeerIds, or a longer prefix.",
   },
   AMBIGUOUS_CLUSTER: {
     http: 409,
     exit: 2,
-    meaning: "Several clusters in sight have this name.",
-    remedy: "Use the id of the cluster; `microceph mesh status` lists them.",
+    meaning: "Several discovered clusters have this name.",
+    remedy: "Use the cluster ID instead. `microceph mesh status` lists the discovered clusters.",
   },
   NO_PUBLIC_NETWORK: {
     http: 409,
     exit: 3,
-    meaning: "This node has no address on a network that can carry a cluster.",
-    remedy: "Give an interface an address that is neither loopback nor link-local, then try again.",
+    meaning: "This node has no IP address that a cluster can use.",
+    remedy: "Assign an address that is neither loopback nor link-local to an interface, then try again.",
   },
   NO_QUORUM: {
     http: 503,
     exit: 3,
-    meaning: "A majority of the voters cannot be reached, so nothing can be decided.",
+    meaning: "A majority of the voters is unreachable, so the cluster cannot make changes.",
     remedy:
-      "Bring voters back (`microceph mesh status` names them). Settings can still be read and changed here.",
+      "Bring the offline voters back; `microceph mesh status` lists them. You can still read and change settings on this node.",
   },
   CONSENT_NEEDED: {
     http: 409,
     exit: 4,
-    meaning: "The change would move more data than may be moved without being asked.",
-    remedy:
-      "The message says how much. Run the command again with --yes to let it move; nothing was changed.",
+    meaning: "The change would move so much data that it needs your confirmation.",
+    remedy: "To let the data move, run the command again with --yes. Nothing was changed.",
   },
   MDS_NEEDED: {
     http: 409,
     exit: 4,
-    meaning: "Each file system needs a metadata server of its own, and each member runs at most one.",
+    meaning: "Each file system needs its own metadata server, and each member runs at most one.",
     remedy:
-      "Use a folder of an existing file system, or a further member: `microceph enable mds --target NODE`.",
+      "Use a directory of an existing file system, or start a metadata server on another member: `microceph enable mds --target NODE`.",
   },
   OSD_NEEDED: {
     http: 409,
     exit: 4,
-    meaning: "There would be too few disks for the copies of a pool, or too little room on them.",
+    meaning: "The operation would leave too few OSDs, or too little free space, for the replicas of a pool.",
     remedy:
-      "Add a disk first. The message says which check failed, and which option takes the risk. Nothing was changed.",
+      "Add a disk first with `microceph disk add`, or follow the advice in the message. Nothing was changed.",
   },
   REMOVAL_TOO_LATE: {
     http: 409,
     exit: 4,
-    meaning: "The OSD is out of Ceph already, or was never to go: there is no removal to call off.",
-    remedy: "Its disk can be added again: `microceph disk add --wipe`.",
+    meaning: "There is no removal to cancel: the OSD is already removed, or its removal was never requested.",
+    remedy: "To reuse the disk of a removed OSD, run `microceph disk add PATH --wipe`.",
   },
   LAST_MEMBER: {
     http: 409,
     exit: 4,
-    meaning: "The only member of a cluster cannot leave it: its data has nowhere to go.",
-    remedy: "Add a member first; or stop the daemon and remove its state directory to give the cluster up.",
+    meaning: "The only member of a cluster cannot leave, because no other member can take its data.",
+    remedy:
+      "Add another member first. To destroy the cluster and its data instead, stop the daemon and delete its state directory.",
   },
   MEMBER_ALIVE: {
     http: 409,
     exit: 4,
-    meaning: "A member that answers is not removed as dead.",
-    remedy: "Leave --dead away: the member then moves what it carries first. Nothing was changed.",
+    meaning: "The member is online, so it cannot be removed as dead.",
+    remedy:
+      "Run the command without --dead. The member then moves its data and roles to other members first. Nothing was changed.",
   },
   MEMBER_LEAVING: {
     http: 409,
     exit: 4,
-    meaning: "A member that is being removed takes nothing new.",
+    meaning: "The member is being removed, so it accepts no new disks or services.",
     remedy:
-      "Call its removal off first (`microceph cluster remove NODE --cancel`), or choose another member. Nothing was changed.",
+      "Cancel the removal first (`microceph cluster remove NODE --cancel`), or choose another member. Nothing was changed.",
   },
   MEMBER_DEAD: {
     http: 409,
     exit: 4,
-    meaning: "A member that does not answer cannot move what it carries.",
-    remedy: "Bring it back, or remove it with --dead if it does not come back. Nothing was changed.",
+    meaning: "The member is unreachable, so it cannot hand over its data and roles.",
+    remedy:
+      "Bring the member back online. If it is permanently lost, remove it with `microceph cluster remove NODE --dead`. Nothing was changed.",
   },
   WISH_CONFLICT: {
     http: 409,
     exit: 4,
-    meaning: "An earlier `enable` or `disable` keeps a daemon where it is, or away from its destination.",
+    meaning:
+      "An earlier `enable` pins a daemon to the source member, or an earlier `disable` excludes it from the destination.",
     remedy:
-      "Take that back first (`microceph enable` or `disable` with `mon`, `mgr` or `mds`), or choose another member.",
+      "Undo that setting first (`microceph enable` or `disable` with `mon`, `mgr` or `mds`), or choose another member.",
   },
   NOTHING_TO_MOVE: {
     http: 409,
     exit: 1,
-    meaning: "A migration was asked for that would change nothing.",
+    meaning: "The requested migration would change nothing.",
     remedy:
-      "`microceph status` shows who carries what: one member has one vote, monitor, manager and metadata server at most.",
+      "`microceph status` shows the roles of each member. A member has at most one vote, monitor, manager and metadata server.",
   },
   DOWNGRADE_UNCONFIRMED: {
     http: 409,
     exit: 4,
-    meaning: "A narrower failure domain lets copies share a host or rack that they did not share before.",
+    meaning:
+      "The change narrows the failure domain, so replicas of the same data could share a host or rack.",
     remedy:
-      "Run the command again with --confirm-failure-domain-downgrade if that is meant. Where OSDs are removed and copies are spread over racks, narrow the failure domain first: `microceph cluster failure-domain set host --confirm-failure-domain-downgrade`.",
+      "To accept this, run the command again with --confirm-failure-domain-downgrade. To remove OSDs while replicas are spread over racks, narrow the failure domain first: `microceph cluster failure-domain set host --confirm-failure-domain-downgrade`.",
   },
   RULE_NOT_OURS: {
     http: 409,
     exit: 4,
-    meaning: "The default CRUSH rule is one that somebody made: it is never changed by this product.",
-    remedy: "Set osd_pool_default_crush_rule to one of the rules microceph_auto_… to hand it over.",
+    meaning: "The default CRUSH rule is a custom rule, and MicroCeph never changes custom rules.",
+    remedy:
+      "To let MicroCeph manage the failure domain, set osd_pool_default_crush_rule to one of the microceph_auto_… rules.",
   },
   ENCRYPTION_UNSUPPORTED: {
     http: 409,
     exit: 3,
-    meaning: "This node cannot encrypt disks now: a program or a part of the kernel is missing.",
-    remedy: "The message names what is missing; `microceph disk encryption-support` looks again.",
+    meaning: "This node cannot encrypt disks because a program or kernel feature is missing.",
+    remedy: "Install what is missing, then check again with `microceph disk encryption-support`.",
   },
   NOT_ENCRYPTED: {
     http: 409,
     exit: 4,
-    meaning: "The OSD is not encrypted, so it has no key to change.",
-    remedy: "Encryption is chosen when an OSD is made: `microceph disk add --encrypt`. Nothing was changed.",
+    meaning: "The OSD is not encrypted, so it has no key to rotate.",
+    remedy:
+      "You can enable encryption only when you create an OSD: `microceph disk add --encrypt`. Nothing was changed.",
   },
   ENCRYPTION_KEY_WRONG: {
     http: 409,
     exit: 4,
-    meaning: "The key that the monitors keep for an encrypted OSD does not open its disk.",
-    remedy: "Nothing was changed. Is it the right disk? `microceph disk list` shows which disk is whose.",
+    meaning: "The key that the monitors store for an encrypted OSD does not unlock its disk.",
+    remedy:
+      "Check that this is the right disk; `microceph disk list` shows the disk of each OSD. Nothing was changed.",
   },
   LEASE_LOST: {
     http: 503,
     exit: 3,
-    meaning: "Another voter holds the leader lease now.",
-    remedy: "Nothing to do: the new holder goes on. Run the command again if it was yours.",
+    meaning: "Another voter became the leader during the operation.",
+    remedy: "The new leader continues the work in progress. If your command failed, run it again.",
   },
   STALE_DECISION: {
     http: 409,
     exit: 4,
-    meaning: "The decision was overtaken by a later one and must not be carried out.",
-    remedy: "Nothing to do: the later decision is carried out instead.",
+    meaning: "A later decision superseded this one, so it must not be executed.",
+    remedy: "No action is needed. The cluster executes the later decision instead.",
   },
   CANCEL_NOT_ACKNOWLEDGED: {
     http: 409,
     exit: 4,
-    meaning: "A node may be carrying the decision out and has not promised to leave it.",
-    remedy: "Bring that node back; then the decision ends by itself.",
+    meaning: "A node may still be executing the decision and has not acknowledged the cancellation.",
+    remedy: "Bring that node back online. The decision then ends automatically.",
   },
   DEADLINE_EXCEEDED: {
     http: 504,
     exit: 1,
-    meaning: "A call did not finish in its time.",
-    remedy: "Look at `microceph status` and try again; what was begun is completed or undone by itself.",
+    meaning: "The operation timed out.",
+    remedy:
+      "Check `microceph status`, then try again. Work that has already started is completed or rolled back automatically.",
   },
   CANCELLED: {
     http: 499,
     exit: 1,
     meaning: "The operation was cancelled, or the daemon is stopping.",
-    remedy: "Run it again: what was begun is completed or undone.",
+    remedy:
+      "Run the command again if you still need it. Work that has already started is completed or rolled back.",
   },
   NOT_CANCELLABLE: {
     http: 409,
     exit: 4,
-    meaning: "Only removals of disks and members, upgrades and restarts in turn can stop half-way.",
-    remedy: "Let the job end (`microceph jobs show ID`), then undo what it did.",
+    meaning:
+      "This kind of job cannot be cancelled. Only disk and member removals, upgrades and rolling restarts can stop part-way.",
+    remedy: "Wait for the job to finish (`microceph jobs show ID`), then undo its changes.",
   },
   PORT_IN_USE: {
     http: 500,
     exit: 1,
-    meaning: "Another process listens on an address that the daemon needs.",
+    meaning: "Another process is listening on a port that the daemon needs.",
     remedy:
-      "Stop that process (`ss -ltnp` names it), or start microcephd with another --lobby-port or --mesh-port.",
+      "Stop that process (`ss -ltnp` shows it), or start microcephd with a different --lobby-port or --mesh-port.",
   },
   ADDRESS_UNAVAILABLE: {
     http: 500,
     exit: 1,
-    meaning: "An address that the daemon is to listen on cannot be used on this host.",
-    remedy: "The message says why. Ports below 1024 need root; --lobby-port and --mesh-port choose others.",
+    meaning: "The daemon cannot listen on the configured address on this host.",
+    remedy: "Ports below 1024 require root. Use --lobby-port and --mesh-port to choose other ports.",
   },
   MISSING_PROGRAM: {
     http: 500,
     exit: 3,
-    meaning: "A program that this needs is not installed.",
+    meaning: "A required program is not installed.",
     remedy:
-      "Install what the message names; Ceph and etcd are in ceph-mon, ceph-mgr, ceph-osd, ceph-mds, ceph-common and etcd-server (3.4 or later).",
+      "Install the missing program. Ceph and etcd are in the packages ceph-mon, ceph-mgr, ceph-osd, ceph-mds, ceph-common and etcd-server (3.4 or later).",
   },
   PROGRAM_FAILED: {
     http: 500,
     exit: 1,
-    meaning: "A program ended with an error.",
-    remedy: "Its last lines are in the message; the whole is in its log.",
+    meaning: "An external program exited with an error.",
+    remedy: "Fix the cause that the message reports, then try again. The program's log has its full output.",
   },
   DISK_FULL: {
     http: 507,
     exit: 1,
-    meaning: "The file system of the state directory has no room.",
-    remedy: "Free some room; nothing half-written stays behind.",
+    meaning: "The file system that holds the state directory is full.",
+    remedy: "Free some space on that file system, then try again. No partly written file is left behind.",
   },
   NEEDS_ROOT: {
     http: 403,
     exit: 2,
-    meaning: "This needs root.",
-    remedy: "Run it as root.",
+    meaning: "The operation requires root privileges.",
+    remedy: "Run the command as root.",
   },
   STATE_CORRUPT: {
     http: 500,
     exit: 1,
-    meaning: "A file of the daemon's state cannot be read.",
+    meaning: "A state file of the daemon is unreadable or corrupt.",
     remedy:
-      "The message names the file. A damaged state.db is set aside, and a member fetches what it held from the others; anything else has to be restored.",
+      "A corrupt state.db is moved aside automatically, and a member fetches its contents from the other members. Restore any other file from a backup.",
   },
   STATE_TOO_NEW: {
     http: 500,
     exit: 4,
-    meaning: "A file of the daemon's state was written by a later version.",
-    remedy: "Install that version or a later one. Nothing was changed.",
+    meaning: "A state file of the daemon was written by a newer version.",
+    remedy: "Install that version or a newer one. Nothing was changed.",
   },
   CEPH_UNREACHABLE: {
     http: 503,
     exit: 3,
-    meaning: "Ceph's monitors do not answer.",
-    remedy: "Bring back a majority of the monitors (`microceph status` names them) and try again.",
+    meaning: "The Ceph monitors do not respond.",
+    remedy: "Bring a majority of the monitors back online (`microceph status` lists them), then try again.",
   },
   CEPH_REFUSED: {
     http: 409,
     exit: 1,
-    meaning: "Ceph answered a command with an error.",
-    remedy: "Ceph's own words are in the message; `microceph status` shows its health.",
+    meaning: "Ceph rejected a command.",
+    remedy: "The message quotes Ceph's error. Run `microceph status` to check Ceph's health.",
   },
   CEPH_DAEMON_DOWN: {
     http: 503,
     exit: 3,
-    meaning: "A Ceph daemon of this node does not run or does not answer on its admin socket.",
-    remedy: "It is restarted by itself. If it stays down, its log in the state directory says why.",
+    meaning: "A Ceph daemon on this node is not running or does not respond on its admin socket.",
+    remedy: "The daemon is restarted automatically. If it stays down, check its log in the state directory.",
   },
   PATH_TOO_LONG: {
     http: 400,
     exit: 2,
-    meaning: "The path of a Unix socket would be longer than the 107 bytes that Linux allows.",
+    meaning: "The path of a Unix socket would exceed the Linux limit of 107 bytes.",
     remedy: "Use a state directory with a shorter path (--state-dir).",
   },
   DISK_TOO_SMALL: {
     http: 400,
     exit: 2,
     meaning: "The disk or loop file is too small for an OSD.",
-    remedy: "Use at least 512 MiB, better 4 GiB or more.",
+    remedy: "Use a larger disk. An OSD needs at least 512 MiB; 4 GiB or more is recommended.",
   },
   DISK_IN_USE: {
     http: 409,
     exit: 4,
-    meaning: "The disk is read-only, mounted, partitioned, held by something, or has content.",
+    meaning: "The disk is read-only, mounted, partitioned or in use, or it contains data.",
     remedy:
-      "Choose another disk (`microceph disk list`). Only old content that may be lost gives way to --wipe; what is in use, or an OSD's, never does.",
+      "Choose another disk (`microceph disk list`). If the disk only contains old data that you no longer need, add --wipe. --wipe never erases a disk that is in use or belongs to an OSD.",
   },
   TOKEN_REFUSED: {
     http: 403,
     exit: 4,
     meaning:
-      "The cluster does not honour this join token: it was used by another node, revoked, or has expired; or its admission is closed.",
+      "The cluster rejected the join token: another node used it, it was revoked or has expired, or admission is closed.",
     remedy:
-      "Get another one on a member: `microceph cluster add NAME`. Open admission there: `microceph mesh admission approve`.",
+      "Create a new token on a member: `microceph cluster add NAME`. If admission is closed, open it on a member: `microceph mesh admission approve`.",
   },
   NAME_TAKEN: {
     http: 409,
     exit: 4,
-    meaning: "Something of this kind has this name already, or what is there once has another.",
-    remedy: "Choose another name; the message says what has it (of members: `microceph cluster list`).",
+    meaning: "The name is already in use, or it conflicts with the name of an existing service.",
+    remedy: "Choose a different name, or remove the existing object first.",
   },
   FILE_SYSTEM_EXPORTED: {
     http: 409,
     exit: 4,
-    meaning: "A file system cannot be removed while folders of it are exported by NFS.",
-    remedy: "`microceph nfs export remove PSEUDO-PATH` first; `microceph nfs export list` shows all.",
+    meaning: "A file system cannot be removed while it has NFS exports.",
+    remedy:
+      "List the exports with `microceph nfs export list`, and remove each with `microceph nfs export remove PSEUDO-PATH`.",
   },
   NFS_CLIENTS_HIDDEN: {
     http: 409,
     exit: 4,
     meaning:
-      "An NFS export for some clients only would be reached at the common address, where gateways see the ingress instead of the client.",
+      "An NFS export that is restricted to certain clients cannot be served through the virtual IP, because the gateways see the address of the ingress instead of the client's.",
     remedy:
-      "Show it to all who reach the address (`microceph nfs export remove`, and `create` without `--client`), and say in a firewall who does; or leave NFS out of the ingress: `microceph enable ingress --service`.",
+      "Either recreate the export without --client (`microceph nfs export remove`, then `create`) and restrict access with a firewall, or exclude NFS from the ingress: `microceph enable ingress --service`.",
   },
   REMOTE_IN_USE: {
     http: 409,
     exit: 4,
-    meaning: "A site cannot be forgotten while images are mirrored with it.",
+    meaning: "A remote site cannot be removed while images or directories are replicated with it.",
     remedy:
-      "End that first (`microceph replication disable rbd POOL`, `microceph replication disable cephfs --volume NAME`); `replication list rbd` and `list cephfs` show what is mirrored.",
+      "Disable replication first: `microceph replication disable rbd POOL` or `microceph replication disable cephfs --volume NAME`. `replication list rbd` and `list cephfs` show what is replicated.",
   },
   REPLICATION_CONFLICT: {
     http: 409,
     exit: 4,
-    meaning: "Images are mirrored in another way already, or in the other direction.",
-    remedy: "The message says which; `microceph replication list rbd` shows all of them.",
+    meaning: "The images are already replicated in a different mode or in the opposite direction.",
+    remedy: "Run `microceph replication list rbd` to see how each image is replicated.",
   },
   REPLICATION_INCOMPLETE: {
     http: 500,
     exit: 1,
-    meaning: "Some images were not promoted, or not demoted; the others were.",
+    meaning: "Only some of the images were promoted or demoted.",
     remedy:
-      "Run it again once what the message says is mended; a promotion without the other site's word needs --yes-i-really-mean-it.",
+      "Fix the reported problem and run the command again. To promote while the other site is unreachable or not demoted, add --yes-i-really-mean-it.",
   },
   RESET_REFUSED: {
     http: 409,
     exit: 4,
-    meaning: "A cluster may count on this node, or it has OSDs.",
+    meaning: "The node cannot be reset because a cluster may depend on it or it has OSDs.",
     remedy:
       "Leave the cluster first (`microceph cluster leave`), or run `microceph cluster reset --keep-disks`.",
   },
@@ -390,32 +405,36 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "The cluster cannot be, or need not be, recovered on this node, or the declared nodes are not those lost.",
-    remedy: "`microceph cluster recover --dry-run` shows what each member last knew.",
+      "Recovery is not possible or not needed on this node, or the nodes declared as lost are not the lost ones.",
+    remedy: "Run `microceph cluster recover --dry-run` to see the last known state of each member.",
   },
   RECOVERY_UNCONFIRMED: {
     http: 409,
     exit: 4,
-    meaning: "A recovery gives up what only the lost voters knew, so each of them must be named.",
-    remedy: "Make sure that they are off and stay off, then name each with --lost.",
+    meaning:
+      "Recovery discards decisions that only the lost voters stored, so you must confirm each lost voter by name.",
+    remedy: "Make sure that the lost voters are powered off and stay off, then specify each with --lost.",
   },
   PLACEMENT_REFUSED: {
     http: 400,
     exit: 4,
-    meaning: "A placement policy cannot be followed, or forbids this.",
-    remedy: "`GET /1.0/placement` shows the policy. Send another with PUT, or drop it with DELETE.",
+    meaning: "The placement policy cannot be applied, or it forbids this operation.",
+    remedy: "`GET /1.0/placement` shows the policy. Replace it with PUT, or remove it with DELETE.",
   },
   ADOPTION_REFUSED: {
     http: 400,
     exit: 4,
-    meaning: "The Ceph to adopt does not answer, or is not as described. Nothing has changed.",
-    remedy: "Compare with `ceph fsid`, `ceph mon dump` and `ceph auth get client.admin` on one of its hosts.",
+    meaning:
+      "The Ceph cluster to adopt does not respond or does not match the given details. Nothing was changed.",
+    remedy:
+      "Compare your input with the output of `ceph fsid`, `ceph mon dump` and `ceph auth get client.admin` on a host of that cluster.",
   },
   CEPH_NOT_OURS: {
     http: 409,
     exit: 4,
-    meaning: "The cluster has adopted this Ceph, and leaves alone what it does not run.",
-    remedy: "Use the tools that made the daemon, or see `microceph cluster take-over --dry-run`.",
+    meaning:
+      "This Ceph cluster was adopted, and MicroCeph does not change the parts that it does not manage.",
+    remedy: "Use the tool that deployed the daemon, or see `microceph cluster take-over --dry-run`.",
   },
   CLIENT_NEEDS_MONITOR: {
     http: 409,
@@ -434,101 +453,107 @@ export const errorCodes = {
   MOVE_REFUSED: {
     http: 409,
     exit: 4,
-    meaning: "A daemon cannot move safely from or to MicroCeph.",
-    remedy: "`microceph cluster move-in` shows who has each daemon, and what is in its way.",
+    meaning: "The daemon cannot be moved safely from or to the MicroCeph snap.",
+    remedy: "Run `microceph cluster move-in` to see who manages each daemon and what blocks its move.",
   },
   BACKUP_REFUSED: {
     http: 409,
     exit: 4,
     meaning:
-      "The backup cannot be made or restored here: the file, the passphrase or the node does not fit. Nothing was changed.",
-    remedy: "The message says what does not fit; a backup is made on a voter, and restored on a fresh node.",
+      "The backup cannot be created or restored with this file, passphrase or node. Nothing was changed.",
+    remedy:
+      "Check the file and the passphrase. Create backups on a voter, and restore them on a node that belongs to no cluster.",
   },
   MAINTENANCE_FAILED: {
     http: 409,
     exit: 4,
-    meaning: "A step of the maintenance of a member was refused or failed.",
-    remedy: "The output says which and why. `--force` goes on past checks that fail, at your risk.",
+    meaning: "A step of entering or exiting maintenance was refused or failed.",
+    remedy:
+      "Fix the step that failed, then run the command again. `--force` ignores failed checks, at your own risk.",
   },
   UPGRADE_BLOCKED: {
     http: 409,
     exit: 4,
     meaning:
-      "An upgrade does not go on: data is not whole, a monitor is out of quorum, data would not be served while an OSD restarts, another upgrade runs, or Ceph cannot go from what runs to what is installed.",
+      "The upgrade cannot continue: data is degraded, a monitor is out of quorum, an OSD restart would make data unavailable, another upgrade is running, or Ceph cannot upgrade from the running release to the installed one.",
     remedy:
-      "Mend what the message names, and run it again: it goes on where it stopped. Only where it waits for data or daemons does --force go on all the same: data without another copy is not served while its OSD restarts.",
+      "Fix the reported problem and run the command again; it resumes where it stopped. --force only skips the wait for data or daemons. Data without another replica is then unavailable while its OSD restarts.",
   },
   DATA_LOSS_UNCONFIRMED: {
     http: 409,
     exit: 4,
-    meaning: "Data would be lost, or be lost with the next disk.",
-    remedy: "The message says which. Run the command again with --yes-i-really-mean-it if that is meant.",
+    meaning: "The operation would delete data, or leave it with a single replica.",
+    remedy: "To accept this, run the command again with --yes-i-really-mean-it.",
   },
   DAEMON_NEEDED: {
     http: 409,
     exit: 4,
     meaning:
-      "The last running manager or metadata server cannot be taken away, nor a monitor that no other member could have.",
+      "The last running manager or metadata server cannot be disabled. A monitor cannot be disabled unless another member can replace it.",
     remedy:
-      "Have another run first: `microceph enable mgr --target NODE` (or `mds`); for a monitor, add a member, or bring one back.",
+      "Start a replacement first: `microceph enable mgr --target NODE` (or `mds`). For a monitor, add a member or bring an offline member back.",
   },
   TOO_MANY_MONITORS: {
     http: 409,
     exit: 4,
-    meaning: "Monitors are enabled by name on more members than there may be monitors.",
-    remedy: "Take one back first: `microceph disable mon --target NODE`. Seven members have five monitors.",
+    meaning: "Monitors would be pinned to more members than the cluster has monitors.",
+    remedy:
+      "Disable one first: `microceph disable mon --target NODE`. A cluster has five monitors only from seven members on.",
   },
   POOL_NEEDED: {
     http: 409,
     exit: 4,
-    meaning: "A pool cannot be removed: something uses it.",
+    meaning: "The pool cannot be removed because it is in use.",
     remedy:
-      "The message says what: disable or remove that first (`microceph disable rgw --all`, `ceph fs rm …`).",
+      "Disable or remove the service that uses the pool first (`microceph disable rgw --all`, `microceph fs remove NAME`).",
   },
   SETTING_REFUSED: {
     http: 409,
     exit: 4,
     meaning:
-      "A setting is not taken here, or an option of Ceph would not take effect: microceph writes it into every ceph.conf itself, or the OSDs' scheduler keeps its own value.",
+      "The setting cannot be changed this way, or the Ceph option would have no effect because MicroCeph writes it to every ceph.conf or the OSD scheduler overrides it.",
     remedy:
-      "The message says what to set instead. Addresses and networks follow the nodes; `microceph cluster config list` shows what is set.",
+      "Use the alternative that the message names. Addresses and networks are managed automatically. `microceph cluster config list` shows the current options.",
   },
   GATEWAY_NEEDED: {
     http: 503,
     exit: 3,
-    meaning: "No S3 gateway is placed yet.",
-    remedy: "Ask for one with `microceph enable rgw`; `microceph mesh explain rgw` says what it waits for.",
+    meaning: "No S3 gateway is running yet.",
+    remedy:
+      "Enable a gateway with `microceph enable rgw`. If one is already enabled, `microceph explain rgw` shows what it is waiting for.",
   },
   SERVICE_REFUSED: {
     http: 409,
     exit: 1,
-    meaning: "A configured service could not be placed on a node: its port or a program is missing there.",
+    meaning:
+      "A configured service could not start on a node, because its port is in use or a program is missing.",
     remedy:
-      "Mend what the message names, or choose otherwise (`--port`, `--target`); it is tried again now and then, until `microceph disable` takes it back.",
+      "Fix the reported problem, or choose another `--port` or `--target`. The cluster retries periodically until you run `microceph disable` for the service.",
   },
   ADDRESS_IN_USE: {
     http: 409,
     exit: 4,
-    meaning: "Something on the network answers at the address that was to be the common one.",
-    remedy: "Choose an address that nobody has; look with `ip neigh show ADDRESS`.",
+    meaning: "Another host already uses the address that was requested as the virtual IP.",
+    remedy: "Choose an unused address. `ip neigh show ADDRESS` shows which device responds to an address.",
   },
   USER_HAS_BUCKETS: {
     http: 409,
     exit: 4,
-    meaning: "The S3 user owns buckets, which would go with it.",
-    remedy: "Empty and remove its buckets first, or give --purge-data: all that is in them is lost.",
+    meaning: "The S3 user still owns buckets.",
+    remedy: "Empty and remove the buckets first, or add --purge-data to delete them with all their objects.",
   },
   UNSUPPORTED_BY_PEER: {
     http: 501,
     exit: 1,
-    meaning: "The other node does not know this request.",
-    remedy: "Bring both nodes to the same version.",
+    meaning: "The other node does not support this request.",
+    remedy: "Upgrade both nodes to the same version.",
   },
   PEER_UNREACHABLE: {
     http: 502,
     exit: 1,
-    meaning: "Another node does not answer.",
-    remedy: "Check that node's daemon and the network between the two; `microceph mesh status` shows both.",
+    meaning: "Another node is unreachable.",
+    remedy:
+      "Check microcephd on that node and the network between the nodes. `microceph mesh status` shows which members are online.",
   },
 } as const satisfies Record<string, CodeEntry>;
 

@@ -6,6 +6,13 @@ export type ExitCode = 0 | 1 | 2 | 3 | 4;
 /** Structured facts that go with an error; never secrets. */
 export type ErrorData = Readonly<Record<string, unknown>>;
 
+interface ErrorDetails {
+  readonly data?: ErrorData;
+  readonly cause?: unknown;
+  /** What to do next, if the code's remedy is too general. A failed job stores only code and message. */
+  readonly hint?: string | undefined;
+}
+
 /**
  * The one error class of the product: a stable code, what happened (with the node, where one is
  * concerned) and structured data. Meaning, remedy, HTTP status and exit code come from the registry.
@@ -13,16 +20,18 @@ export type ErrorData = Readonly<Record<string, unknown>>;
 export class MicrocephError extends Error {
   readonly code: ErrorCode;
   readonly data: ErrorData;
+  readonly #hint: string | undefined;
 
-  constructor(code: ErrorCode, message: string, options: { data?: ErrorData; cause?: unknown } = {}) {
+  constructor(code: ErrorCode, message: string, options: ErrorDetails = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.name = "MicrocephError";
     this.code = code;
     this.data = options.data ?? {};
+    this.#hint = options.hint;
   }
 
   get remedy(): string {
-    return errorCodes[this.code].remedy;
+    return this.#hint ?? errorCodes[this.code].remedy;
   }
 
   get exitCode(): ExitCode {

@@ -202,7 +202,7 @@ labSuite("a cluster that asks before it takes a node", () => {
     );
     await cluster.run("n2", "mesh", "approve", "n7");
     await becomesMember("n7");
-    expect(await cluster.run("n1", "mesh", "add", ip, "--remove")).toContain("No node is greeted");
+    expect(await cluster.run("n1", "mesh", "add", ip, "--remove")).toContain("No addresses have been added");
     await lab.waitFor(
       "every member to see it alive",
       async () =>
@@ -288,7 +288,7 @@ labSuite("two fresh hosts, and two clusters on one network", () => {
     await refused(cluster, "n1", ["cluster", "bootstrap", "--public-network", "192.0.2.0/24"], "USAGE", 2);
     expect((await lab.mesh("n1")).self.state).toBe("fresh");
 
-    expect(await cluster.run("n1", "cluster", "bootstrap")).toMatch(/founded/);
+    expect(await cluster.run("n1", "cluster", "bootstrap")).toMatch(/Created the cluster/);
     const meshes = await cluster.formed(["n1", "n2"]);
     const [first] = meshes.values();
     await refused(cluster, "n1", ["cluster", "bootstrap"], "ALREADY_INITIALIZED", 4);

@@ -344,7 +344,7 @@ labSuite("the disks of two hosts", () => {
         note(conditions);
         return conditions.some(
           ({ code, text }) =>
-            code === "OSD_DOWN" && text.startsWith(`osd.${failing.osd} on n2 does not run: `),
+            code === "OSD_DOWN" && text.startsWith(`osd.${failing.osd} on n2 is not running: `),
         );
       },
       minutes(1),

@@ -128,7 +128,7 @@ labSuite("three hosts with a disk each and Ceph's own defaults", () => {
       "--path",
       "/no",
     );
-    expect(nowhere.stderr).toContain("has no folder /no");
+    expect(nowhere.stderr).toContain("has no directory /no");
   });
 
   it("flag the host 1 for maintenance, not osd.1", async () => {

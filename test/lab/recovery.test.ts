@@ -54,7 +54,7 @@ labSuite("a cluster that lost its majority", () => {
       expect.stringContaining(`cluster recover --lost ${lost[0]} --lost ${lost[1]} [RECOVERY_UNCONFIRMED]`),
     ]);
     const half = await recover("--lost", lost[0] ?? "");
-    expect([half.exitCode, half.stderr]).toEqual([4, expect.stringContaining("name it too")]);
+    expect([half.exitCode, half.stderr]).toEqual([4, expect.stringContaining("also specify it with --lost")]);
   });
 
   it("decides again on the survivor, also when its daemon is killed in the middle", async () => {

@@ -76,7 +76,7 @@ labSuite("a Ceph that somebody else made", () => {
   });
 
   it("is not adopted under another fsid, or with another key", async () => {
-    expect((await adopt(randomUUID(), adminKey)).stderr).toContain(`those of Ceph ${fsid}`);
+    expect((await adopt(randomUUID(), adminKey)).stderr).toContain(`belong to Ceph cluster ${fsid}`);
     expect((await adopt(fsid, monKey)).stderr).toContain("[ADOPTION_REFUSED]");
     expect((await lab.mesh("n1")).self.state).toBe("fresh");
     await expect(moveIn("n1")).rejects.toThrow("cluster adopt");
@@ -162,7 +162,7 @@ labSuite("a Ceph that somebody else made", () => {
       async (note) => {
         const text = await plan();
         note(text);
-        return !text.includes("In the way");
+        return !text.includes("Blocked because");
       },
       minutes(1),
     );

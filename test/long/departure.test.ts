@@ -221,7 +221,7 @@ labSuite("members that come and go", () => {
     };
     await weigh("0.1");
     const plan = await cluster.run(holder, "cluster", "remove", leaver, "--dry-run");
-    expect(plan).toContain("its monitor leaves the monitor map");
+    expect(plan).toContain("remove its monitor, and start one on another host");
     expect(plan).toContain("3 members with 3 votes will survive the loss of one node");
     await cluster.run(rest.at(-1) ?? "", "cluster", "remove", leaver);
     await seats(holder, rest);

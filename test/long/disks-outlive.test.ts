@@ -92,7 +92,7 @@ labSuite("OSDs that outlive their hosts", () => {
     expect(await backup()).toMatchObject({ exitCode: 0, stdout: expect.stringContaining(file ?? "") });
     expect(await backup()).toMatchObject({
       exitCode: 4,
-      stderr: expect.stringContaining("is there already"),
+      stderr: expect.stringContaining("already exists"),
     });
     expect(await restore()).toMatchObject({ exitCode: 4, stderr: expect.stringContaining("[ALREADY_INIT") });
     expect(readFileSync(file ?? "", "latin1")).not.toContain(alice.trim());
@@ -132,7 +132,7 @@ labSuite("OSDs that outlive their hosts", () => {
         const plan = await cluster.cli("n2", "cluster", "recover", "--monitors-from-osds", "--dry-run");
         note(plan);
         const failed = members.filter(({ presence }) => presence === "failed");
-        return failed.length === 3 && plan.stdout.includes("one monitor is made of them");
+        return failed.length === 3 && plan.stdout.includes("build one monitor from those maps");
       },
       minutes(2),
     );

@@ -87,7 +87,7 @@ labSuite("zones and the failure domain of three hosts with a disk each", () => {
     await cluster.run("n1", "disk", "add", "loop,1G,1");
     const osd = (await cluster.ceph("n1", "osd", "ls-tree", "az.c")).trim();
     const { stderr } = await cluster.cli("n3", "disk", "remove", osd, "--confirm-failure-domain-downgrade");
-    expect(stderr).toMatch(/only 2 racks have OSDs.*DOWNGRADE_UNCONFIRMED/);
+    expect(stderr).toMatch(/only 2 racks would have OSDs.*DOWNGRADE_UNCONFIRMED/);
   });
 
   it("step down only when that is confirmed, and say what would move before", async () => {

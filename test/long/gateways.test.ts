@@ -434,7 +434,7 @@ labSuite("S3 gateways", () => {
     const full = await cluster.cli("n1", "s3", "user", "remove", "alice");
     expect([full.exitCode, full.stderr]).toEqual([4, expect.stringContaining("[USER_HAS_BUCKETS]")]);
     const gone = await cluster.cli("n1", "s3", "user", "remove", "alice", "--purge-data");
-    expect([gone.exitCode, gone.stdout]).toEqual([0, "alice is removed.\n"]);
+    expect([gone.exitCode, gone.stdout]).toEqual([0, "Removed S3 user alice.\n"]);
     expect(await cluster.run("n1", "s3", "user", "list", "--format", "csv")).toBe("");
   });
 });

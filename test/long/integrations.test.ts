@@ -347,7 +347,7 @@ print(len(ask("quorum_status")["quorum_names"]), user[0]["entity"])`;
       microceph cluster remove n3 --force`,
     );
     await cluster.removed("n3");
-    await refused("n3", "microceph cluster bootstrap", "first microceph cluster reset");
+    await refused("n3", "microceph cluster bootstrap", "run `microceph cluster reset` first");
     await refused("n1", "microceph cluster remove n3 --force", "cluster member not found");
     const token = await type("n1", "microceph cluster add n3");
     await type("n3", `microceph cluster join ${token}; microceph waitready --timeout 90`);

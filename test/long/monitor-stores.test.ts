@@ -29,7 +29,7 @@ labSuite("a cluster whose monitors have lost their stores", () => {
     const early = await rebuild("--yes-i-really-mean-it");
     expect([early.exitCode, early.stderr]).toEqual([
       4,
-      expect.stringMatching(/the monitors answer .*\[RECOVERY_REFUSED\]/),
+      expect.stringMatching(/the monitors are responding .*\[RECOVERY_REFUSED\]/),
     ]);
 
     for (const name of trio) {
@@ -41,7 +41,7 @@ labSuite("a cluster whose monitors have lost their stores", () => {
       async (note) => {
         const plan = await rebuild("--dry-run");
         note(plan);
-        return plan.exitCode === 0 && plan.stdout.includes("one monitor is made of them");
+        return plan.exitCode === 0 && plan.stdout.includes("build one monitor from those maps");
       },
       minutes(2),
     );

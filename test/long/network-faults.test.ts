@@ -163,7 +163,7 @@ labSuite("three hosts on a bad network", () => {
       await cluster.holder(third);
     });
     expectOne(watched);
-    await untilLinks(trio, [expect.stringContaining([holder, deaf].sort().join(" does not reach "))]);
+    await untilLinks(trio, [expect.stringContaining([holder, deaf].sort().join(" cannot reach "))]);
     // Enough objects for each OSD to be the usual primary of one, and from each host.
     for (const node of trio) {
       for (let index = 0; index < 5; index += 1)

@@ -117,7 +117,9 @@ labSuite("a cluster in operation", () => {
     await refused("DATA_LOSS_UNCONFIRMED", "set-rf", "--size", "1", "images");
     await cluster.run("n1", "pool", "set-rf", "--size", "1", "images", "--yes-i-really-mean-it");
     expect((await sizes()).images).toBe("1/1");
-    expect(await cluster.run("n1", "pool", "set-rf", "--size", "2", "")).toContain("New pools: 2 copies");
+    expect(await cluster.run("n1", "pool", "set-rf", "--size", "2", "")).toContain(
+      "New pools will keep 2 copies",
+    );
     await cluster.run("n1", "pool", "create", "other");
     expect(await sizes()).toMatchObject({ images: "1/1", other: "2/1", data: "3/2" });
     await cluster.run("n1", "pool", "set-rf", "--size", "3", "*");
@@ -498,7 +500,10 @@ labSuite("a cluster in operation", () => {
     await cluster.run("n3", "enable", "prometheus");
     expect(await cluster.run("n1", "enable", "prometheus")).toContain(`http://${vip}:9284/metrics\n`);
     const taken = await cluster.cli("n1", "enable", "prometheus", "--port", "8443");
-    expect([taken.exitCode, taken.stderr]).toEqual([2, expect.stringContaining("that of another service")]);
+    expect([taken.exitCode, taken.stderr]).toEqual([
+      2,
+      expect.stringContaining("is used by another service"),
+    ]);
 
     // Who asks is another host, as a user's would be.
     const script = (text: string): Promise<string> => lab.run("n3", ["sh", "-ec", text], minutes(3));

@@ -66,7 +66,7 @@ for (const release of ["20", "18"] as const) {
       await ceph(`orch osd rm ${osd}`);
       await expect.poll(() => ceph("orch osd rm status"), soon).toMatch(new RegExp(`${osd} +n1 +draining`));
       expect(await cluster.run("n1", "jobs", "cancel", (await lastJob("disk.remove"))?.id ?? "")).toContain(
-        "called off",
+        "was cancelled",
       );
       for (const flag of ["nobackfill", "norecover"]) await ceph(`osd unset ${flag}`);
       await expect.poll(() => json("osd stat"), soon).toMatchObject({ num_up_osds: 4, num_in_osds: 4 });
@@ -117,7 +117,7 @@ for (const release of ["20", "18"] as const) {
       await lab.run("n1", ["sh", "-c", edit], minutes(1));
       expect(await exported()).toMatchObject([{ read_only: false, clients: ["192.0.2.0/24"] }, {}]);
       expect(await refusal("nfs export create cephfs share /k files --sectype krb5")).toContain("sectype");
-      expect(await refusal("nfs export create cephfs share /n files /nowhere")).toContain("has no folder");
+      expect(await refusal("nfs export create cephfs share /n files /nowhere")).toContain("has no directory");
       await ceph("nfs export rm share /a");
       expect(await json("nfs cluster info share")).toMatchObject({
         share: { backend: [{ hostname: "n1", port: 2049 }] },

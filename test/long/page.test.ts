@@ -59,7 +59,7 @@ labSuite("the web page", () => {
     await page.getByText("n1 is in no cluster yet").waitFor();
     expect(page.url()).not.toContain("login");
     const second = await visit(browser, link);
-    expect(await second.getByRole("alert").innerText()).toContain("used already");
+    expect(await second.getByRole("alert").innerText()).toContain("already been used");
     await second.close();
   });
 
@@ -97,7 +97,7 @@ labSuite("the web page", () => {
   it("makes a bucket that an S3 client writes to, and shows a name as text", async () => {
     await open("Buckets");
     expect(await submit("New S3 bucket", "My Photos", markup)).toEqual([
-      expect.stringContaining("small letters"),
+      expect.stringContaining("lowercase letters"),
     ]);
     expect(await submit("New S3 bucket", "photos", markup)).toEqual([]);
     await button("Show keys").click();
@@ -178,7 +178,7 @@ labSuite("the web page", () => {
     const there = await visit(browser, common);
     await there.getByText("seen from n2").waitFor();
     await there.goto(own);
-    expect(await there.getByRole("alert").innerText()).toContain("used already");
+    expect(await there.getByRole("alert").innerText()).toContain("already been used");
     await there.close();
   });
 

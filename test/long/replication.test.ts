@@ -93,14 +93,23 @@ labSuite("two sites", () => {
     await refused(
       "n2",
       2,
-      "made for a site called magical",
+      "created for a site named magical",
       ...importing,
       "simple",
       token,
       "--local-name",
       "x",
     );
-    await refused("n1", 2, "this cluster itself", ...importing, "self", token, "--local-name", "magical");
+    await refused(
+      "n1",
+      2,
+      "was created by this cluster",
+      ...importing,
+      "self",
+      token,
+      "--local-name",
+      "magical",
+    );
     for (const site of sites) {
       const given = tokens.get(other(site)) ?? "";
       await cluster.run(site, ...importing, names[other(site)], given, "--local-name", names[site]);
@@ -161,7 +170,7 @@ labSuite("two sites", () => {
     await refused("n1", 1, "the site magical has no file system home", ...enable, "--dir-path", "/a");
     await cluster.run("n2", "fs", "create", "home", "--size", "2");
     await mounted("n1", "mkdir -p a/b; echo first > a/b/file; mkdir a/.snap/one");
-    await refused("n1", 2, "say which folder", ...enable);
+    await refused("n1", 2, "specify what to mirror", ...enable);
     await cluster.run("n1", ...enable, "--dir-path", "/a");
     await cluster.run("n1", "enable", "cephfs-mirror");
     const progress = (snapshot: string): Promise<unknown> =>

@@ -2,7 +2,7 @@ import { z } from "zod";
 import { type Shape, text, time } from "./shape.ts";
 
 const peer = z.string().max(64).describe("PeerId");
-const handle = z.string().max(253).nullable().describe("handle of the member; null while it is not known");
+const handle = z.string().max(253).nullable().describe("the member's handle; null if not known yet");
 const subject = z.object({ peer, handle });
 const lease = z.object({ holder: peer, epoch: z.int().describe("create revision of the lease") });
 const number = z.object({ generation: z.int(), revision: z.int() });
@@ -16,34 +16,34 @@ const nothing = z.object({});
 export const eventData = {
   "daemon.started": z
     .object({ version: z.string().max(64) })
-    .describe("this daemon is up; events before it are of earlier runs"),
+    .describe("this daemon started; earlier events belong to previous runs"),
   "events.gap": z
     .object({
       from: z.int().min(0),
-      to: z.int().min(0).describe("first and last number that cannot be shown"),
+      to: z.int().min(0).describe("last missing sequence number"),
       reason: z.enum(["not-kept", "unknown-number", "crash", "origin"]),
     })
     .describe(
-      "events are missing: `not-kept` because they are too old, of numbers that this node has never given (`unknown-number`), " +
-        "lost in a `crash` of this daemon, or no longer kept by their `origin`, whose own numbers these are",
+      "events are missing. Reasons: `not-kept` (too old), `unknown-number` (this node never issued the number), " +
+        "`crash` (lost when this daemon crashed), `origin` (the originating node no longer stores them; the numbers are that node's)",
     ),
   "peer.seen": z
     .object({ peer, name: z.string().max(64), address: z.string().max(64), state: z.string().max(16) })
-    .describe("a node that is no fellow member answers in the lobby of some member"),
-  "peer.lost": z.object({ peer, name: z.string().max(64) }).describe("no member sees it, or it became one"),
-  "member.joined": subject.describe("its admission is decided"),
-  "member.removed": subject.describe("its removal is decided"),
-  "member.alive": subject.describe("it answers"),
-  "member.suspect": subject.describe("it does not answer"),
-  "member.failed": subject.describe("others do not reach it either"),
-  "member.left": subject.describe("it said goodbye"),
-  "claim.released": z
-    .object({ reason: text })
-    .describe("this node is free of a claim that was not completed"),
-  "lease.taken": lease.describe("who may decide from now on"),
-  "lease.lost": lease.describe("it may no longer decide"),
-  "quorum.lost": nothing.describe("no majority of the voters: nothing can be decided"),
-  "quorum.restored": nothing.describe("decisions can be made"),
+    .describe("a member discovered a node that is not in this cluster"),
+  "peer.lost": z
+    .object({ peer, name: z.string().max(64) })
+    .describe("the node is no longer visible to any member, or it became a member"),
+  "member.joined": subject.describe("the node was admitted to the cluster"),
+  "member.removed": subject.describe("the member was removed from the cluster"),
+  "member.alive": subject.describe("the member is reachable"),
+  "member.suspect": subject.describe("the member stopped responding"),
+  "member.failed": subject.describe("other members cannot reach the member either"),
+  "member.left": subject.describe("the member announced that it is shutting down"),
+  "claim.released": z.object({ reason: text }).describe("this node was released from an incomplete claim"),
+  "lease.taken": lease.describe("a voter became the leader"),
+  "lease.lost": lease.describe("the voter is no longer the leader"),
+  "quorum.lost": nothing.describe("a majority of the voters is unreachable, so no decisions can be made"),
+  "quorum.restored": nothing.describe("a majority of the voters is reachable again"),
   "decision.made": z
     .object({
       id: z.string().max(64),
@@ -54,15 +54,15 @@ export const eventData = {
       agent: peer.nullable(),
       at: time.describe("when it was written, by the writer's clock"),
     })
-    .describe("a decision was opened, given a new number, or ended"),
-  "voter.seated": subject.describe("it votes from now on"),
-  "voter.lost": subject.describe("the data of its etcd is lost; it gets a new vote"),
+    .describe("a decision was opened, renumbered or closed"),
+  "voter.seated": subject.describe("the member became a voter"),
+  "voter.lost": subject.describe("the voter lost its etcd data and is added again"),
   "osd.added": osd.describe("the OSD is in Ceph's map"),
   "osd.removed": osd.describe("the OSD is no longer in Ceph's map"),
-  "osd.up": osd.describe("it serves"),
-  "osd.down": osd.describe("it does not answer its peers"),
-  "osd.in": osd.describe("it holds data"),
-  "osd.out": osd.describe("its data goes elsewhere"),
+  "osd.up": osd.describe("the OSD is running"),
+  "osd.down": osd.describe("the OSD does not respond to its peers"),
+  "osd.in": osd.describe("Ceph places data on the OSD"),
+  "osd.out": osd.describe("Ceph moves the OSD's data to other OSDs"),
   "mon.up": monitor.describe("the monitor is in the quorum"),
   "mon.down": monitor.describe("the monitor is not in the quorum"),
   "ceph.reachable": nothing.describe("Ceph's monitors answer this node"),
@@ -73,15 +73,15 @@ export const eventData = {
       checks: z.array(z.string().max(128)).max(256).describe("codes of Ceph's checks"),
       conditions: z.array(z.string().max(128)).max(256).describe("codes of the mesh's conditions"),
     })
-    .describe("Ceph's health or the conditions of `GET /1.0/health`"),
+    .describe("Ceph's health or the conditions of `GET /1.0/health` changed"),
   "service.started": service.describe("the node runs daemons of this kind"),
   "service.stopped": service.describe("the node's last daemon of this kind has stopped"),
   "service.wanted": z
     .object({ service: z.string().max(128) })
     .describe("an operator changed the configuration of this service"),
   "service.unwanted": z.object({ service: z.string().max(128) }),
-  "disk.added": disk.describe("a disk, with `osd` an OSD's, is there"),
-  "disk.removed": disk.describe("it is there no longer"),
+  "disk.added": disk.describe("a disk appeared; `osd` is set if it belongs to an OSD"),
+  "disk.removed": disk.describe("the disk disappeared"),
   "setting.changed": z.object({
     key: z.string().max(128),
     value: z.string().max(4096).nullable().describe("null: unset"),
@@ -92,7 +92,7 @@ export const eventData = {
   }),
   "approval.changed": z.object({
     peer,
-    verdict: z.enum(["approve", "deny"]).nullable().describe("null: lapsed or withdrawn"),
+    verdict: z.enum(["approve", "deny"]).nullable().describe("null: expired or withdrawn"),
   }),
   "job.changed": z.object({
     id: z.string().max(64),
@@ -109,7 +109,10 @@ export type EventData<T extends EventType> = Shape<(typeof eventData)[T]>;
 export const eventTypes = Object.keys(eventData) as EventType[];
 
 const head = {
-  seq: z.int().min(0).describe("grows in this node's stream, over restarts too; never used twice"),
+  seq: z
+    .int()
+    .min(0)
+    .describe("sequence number in this node's stream; increases across restarts and is never reused"),
   at: time.describe("when it was noticed, by the clock of `node`"),
   node: z.string().max(64).describe("PeerId of the node that noticed it"),
 };
@@ -129,9 +132,14 @@ export type MeshEvent = {
 }[EventType];
 
 export const eventsQuery = z.strictObject({
-  since: z.coerce.number().int().min(0).optional().describe("first those kept after this number"),
+  since: z.coerce
+    .number()
+    .int()
+    .min(0)
+    .optional()
+    .describe("start with the stored events after this sequence number"),
   follow: z
     .enum(["true", "false"])
     .default("true")
-    .describe("`false`: end after those that are kept; without `since` all of them"),
+    .describe("`false`: end after the stored events (all of them if `since` is omitted)"),
 });

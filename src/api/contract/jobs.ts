@@ -10,7 +10,7 @@ export const job = z
     kind: z.string(),
     state: z.enum(["running", "success", "failure"]),
     progress: z.number().min(0).max(100).describe("percent"),
-    step: text.describe("what it does now"),
+    step: text.describe("the current step"),
     result: json.describe("kind-specific, null until success"),
     error: z.object({ code: z.string(), message: z.string() }).nullable(),
     createdAt: time,
@@ -36,13 +36,13 @@ export const jobEndpoints = {
   },
   cancelJob: {
     summary:
-      "Ask a removal, an upgrade or restarts in turn to stop where that is safe; the job then fails with CANCELLED",
+      "Cancel a removal, upgrade or rolling restart at the next safe point; the job then fails with CANCELLED",
     params: jobParams,
     body: z.strictObject({}),
     reply: job,
   },
   waitForJob: {
-    summary: "The job when it ended, or as it is after the timeout",
+    summary: "Wait until the job ends or the timeout expires, then return the job",
     params: jobParams,
     query: jobWaitQuery,
     reply: job,

@@ -15,7 +15,10 @@ import { survey } from "./survey.ts";
 export function adminKeyIn(text: string): string {
   const key = keyOf(text, "client.admin") ?? text.trim();
   if (isCephKey(key)) return key;
-  throw new MicrocephError("USAGE", "that is neither a cephx key nor a keyring with client.admin");
+  throw new MicrocephError(
+    "USAGE",
+    "the input is neither a CephX key nor a keyring that contains client.admin",
+  );
 }
 
 /** Networks as Ceph takes them, in our form. MicroCeph stores its first host's address with the prefix: 10.0.0.7/24. */
@@ -33,7 +36,7 @@ export const adoptJob = defineJob({
     const cluster = tools.daemon.cluster ?? (await foundFor(request, tools));
     await untilMember(tools);
     if (fsidOf(cluster.journal.entries()) !== request.fsid) {
-      throw new MicrocephError("ALREADY_INITIALIZED", "this node has joined another cluster meanwhile");
+      throw new MicrocephError("ALREADY_INITIALIZED", "this node joined another cluster in the meantime");
     }
     const zone = request.availabilityZone;
     if (zone !== undefined) cluster.document.setLabels(cluster.self, { zone });
@@ -45,15 +48,16 @@ export const adoptJob = defineJob({
 async function foundFor(request: AdoptRequest, tools: NodeWork): Promise<MemberContext> {
   const { daemon } = tools;
   const refusal = (text: string): MicrocephError => new MicrocephError("ADOPTION_REFUSED", text);
-  tools.report(2, `asking the monitors at ${request.monHosts}`);
+  tools.report(2, `querying the monitors at ${request.monHosts}`);
   const { fsid, monitors, monKey, ...seen } = await survey(request, tools);
-  if (fsid !== request.fsid) throw refusal(`the monitors are those of Ceph ${fsid}, not of ${request.fsid}`);
+  if (fsid !== request.fsid)
+    throw refusal(`the monitors belong to Ceph cluster ${fsid}, not to ${request.fsid}`);
   const shared = monitors.flatMap(({ addresses }) =>
     addresses.flatMap(({ address }) => networkOf(daemon, hostOf(address)) ?? []),
   );
   const publicNetwork = subnetsIn(request.publicNetwork ?? seen.publicNetwork) ?? shared[0];
   if (publicNetwork === undefined)
-    throw refusal("no monitor is in a subnet of this node: give --public-network");
+    throw refusal("no monitor is in a subnet of this node: specify --public-network");
   checkHost(daemon, { ...request, publicNetwork, clusterNetwork: subnetsIn(request.clusterNetwork) });
   // Our ceph.conf names both networks, and wins over the monitors' database: OSDs of ours must replicate where theirs do.
   const clusterNetwork = subnetsIn(request.clusterNetwork ?? seen.clusterNetwork);
@@ -62,7 +66,7 @@ async function foundFor(request: AdoptRequest, tools: NodeWork): Promise<MemberC
   );
   if (outside !== undefined) {
     throw refusal(
-      `an OSD replicates at ${outside}, outside ${clusterNetwork ?? publicNetwork}: give --cluster-network`,
+      `an OSD uses ${outside} for replication, which is outside ${clusterNetwork ?? publicNetwork}: specify --cluster-network`,
     );
   }
   const ofCeph = { origin: { adopted: { fsid, monitors } }, secrets: { adminKey: request.adminKey, monKey } };

@@ -5,45 +5,49 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { TakeOverPlan } from "./contract.ts";
 
 export const commands: CliCommand[] = [
-  command("cluster adopt", "Found a cluster for a Ceph that runs already; nothing in that Ceph changes")
-    .argument("<keyfile>", "key or keyring of client.admin; - reads standard input")
-    .requiredOption("--fsid <uuid>", "as `ceph fsid` prints it")
+  command(
+    "cluster adopt",
+    "Create a cluster around an existing Ceph cluster, without changing that Ceph cluster",
+  )
+    .argument("<keyfile>", "file with the key or keyring of client.admin; - reads standard input")
+    .requiredOption("--fsid <uuid>", "ID of the Ceph cluster, from `ceph fsid`")
     .requiredOption(
       "--mon-hosts <addresses>",
-      "its monitors, between commas",
+      "comma-separated addresses of its monitors",
       (more: string, before?: string) => (before === undefined ? more : `${before},${more}`),
     )
     .option("--microceph-ip <address>", "an address of this node")
-    .option("--public-network <cidr>", "network of Ceph's clients (as Ceph has it)")
-    .option("--cluster-network <cidr>", "network between the OSDs (as Ceph has it)")
-    .option("--availability-zone <zone>", "zone of this node")
+    .option("--public-network <cidr>", "subnet that Ceph clients use (default: Ceph's current setting)")
+    .option("--cluster-network <cidr>", "subnet for traffic between OSDs (default: Ceph's current setting)")
+    .option("--availability-zone <zone>", "availability zone of this node")
     .run(async ({ client, io, printResult }, file, options) => {
       const job = await client.adoptCluster({ ...options, adminKey: await keyText(file, io) });
-      await printResult(job, () => "Ceph is adopted, and unchanged. Next: microceph status\n");
+      await printResult(job, () => "Adopted the Ceph cluster without changing it. Next: microceph status\n");
     }),
 
   command(
     "cluster take-over",
-    "Let the cluster manage an adopted Ceph by itself, once members run all its daemons",
+    "Take full control of an adopted Ceph cluster, after all its daemons have moved to members",
   )
-    .option("--dry-run", "only show what changes, and what is in the way")
-    .option("--yes", "do it: there is no way back")
+    .option("--dry-run", "show what would change and what blocks the take-over")
+    .option("--yes", "confirm the take-over, which cannot be undone")
     .run(async ({ client, finish, print }, { dryRun, yes }) => {
       const plan = await client.planTakeOver();
       await print(plan, planText);
       if (dryRun || plan.steps.length === 0) return;
       if (!yes && plan.obstacles.length > 0)
         throw new MicrocephError("CEPH_NOT_OURS", plan.obstacles.join("; "));
-      if (!yes) throw new MicrocephError("CONSENT_NEEDED", "there is no way back: confirm with --yes");
+      if (!yes)
+        throw new MicrocephError("CONSENT_NEEDED", "the take-over cannot be undone: confirm it with --yes");
       await finish(await client.takeOver());
     }),
 ];
 
 function planText({ steps, obstacles }: TakeOverPlan): string {
-  if (steps.length === 0) return "The cluster manages its Ceph already.\n";
+  if (steps.length === 0) return "The cluster already manages Ceph.\n";
   const list = (title: string, lines: readonly string[]): string =>
     lines.length === 0 ? "" : `${title}:\n${lines.map((line) => `  - ${line}\n`).join("")}`;
-  return list("After the take-over", steps) + list("In the way", obstacles);
+  return list("After the take-over", steps) + list("Blocked because", obstacles);
 }
 
 async function keyText(file: string, io: CliIo): Promise<string> {

@@ -9,7 +9,10 @@ export const adoptRequest = bootstrapRequest
     fsid: z.guid(),
     monHosts: z
       .string()
-      .regex(/^[\w[][\w.:,/[\] -]{0,4095}$/, "it takes addresses of monitors: 192.0.2.1,192.0.2.2")
+      .regex(
+        /^[\w[][\w.:,/[\] -]{0,4095}$/,
+        "must be a list of monitor addresses, for example 192.0.2.1,192.0.2.2",
+      )
       .describe("as `mon host` in ceph.conf"),
     adminKey: z.string().min(1).max(65_536).describe("the key of client.admin, or a keyring that has it"),
   });
@@ -17,21 +20,21 @@ export type AdoptRequest = Shape<typeof adoptRequest>;
 
 const takeOverPlan = z.object({
   obstacles: z.array(z.string()),
-  steps: z.array(z.string()).describe("none where the cluster manages its Ceph already"),
+  steps: z.array(z.string()).describe("empty if the cluster already manages Ceph"),
 });
 export type TakeOverPlan = Shape<typeof takeOverPlan>;
 
 export const adoptEndpoints = {
   adoptCluster: {
     summary:
-      "Found a cluster for a Ceph that runs already, and change nothing in it; the job's result: {cluster, fsid}",
+      "Create a cluster around an existing Ceph cluster, without changing it. Job result: {cluster, fsid}",
     body: adoptRequest,
   },
   planTakeOver: {
-    summary: "What taking an adopted Ceph over would change, and what is in the way",
+    summary: "Preview the take-over of an adopted Ceph cluster, and what blocks it",
     reply: takeOverPlan,
   },
   takeOver: {
-    summary: "Manage an adopted Ceph like one that the cluster bootstrapped; there is no way back",
+    summary: "Take full control of an adopted Ceph cluster; this cannot be undone",
   },
 } as const satisfies Record<string, Endpoint>;

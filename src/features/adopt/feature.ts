@@ -9,7 +9,7 @@ import { guestGuards } from "./guards.ts";
 import { planTakeOver, takeOverJob } from "./take-over.ts";
 
 const guestText =
-  "Ceph is adopted: the cluster repairs nothing by itself; microceph cluster take-over --dry-run";
+  "Ceph is adopted, so the cluster makes no automatic repairs; to change that, see: microceph cluster take-over --dry-run";
 
 /** A Ceph that somebody else made. The cluster is its guest, and does only what it is told, until the take-over. */
 export const feature: Feature<typeof adoptEndpoints> = {
@@ -21,7 +21,7 @@ export const feature: Feature<typeof adoptEndpoints> = {
     const { nodes } = cluster.document.view();
     // A newcomer without facts is not known to be old.
     const older = olderMembers(cluster).flatMap((peer) => nodes[peer]?.name ?? []);
-    const text = `upgrade microceph on ${older.join(", ")}: an older release may bootstrap a second Ceph, and gets no new vote`;
+    const text = `upgrade microceph on ${older.join(", ")}: an older release may bootstrap a second Ceph cluster, and it cannot become a voter`;
     return [
       ...(isGuest(cluster.journal.entries()) ? [info("CEPH_ADOPTED", guestText)] : []),
       ...(older.length > 0 ? [warning("MEMBER_TOO_OLD", text)] : []),

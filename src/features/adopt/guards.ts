@@ -18,11 +18,12 @@ function asGuest<Input>(objection: (input: Input, call: Call) => Promise<string 
   return async (input: Input, call: Call): Promise<void> => {
     if (!isGuest(call.daemon.cluster?.journal.entries() ?? [])) return;
     const why = await objection(input, call);
-    if (why !== false) throw new MicrocephError("CEPH_NOT_OURS", `this Ceph is only adopted: ${why}`);
+    if (why !== false)
+      throw new MicrocephError("CEPH_NOT_OURS", `this Ceph cluster is adopted but not taken over: ${why}`);
   };
 }
 
-const later = (what: string) => asGuest<unknown>(() => `${what} needs the take-over`);
+const later = (what: string) => asGuest<unknown>(() => `${what} requires the take-over`);
 
 const ownOsd = asGuest<{ readonly osdid: number }>(async ({ osdid }, { cluster, signal }) => {
   const osd = (await commandsOf(cluster).osdDump({ signal })).osds.find(({ id }) => id === osdid);
@@ -45,7 +46,7 @@ function movedIn({ journal, document }: MemberContext, peer: PeerId, handle: str
 /** A removal takes all that bears the member's name, whoever made it. */
 const emptyMember = asGuest<{ readonly node: string; readonly revoke: boolean }>(
   async ({ node, revoke }, { cluster, signal }) => {
-    if (revoke) return "replacing its keys needs the take-over";
+    if (revoke) return "replacing its keys requires the take-over";
     const { id, handle, alive } = resolveNode(node, namedMembers(cluster));
     const ceph = commandsOf(cluster);
     const [{ monitors }, { osds }] = await Promise.all([ceph.monMap({ signal }), ceph.osdTree({ signal })]);
@@ -90,7 +91,7 @@ export const guestGuards: Guards = {
   setPlacement: asGuest(
     ({ members }) =>
       Object.values(members ?? {}).some(({ control }) => control != null) &&
-      "the control role needs the take-over",
+      "the control role requires the take-over",
   ),
   changeConfig: noRestart,
   resetConfig: noRestart,
@@ -104,7 +105,7 @@ export const guestGuards: Guards = {
   enableCounted: asGuest(async ({ daemon: type, targets }, call) => {
     for (const node of targets.length === 0 ? [call.cluster.self] : targets) {
       if (await isTaken(type, node, call))
-        return `it has a ${type} with that member's name or address already`;
+        return `it already has a ${type} with that member's name or address`;
     }
     return false;
   }),

@@ -54,7 +54,7 @@ export async function survey(
     };
   } catch (error) {
     if (signal.aborted) throw error;
-    const text = `cannot read the Ceph at ${monHosts} with this key: ${messageOf(error)}`;
+    const text = `cannot query the Ceph cluster at ${monHosts} with this key: ${messageOf(error)}`;
     throw new MicrocephError("ADOPTION_REFUSED", text, { cause: error });
   } finally {
     await ceph.stop();

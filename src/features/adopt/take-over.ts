@@ -69,11 +69,16 @@ export async function planTakeOver(cluster: MemberContext, signal: AbortSignal):
   const others = servicesOfOthers(map, placedDaemons(cluster.journal.entries()));
   const steps = [
     `the cluster keeps the number of monitors at ${quorumSize(members.length)} (now ${monitors.length}), and replaces lost ones`,
-    "it places managers and metadata servers, and sets the capabilities of their keys",
-    "it enables the managers' modules for `ceph orch` and `ceph nfs`",
-    ...members.flatMap(({ name, zone }) => (zone === null ? [] : `it keeps ${name} in the zone ${zone}`)),
-    "it adjusts rules named microceph_auto_*, CRUSH's tries and, unless you set it, the default number of copies",
-    ...others.map((name) => `it does not run ${name}: replace that before you remove what runs it`),
+    "the cluster places managers and metadata servers, and sets the capabilities of their keys",
+    "the cluster enables the manager modules for `ceph orch` and `ceph nfs`",
+    ...members.flatMap(({ name, zone }) =>
+      zone === null ? [] : `the cluster keeps ${name} in the zone ${zone}`,
+    ),
+    "the cluster adjusts the CRUSH rules named microceph_auto_*, the CRUSH retry limit and, unless you set it, the default replica count",
+    ...others.map(
+      (name) =>
+        `the cluster does not run ${name}: replace that daemon before you remove the software that runs it`,
+    ),
     "no daemon can move back to MicroCeph",
   ];
   return { obstacles, steps };
@@ -93,7 +98,8 @@ export const takeOverJob = defineJob({
       const seen = await inspect(cluster, signal);
       if (seen.obstacles.length > 0) throw new MicrocephError("CEPH_NOT_OURS", seen.obstacles.join("; "));
       const { holder } = cluster.quorum.report();
-      if (holder === null) throw new MicrocephError("NO_QUORUM", "nobody can decide it now");
+      if (holder === null)
+        throw new MicrocephError("NO_QUORUM", "the cluster has no leader to approve the take-over");
       if (holder === cluster.self) await decide(seen, tools);
       else await finishOn(cluster, holder, routes.takeOver.path, { deadlineMs: holderMs, signal });
     }
@@ -103,7 +109,7 @@ export const takeOverJob = defineJob({
     // The take-over stands without it, and `enable dashboard` tries again.
     await enableOrchestrator(tools.ceph, { deadlineMs: callMs, signal }).catch((error: unknown) => {
       if (signal.aborted) throw error;
-      daemon.log.warn({ error: messageOf(error) }, "the managers' modules microceph and nfs are not enabled");
+      daemon.log.warn({ error: messageOf(error) }, "could not enable the manager modules microceph and nfs");
     });
     return {};
   },
@@ -135,6 +141,7 @@ async function decide(
       addresses: addresses.map((one) => ({ ...one })),
     })),
   };
-  const reason = "members run all daemons of the adopted Ceph, and an operator hands it over";
+  const reason =
+    "members run all daemons of the adopted Ceph cluster, and an operator requested the take-over";
   await cluster.voter.decide({ kind: kinds.takeOver, body, agent: null, reason });
 }

@@ -21,20 +21,20 @@ const callMs = 15_000;
 export const makeBackup: Handler<"backup"> = async ({ path, passphrase }, { cluster, daemon, signal }) => {
   await checkTarget(path);
   if (passphrase.length < shortestPassphrase) {
-    throw new MicrocephError("USAGE", `a passphrase has at least ${shortestPassphrase} characters`);
+    throw new MicrocephError("USAGE", `the passphrase must have at least ${shortestPassphrase} characters`);
   }
   if (!cluster.voter.votes) {
     const voting = cluster.voters();
     const names = namedMembers(cluster).flatMap(({ id, name }) => (voting.includes(id) ? [name] : []));
     throw new MicrocephError(
       "BACKUP_REFUSED",
-      `this member has no vote, and so not the keys of the cluster; do it on ${names.join(" or ")}`,
+      `this member is not a voter, so it does not have the cluster's keys; run the command on ${names.join(" or ")}`,
     );
   }
   if (!cluster.quorum.report().ok) {
     throw new MicrocephError(
       "NO_QUORUM",
-      "without a majority of the voters nobody knows what was decided last",
+      "a backup needs a majority of the voters, to be sure that it includes the latest decisions",
     );
   }
   const contents = await gather(cluster, new Date(daemon.now()).toISOString(), signal);
@@ -101,16 +101,19 @@ async function recordsOf(
     });
   } catch (error) {
     call.signal?.throwIfAborted();
-    cluster.deps.log.warn({ error: messageOf(error) }, "the backup has nothing of what the monitors keep");
+    cluster.deps.log.warn(
+      { error: messageOf(error) },
+      "the monitors did not respond; the backup omits their keys and settings",
+    );
     return null;
   }
 }
 
 /** Throws USAGE, BACKUP_REFUSED. */
 async function checkTarget(path: string): Promise<void> {
-  if (!isAbsolute(path)) throw new MicrocephError("USAGE", "the path of a backup is an absolute one");
-  if (await exists(path)) throw new MicrocephError("BACKUP_REFUSED", `${path} is there already`);
+  if (!isAbsolute(path)) throw new MicrocephError("USAGE", "the path of the backup must be absolute");
+  if (await exists(path)) throw new MicrocephError("BACKUP_REFUSED", `${path} already exists`);
   if (!(await exists(dirname(path)))) {
-    throw new MicrocephError("BACKUP_REFUSED", `the folder ${dirname(path)} is not there`);
+    throw new MicrocephError("BACKUP_REFUSED", `the directory ${dirname(path)} does not exist`);
   }
 }

@@ -9,15 +9,15 @@ import type { BackupReply, RestoreReply } from "./contract.ts";
 const variable = "MICROCEPH_PASSPHRASE";
 const passphraseOption = [
   "--passphrase-file <file>",
-  `file whose first line is the passphrase; -: standard input (else $${variable})`,
+  `file with the passphrase on its first line, or - for standard input (default: $${variable})`,
 ] as const;
 
 export const commands: CliCommand[] = [
   command(
     "cluster backup",
-    "Write the cluster, but for its data, into a file that only a passphrase opens; on a voter",
+    "Back up the cluster's state and keys, but not its data, to an encrypted file; run it on a voter",
   )
-    .argument("<file>")
+    .argument("<file>", "backup file to create")
     .option(...passphraseOption)
     .run(async ({ client, io, print }, file, options) => {
       const [passphrase] = await passphraseOf(io, options.passphraseFile);
@@ -27,9 +27,9 @@ export const commands: CliCommand[] = [
 
   command(
     "cluster restore",
-    "Make this fresh node the only voter of the cluster in a backup: when no voter is left",
+    "Restore a backup on a new node after all voters are lost; this node becomes the only voter",
   )
-    .argument("<file>")
+    .argument("<file>", "backup file to read")
     .option(...passphraseOption)
     .run(async ({ client, io, print }, file, options) => {
       const [meant, undecoded = meant] = await passphraseOf(io, options.passphraseFile);
@@ -50,13 +50,16 @@ async function passphraseOf(io: CliIo, file: string | undefined): Promise<[strin
   if (file === "-") return [(await io.ask("")) ?? ""];
   if (file !== undefined) {
     const bytes = await readFile(file).catch((error: unknown) => {
-      throw new MicrocephError("USAGE", `the passphrase cannot be read: ${messageOf(error)}`);
+      throw new MicrocephError("USAGE", `cannot read the passphrase: ${messageOf(error)}`);
     });
     return [firstLine(savedText(bytes)), firstLine(bytes.toString())];
   }
   const set = io.env[variable];
   if (set !== undefined && set !== "") return [firstLine(set)];
-  throw new MicrocephError("USAGE", `a passphrase is needed: --passphrase-file FILE, or $${variable}`);
+  throw new MicrocephError(
+    "USAGE",
+    `a passphrase is required: use --passphrase-file FILE, or set $${variable}`,
+  );
 }
 
 function firstLine(text: string): string {
@@ -64,10 +67,10 @@ function firstLine(text: string): string {
 }
 
 function writtenText({ path, bytes, name, ceph_records: records }: BackupReply): string {
-  const line = `The cluster ${name} is in ${path} (${bytes} bytes). Keep it and its passphrase apart, and off this cluster.\n`;
+  const line = `Backed up cluster ${name} to ${path} (${bytes} bytes). Store the file and its passphrase separately, outside this cluster.\n`;
   return records
     ? line
-    : `${line}Ceph's monitors did not answer: keys of users, settings and keys of encrypted disks are NOT in it.\n`;
+    : `${line}The Ceph monitors did not respond, so the backup does NOT contain user keys, Ceph settings or disk encryption keys.\n`;
 }
 
 function restoredText({ name, at, handle, ceph }: RestoreReply): string {
@@ -76,12 +79,12 @@ function restoredText({ name, at, handle, ceph }: RestoreReply): string {
     ...(ceph === null
       ? []
       : [
-          "Next, on this node and on every other that has disks of it (they join as fresh nodes do):",
+          "Next, run this here and on every other node that has disks of the cluster (they join like new nodes):",
           "  microceph disk adopt --without-monitors",
-          "then once, on any member:",
+          "Then run this once, on any member:",
           "  microceph cluster recover --monitors-from-osds",
         ]),
-    "Members that are gone for good are forgotten with: microceph cluster remove NODE --dead",
+    "Remove each permanently lost member with: microceph cluster remove NODE --dead",
   ];
   return `${lines.join("\n")}\n`;
 }

@@ -74,6 +74,6 @@ export async function unpack(packed: Buffer): Promise<Contents> {
     const text = await promisify(gunzip)(packed, { maxOutputLength: maxBytes });
     return contentsSchema.parse(JSON.parse(text.toString("utf8")));
   } catch (error) {
-    throw new MicrocephError("BACKUP_REFUSED", "what is in the backup is not understood", { cause: error });
+    throw new MicrocephError("BACKUP_REFUSED", "the contents of the backup are invalid", { cause: error });
   }
 }

@@ -33,12 +33,12 @@ export type RestoreReply = Shape<typeof restoreReply>;
 
 export const backupEndpoints = {
   backup: {
-    summary: "Write the cluster, but for its data, into a file on this node that only the passphrase opens",
+    summary: "Back up the cluster's state and keys, but not its data, to an encrypted file on this node",
     body: z.strictObject({ path, passphrase }),
     reply: backupReply,
   },
   restore: {
-    summary: "Make this fresh node the only voter of the cluster in a backup",
+    summary: "Restore a backup on this new node, which becomes the only voter",
     body: z.strictObject({ path, passphrase }),
     reply: restoreReply,
   },

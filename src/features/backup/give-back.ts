@@ -21,7 +21,7 @@ export function putRecords(store: LocalStore, records: CephRecords): void {
 export const giveRecordsBack: Upkeep = (member) => [
   {
     follows: [],
-    trouble: "the backup's part is not with the monitors yet",
+    trouble: "could not restore the backup's Ceph keys and settings to the monitors yet",
     run: async (signal) => {
       const { cephNode, store, log } = member.deps;
       if (cephNode.commands === null || !member.cephView.answers) return;
@@ -29,7 +29,7 @@ export const giveRecordsBack: Upkeep = (member) => [
       if (records === undefined) return;
       const { given, refused } = await giveBack(cephNode.commands, records, signal);
       store.delete(recordsKey);
-      log.info({ given, refused }, "the monitors know again what the backup knew");
+      log.info({ given, refused }, "restored the backup's Ceph keys and settings to the monitors");
     },
   },
 ];

@@ -32,13 +32,13 @@ export const restoreBackup: Handler<"restore"> = async ({ path, passphrase }, { 
   if (membership.lifecycle.state !== "fresh") {
     throw new MicrocephError(
       "ALREADY_INITIALIZED",
-      `a backup is restored on a fresh node; this one is ${membership.lifecycle.state}`,
+      `a backup can be restored only on a fresh node, but the state of this node is ${membership.lifecycle.state}`,
     );
   }
   const contents = await unpack(await unseal(await readBackup(path), passphrase));
   const { key, name, publicNetwork, handles, voters, etcd, document, ceph, at } = contents;
   if (clusterIdOf(key.publicKey) !== key.id) {
-    throw new MicrocephError("BACKUP_REFUSED", "the key in the backup is not that of its cluster");
+    throw new MicrocephError("BACKUP_REFUSED", "the key in the backup does not match its cluster ID");
   }
   const handle = chooseHandle(settings.name, new Set(handles));
   // Above what recoveries since the backup have reached, and hardly ever that of another restore of the same file.
@@ -46,7 +46,7 @@ export const restoreBackup: Handler<"restore"> = async ({ path, passphrase }, { 
   try {
     await restoreSnapshot(join(settings.stateDir, "etcd"), { name: handle, token: key.id, snapshot: etcd });
   } catch (error) {
-    throw new MicrocephError("BACKUP_REFUSED", `etcd does not take its part: ${messageOf(error)}`, {
+    throw new MicrocephError("BACKUP_REFUSED", `could not restore the etcd snapshot: ${messageOf(error)}`, {
       cause: error,
     });
   }
@@ -65,7 +65,7 @@ export const restoreBackup: Handler<"restore"> = async ({ path, passphrase }, { 
 };
 
 async function readBackup(path: string): Promise<Buffer> {
-  if (!isAbsolute(path)) throw new MicrocephError("USAGE", "the path of a backup is an absolute one");
+  if (!isAbsolute(path)) throw new MicrocephError("USAGE", "the path of the backup must be absolute");
   // A pipe would hold the daemon up.
   const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK).catch((error: unknown) => {
     throw new MicrocephError("BACKUP_REFUSED", `${path} cannot be read: ${messageOf(error)}`);
@@ -73,7 +73,10 @@ async function readBackup(path: string): Promise<Buffer> {
   try {
     const about = await file.stat();
     if (!about.isFile() || about.size > maxFileBytes) {
-      throw new MicrocephError("BACKUP_REFUSED", `${path} is no file that could be a backup`);
+      throw new MicrocephError(
+        "BACKUP_REFUSED",
+        `${path} is not a regular file, or is too large to be a backup`,
+      );
     }
     return await file.readFile();
   } finally {

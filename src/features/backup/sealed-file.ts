@@ -40,7 +40,7 @@ export async function seal(
   N: (typeof acceptedN)[number] = cost.N,
 ): Promise<Buffer> {
   if (passphrase.length < shortestPassphrase) {
-    throw new MicrocephError("USAGE", `a passphrase has at least ${shortestPassphrase} characters`);
+    throw new MicrocephError("USAGE", `the passphrase must have at least ${shortestPassphrase} characters`);
   }
   const salt = randomBytes(16);
   const iv = randomBytes(12);
@@ -58,13 +58,13 @@ export async function seal(
 export async function unseal(file: Buffer, passphrase: string): Promise<Buffer> {
   const first = file.indexOf(0x0a);
   if (first < 0 || file.toString("latin1", 0, first) !== magic)
-    throw refuse("this is no backup of a cluster");
+    throw refuse("the file is not a cluster backup");
   const second = file.indexOf(0x0a, first + 1);
   if (second < 0 || second > maxLineBytes || file.length < second + 1 + tagBytes) {
-    throw refuse("the backup is cut short");
+    throw refuse("the backup is truncated");
   }
   const header = headerSchema.safeParse(jsonIn(file.toString("utf8", first + 1, second))).data;
-  if (header === undefined) throw refuse("the backup was made by a version that this one cannot read");
+  if (header === undefined) throw refuse("this version cannot read the format of the backup");
   const key = await keyOf(passphrase, Buffer.from(header.salt, "base64"), header.N);
   const decipher = createDecipheriv("aes-256-gcm", key, Buffer.from(header.iv, "base64"), {
     authTagLength: tagBytes,
@@ -77,7 +77,7 @@ export async function unseal(file: Buffer, passphrase: string): Promise<Buffer> 
       decipher.final(),
     ]);
   } catch {
-    throw refuse("the passphrase is another one, or the backup was changed");
+    throw refuse("the passphrase is wrong, or the backup was modified");
   }
 }
 

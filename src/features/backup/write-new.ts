@@ -12,7 +12,7 @@ export async function writeNew(path: string, content: Buffer): Promise<void> {
     await writeFile(work, content, { flag: "wx", mode: 0o600, flush: true });
     await link(work, path).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== "EEXIST") throw error;
-      throw new MicrocephError("BACKUP_REFUSED", `${path} is there already`);
+      throw new MicrocephError("BACKUP_REFUSED", `${path} already exists`);
     });
     await syncDirectory(dirname(path));
   } finally {

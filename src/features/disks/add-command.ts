@@ -15,28 +15,28 @@ Expressions: and(…) or(…) not(x) in(@v, a, b…) re('pattern', @v) eq ne gt 
 Variables:   @type @vendor @model @size @devnode @host
 For example: --osd-match "and(eq(@type,'sata'),ge(@size,4TB))" --db-match "eq(@type,'nvme')" --db-size 60GiB`;
 
-export const addCommand = command(
-  "disk add",
-  "Make OSDs: of block devices, or of COUNT files of SIZE for trying out",
-)
-  .argument("[spec...]", "paths of block devices, or loop,SIZE,COUNT with SIZE in M, G or T (loop,4G,3)")
-  .option("--all-available", "every disk that is available")
-  .option("--wipe", "erase what is on the devices")
+export const addCommand = command("disk add", "Create OSDs on block devices, or on loop files for testing")
+  .argument(
+    "[spec...]",
+    "block device paths, or loop,SIZE,COUNT with SIZE in M, G or T (for example loop,4G,3)",
+  )
+  .option("--all-available", "use every available disk")
+  .option("--wipe", "erase existing data on the devices")
   .option("--encrypt", "encrypt the OSDs")
-  .option("--wal-device <path>", "device for the write-ahead log of the one OSD")
-  .option("--wal-wipe", "erase what is on it, or on the disks that --wal-match finds")
+  .option("--wal-device <path>", "device for the write-ahead log (WAL); requires a single OSD")
+  .option("--wal-wipe", "erase existing data on the WAL device, or on the disks that --wal-match selects")
   .option("--wal-encrypt", "encrypt the write-ahead log")
-  .option("--db-device <path>", "device for the database of the one OSD")
-  .option("--db-wipe", "erase what is on it, or on the disks that --db-match finds")
+  .option("--db-device <path>", "device for the metadata database (DB); requires a single OSD")
+  .option("--db-wipe", "erase existing data on the DB device, or on the disks that --db-match selects")
   .option("--db-encrypt", "encrypt the database")
-  .option("--osd-match <expression>", "every disk that matches and is no OSD yet")
-  .option("--wal-match <expression>", "disks on which partitions for write-ahead logs are made")
-  .option("--wal-size <size>", "size of each (4GiB)")
-  .option("--db-match <expression>", "disks on which partitions for databases are made")
-  .option("--db-size <size>", "size of each (60GiB)")
-  .option("--dry-run", "only show what --osd-match would make")
-  .option("--json", "the dry run as MicroCeph's JSON")
-  .option("--target <node>", "node whose disks they are (this one), or all")
+  .option("--osd-match <expression>", "use every matching disk that is not an OSD yet")
+  .option("--wal-match <expression>", "create the WAL partitions on the matching disks")
+  .option("--wal-size <size>", "size of each WAL partition, for example 4GiB")
+  .option("--db-match <expression>", "create the DB partitions on the matching disks")
+  .option("--db-size <size>", "size of each DB partition, for example 60GiB")
+  .option("--dry-run", "show what --osd-match would create, without changing anything")
+  .option("--json", "print the dry run in the JSON format of Canonical's MicroCeph")
+  .option("--target <node>", 'node that has the disks, or "all" for every member (default: this node)')
   .with((to) => to.addHelpText("after", matchHelp))
   .list(async (session, specs, options) => {
     if (options.json && !options.dryRun) throw new MicrocephError("USAGE", "--json requires --dry-run");
@@ -69,7 +69,7 @@ export const addCommand = command(
     }
     if (options.dryRun) return session.print(report, dryRunText, dryRunData);
     await session.print(report, diskReportTable);
-    if (report.report.length === 0) session.tell("Nothing to do: no disk is left that fits.", line);
+    if (report.report.length === 0) session.tell("Nothing to do: no available disk matches.", line);
     const failed = report.report.filter((line) => line.report === "Failure");
     if (failed.length > 0) throw failure(failed, report.report.length);
   });
@@ -121,7 +121,7 @@ function prefixed(name: string, { report, dryRun, warnings }: DiskReport): DiskR
 function reportOf(job: Job): DiskReport {
   const result = job.result as Partial<DiskReport> | null;
   if (!Array.isArray(result?.report))
-    throw new MicrocephError("INTERNAL", "the daemon reports nothing of the disks");
+    throw new MicrocephError("INTERNAL", "the daemon returned no disk report");
   const { report, dryRun, warnings } = result;
   return { report, ...(dryRun ? { dryRun } : {}), ...(warnings ? { warnings } : {}) };
 }

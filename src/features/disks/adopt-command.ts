@@ -5,16 +5,18 @@ import type { AdoptedDisk } from "./contract.ts";
 
 export const adoptCommand = command(
   "disk adopt",
-  "Let OSDs of this cluster run again that lie on disks of this node; nothing is wiped",
+  "Start this cluster's existing OSDs from disks attached to this node, without erasing anything",
 )
-  .option("--dry-run", "only say what is found")
-  .option("--without-monitors", "believe the disks: no monitor can be asked, as after a restore")
-  .option("--target <node>", "node whose disks are looked at (this one)")
+  .option("--dry-run", "list the OSDs found, without starting them")
+  .option(
+    "--without-monitors",
+    "trust the metadata on the disks when no monitor is available, for example after a restore",
+  )
+  .option("--target <node>", "node whose disks are scanned (default: this node)")
   .run(async (session, { dryRun, withoutMonitors }) => {
     const job = await session.client.adoptDisks({ dry_run: dryRun, without_monitors: withoutMonitors });
     const { report } = ((await session.finish(job)).result ?? {}) as { readonly report?: AdoptedDisk[] };
-    if (!Array.isArray(report))
-      throw new MicrocephError("INTERNAL", "the daemon reports nothing of the disks");
+    if (!Array.isArray(report)) throw new MicrocephError("INTERNAL", "the daemon returned no disk report");
     await session.print({ report }, (clean) => reportTable(clean.report));
     const failed = report.filter((line) => line.report === "Failure");
     if (failed.length === 0) return;
@@ -25,7 +27,7 @@ export const adoptCommand = command(
 
 function reportTable(report: readonly AdoptedDisk[]): string | Table {
   if (report.length === 0) {
-    return "No disk of this node holds an OSD of this cluster that does not run here.\n";
+    return "No disk on this node holds an OSD of this cluster that needs to be adopted.\n";
   }
   return {
     header: ["OSD", "PATH", "STATUS"],

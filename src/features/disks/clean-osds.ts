@@ -9,19 +9,20 @@ const callMs = 15_000;
 export const cleanOsds: Upkeep = (member) => [
   {
     follows: ["journal"],
-    trouble: "a removed OSD is not cleaned up yet",
+    trouble: "could not clean up a removed OSD yet",
     run: async () => {
       const { cephNode, log, onDisks } = member.deps;
       const purged = purgedOsds(member.journal.entries());
       if (purged.size === 0) return;
       const osds = await purgedHere(cephNode.deps, purged, async () => {
         const { commands } = cephNode;
-        if (commands === null) throw new MicrocephError("NOT_READY", "this node does not know Ceph yet");
+        if (commands === null)
+          throw new MicrocephError("NOT_READY", "this node has no Ceph configuration yet");
         return (await commands.osdDump({ deadlineMs: callMs })).osds;
       });
       for (const local of osds) {
         await cleanOsd(cephNode.deps, local);
-        log.info({ osd: local.osd, disk: local.path }, "what was left of a removed OSD is cleaned up");
+        log.info({ osd: local.osd, disk: local.path }, "cleaned up a removed OSD");
       }
       if (osds.length > 0) await onDisks();
       member.upkeep.publishFacts();

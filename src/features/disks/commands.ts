@@ -13,8 +13,8 @@ const osdCommand = (
   text: string,
 ) =>
   command(`disk ${action}`, text)
-    .argument("<osd>", "osd.N or N, on whichever node it is", osdNumber)
-    .option("--target <node>", "its node (found by itself)")
+    .argument("<osd>", "the OSD, as osd.N or N; it can be on any node", osdNumber)
+    .option("--target <node>", "node that hosts the OSD (default: detected automatically)")
     .run(async (session, osd, options) => {
       const client = session.client.withTarget(options.target ?? (await locationOf(session, osd)));
       const { result } = await session.finish(await client[call]({ osdid: osd }), client);
@@ -24,15 +24,15 @@ const osdCommand = (
     });
 
 export const commands: CliCommand[] = [
-  command("disk", "Add disks to Ceph, list, restart, encrypt, replace and remove them"),
+  command("disk", "Add, list, replace and remove disks (OSDs)"),
 
   addCommand,
   adoptCommand,
   ...removeCommands,
 
   // Where it is not supported it fails with the reason, as in MicroCeph.
-  command("disk encryption-support", "Say whether this node can encrypt disks, or what is missing")
-    .option("--target <node>", "node to ask (this one)")
+  command("disk encryption-support", "Check whether a node can encrypt disks")
+    .option("--target <node>", "node to check (default: this node)")
     .run(async ({ client, format, print }) => {
       const support = await client.encryptionSupport();
       if (support.supported || format !== "table") {
@@ -45,10 +45,13 @@ export const commands: CliCommand[] = [
       );
     }),
 
-  command("disk list", "List the cluster's OSDs, the empty disks, and why the others are not available")
-    .option("--json", "MicroCeph's JSON, the same as --format json")
-    .option("--host-only", "only what is on this node")
-    .option("--target <node>", "node whose empty disks come first (this one)")
+  command(
+    "disk list",
+    "List the OSDs, the available disks, and the reason why each other disk is unavailable",
+  )
+    .option("--json", "same as --format json")
+    .option("--host-only", "list only the disks of this node")
+    .option("--target <node>", "node whose available disks are listed first (default: this node)")
     .run(async ({ client, print, printLine }, options) => {
       const [configured, inventory] = await Promise.all([client.disks(), client.diskInventory()]);
       const list = diskList(configured, inventory, options.hostOnly ?? false);
@@ -57,13 +60,16 @@ export const commands: CliCommand[] = [
     }),
 
   osdCommand("restart", "restartOsd", "Restart one OSD and wait until it is up"),
-  osdCommand("stop", "stopOsd", "Stop one OSD; it stays stopped, also over a boot, until it is started"),
-  osdCommand("start", "startOsd", "Start an OSD that was stopped and wait until it is up"),
-  osdCommand("rotate-key", "rotateOsdKey", "Give an encrypted OSD another key, while it runs"),
+  osdCommand("stop", "stopOsd", "Stop an OSD; it stays stopped until you start it, even after a reboot"),
+  osdCommand("start", "startOsd", "Start a stopped OSD and wait until it is up"),
+  osdCommand("rotate-key", "rotateOsdKey", "Rotate the encryption key of an OSD without stopping it"),
 ];
 
 async function locationOf(session: Session, osd: number): Promise<string> {
   const found = (await session.client.disks()).find((one) => one.osd === osd);
-  if (found === undefined) throw new MicrocephError("NOT_FOUND", `there is no osd.${osd}`);
+  if (found === undefined)
+    throw new MicrocephError("NOT_FOUND", `there is no osd.${osd}`, {
+      hint: "Run `microceph disk list` to see the OSDs.",
+    });
   return found.location;
 }

@@ -12,7 +12,7 @@ export function osdConditions({ cluster }: NodeContext): Condition[] {
   return disks
     .filter(({ state }) => !untold.includes(state))
     .map(({ osd, location, reason }): Condition => {
-      const text = `osd.${osd} on ${location} does not run${reason ? `: ${reason}` : ""}`;
+      const text = `osd.${osd} on ${location} is not running${reason ? `: ${reason}` : ""}`;
       return reason === "stopped by an operator" ? info("OSD_STOPPED", text) : warning("OSD_DOWN", text);
     });
 }

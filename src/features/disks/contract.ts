@@ -12,8 +12,8 @@ export const configuredDisk = z.object({
   state: z
     .string()
     .optional()
-    .describe("running, or what keeps it: starting, waiting (it ended and starts again), stopped …"),
-  reason: text.optional().describe("why it does not run, or what is wrong with it"),
+    .describe("running, starting, waiting (exited and will be restarted), stopped …"),
+  reason: text.optional().describe("why the OSD is not running or not healthy"),
 });
 export type ConfiguredDisk = Shape<typeof configuredDisk>;
 
@@ -28,8 +28,8 @@ export type AvailableDisk = Shape<typeof availableDisk>;
 
 /** A whole disk of a member, whether it can be an OSD or not. */
 export const inventoryDisk = z.object({
-  path: z.string().describe("stable: by-id, else by-path, else the kernel's"),
-  device: z.string().describe("the kernel's own, /dev/sda"),
+  path: z.string().describe("stable path: by-id if available, then by-path, then the kernel name"),
+  device: z.string().describe("kernel name, for example /dev/sda"),
   byId: z.string().nullable(),
   byPath: z.string().nullable(),
   model: z.string(),
@@ -38,8 +38,8 @@ export const inventoryDisk = z.object({
   type: z.string().describe("nvme, scsi, sata, usb, virtio, mmc, loop, multipath or other"),
   rotational: z.boolean(),
   available: z.boolean(),
-  reasons: z.array(text).describe("why it is not available; empty when it is"),
-  wipeable: z.boolean().describe("only its content is in the way: --wipe would make it available"),
+  reasons: z.array(text).describe("why the disk is unavailable; empty if it is available"),
+  wipeable: z.boolean().describe("true if --wipe would make the disk available"),
 });
 export type InventoryDisk = Shape<typeof inventoryDisk>;
 
@@ -64,24 +64,27 @@ const device = z.string().max(1024).nullable();
 /** MicroCeph's body keys, and `all_available`. The job's result is a `DiskReport`. */
 export const diskRequestFields = z.strictObject({
   path: z
-    .union([z.string(), z.array(z.string().min(1)).max(1000)], "it takes a path, or a list of up to 1000")
+    .union(
+      [z.string(), z.array(z.string().min(1)).max(1000)],
+      "must be a path, or a list of up to 1000 paths",
+    )
     .default([])
     .describe("block devices, or one loop,SIZE,COUNT"),
-  all_available: flag("every disk that is available"),
-  wipe: flag("erase what is on the devices; refused while in use"),
+  all_available: flag("use every available disk"),
+  wipe: flag("erase existing data on the devices; refused for devices in use"),
   encrypt: z.boolean().default(false),
-  waldev: device.default(null).describe("device for the write-ahead log of the one OSD"),
+  waldev: device.default(null).describe("device for the write-ahead log (WAL); requires a single OSD"),
   walwipe: z.boolean().default(false),
   walencrypt: z.boolean().default(false),
-  dbdev: device.default(null).describe("device for the database of the one OSD"),
+  dbdev: device.default(null).describe("device for the metadata database (DB); requires a single OSD"),
   dbwipe: z.boolean().default(false),
   dbencrypt: z.boolean().default(false),
   osd_match: match.default("").describe("expression that chooses the disks"),
   wal_match: match.default("").describe("expression that chooses disks for partitions of write-ahead logs"),
-  wal_size: size.default("").describe("size of each, 4GiB"),
+  wal_size: size.default("").describe("size of each WAL partition, for example 4GiB"),
   db_match: match.default("").describe("expression that chooses disks for partitions of databases"),
-  db_size: size.default("").describe("size of each, 60GiB"),
-  dry_run: flag("only say what would be made"),
+  db_size: size.default("").describe("size of each DB partition, for example 60GiB"),
+  dry_run: flag("report what would be created, without changing anything"),
 });
 const addDisksRequest = diskRequestFields.superRefine((request, context) => {
   try {
@@ -121,22 +124,22 @@ const osdParams = z.strictObject({
 });
 /** MicroCeph's fields. */
 const removeDiskRequest = z.strictObject({
-  bypass_safety_checks: flag("remove it whatever it holds: data may be lost"),
-  confirm_crush_downgrade: flag(
-    "let the failure domain become osd when too few hosts or racks have OSDs without it",
+  bypass_safety_checks: flag("remove the OSD immediately; data that has no other replica is lost"),
+  confirm_crush_downgrade: flag("change the failure domain to osd if too few hosts or racks would have OSDs"),
+  prohibit_crush_scaledown: flag(
+    "keep the failure domain even if too few hosts or racks remain; data then has fewer replicas than configured",
   ),
-  prohibit_crush_scaledown: flag("keep the failure domain then, with fewer copies than configured"),
 });
 const replaceDiskRequest = z.strictObject({
   path: z.string().min(1).max(4096).describe("the new disk"),
-  wipe: flag("erase what is on the new disk"),
+  wipe: flag("erase existing data on the new disk"),
   encrypt: z.boolean().default(false),
-  bypass_safety_checks: flag("replace it whatever the old one holds: what only it has is lost"),
+  bypass_safety_checks: flag("replace the disk immediately; data that has no other replica is lost"),
 });
 const adoptDisksRequest = z.strictObject({
-  dry_run: flag("only say what is found"),
+  dry_run: flag("list the OSDs found, without starting them"),
   without_monitors: flag(
-    "believe what disks say of themselves, because no monitor can be asked; what is encrypted stays closed",
+    "trust the metadata on the disks because no monitor is available; encrypted OSDs stay locked",
   ),
 });
 /** An OSD of this cluster that was found on a disk. */
@@ -160,39 +163,37 @@ export const diskEndpoints = {
     reply: z.array(availableDisk),
   },
   diskInventory: {
-    summary: "Every whole disk of every member, and why it is not available, as each last said",
+    summary: "The last reported disks of every member, with the reasons why a disk is unavailable",
     reply: z.array(nodeInventory),
   },
   removeDisk: {
-    summary:
-      "Take an OSD of any member out of Ceph: its data moves first. The job's result: {osd, uuid, cleaned}",
+    summary: "Move the data off an OSD on any member, then remove the OSD. Job result: {osd, uuid, cleaned}",
     params: osdParams,
     body: removeDiskRequest,
   },
   adoptDisks: {
     summary:
-      "Let OSDs of this cluster run that lie on disks of this node. The job's result: {report: [{osd, path, report, error}]}",
+      "Start this cluster's OSDs found on the disks of this node. Job result: {report: [{osd, path, report, error}]}",
     body: adoptDisksRequest,
   },
   replaceDisk: {
-    summary:
-      "Give an OSD another disk of this node: its number and its weight stay. The job's result: {osd, path}",
+    summary: "Move an OSD to another disk of this node, keeping its ID and weight. Job result: {osd, path}",
     params: osdParams,
     body: replaceDiskRequest,
   },
   vacateDisk: {
     summary:
-      "Take an OSD of any member off its disk; its number and its weight wait for replaceDisk. The job's result: {osd}",
+      "Release the disk of an OSD on any member, reserving its ID and weight for replaceDisk. Job result: {osd}",
     params: osdParams,
     body: replaceDiskRequest.pick({ bypass_safety_checks: true }),
   },
   wipeDisk: {
-    summary: "Erase a disk of this node that nothing uses, so that it is available: what is on it is lost",
+    summary: "Erase an unused disk of this node to make it available; its data is lost",
     body: z.strictObject({ path: z.string().min(1).max(4096), confirmed: z.literal(true) }),
     reply: z.object({ path: z.string() }),
   },
   cancelDiskRemoval: {
-    summary: "Call the removal of an OSD off; it gets its data back",
+    summary: "Cancel the removal of an OSD; its data moves back",
     params: osdParams,
     body: osdActionRequest,
     reply: z.object({ osd: z.int() }),
@@ -203,7 +204,7 @@ export const diskEndpoints = {
     body: osdActionRequest,
   },
   stopOsd: {
-    summary: "Stop one OSD of this node; it stays stopped, also over a boot",
+    summary: "Stop an OSD of this node; it stays stopped after a reboot",
     params: osdParams,
     body: osdActionRequest,
   },
@@ -213,12 +214,12 @@ export const diskEndpoints = {
     body: osdActionRequest,
   },
   rotateOsdKey: {
-    summary: "Give an encrypted OSD of this node another key",
+    summary: "Rotate the encryption key of an OSD of this node",
     params: osdParams,
     body: osdActionRequest,
   },
   rekeyOsd: {
-    summary: "Give an OSD of this node another key to Ceph, and restart it",
+    summary: "Rotate the CephX key of an OSD of this node, and restart the OSD",
     params: osdParams,
     body: osdActionRequest,
   },
@@ -227,7 +228,7 @@ export const diskEndpoints = {
     reply: encryptionSupport,
   },
   addDisks: {
-    summary: "Make OSDs of disks of this node",
+    summary: "Create OSDs on disks of this node",
     body: addDisksRequest,
   },
 } as const satisfies Record<string, Endpoint>;

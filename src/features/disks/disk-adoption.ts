@@ -37,14 +37,17 @@ export const adoptDisksJob = defineJob({
     const { cluster, daemon } = tools;
     // Where monitors answer, they say what is theirs.
     if (withoutMonitors && cluster.cephView.answers) {
-      throw new MicrocephError("RECOVERY_REFUSED", "the monitors answer: adopt without --without-monitors");
+      throw new MicrocephError(
+        "RECOVERY_REFUSED",
+        "the monitors are reachable: run the command without --without-monitors",
+      );
     }
     // Also without monitors: the OSDs need ceph.conf, and keys of the cluster's kind.
     const commands = await commandsOnceKnown(cluster, tools);
     const ceph = withoutMonitors ? null : commands;
     const { deps } = cluster.deps.cephNode;
     const call: CallOptions = { deadlineMs: callMs, signal: tools.signal };
-    tools.report(5, "looking for OSDs on the disks of this node");
+    tools.report(5, "scanning the disks of this node for OSDs");
     const fsid = fsidOf(cluster.journal.entries());
     if (fsid === null) throw new MicrocephError("NOT_INITIALIZED", "Ceph is not bootstrapped yet");
     const [dump, owners, devices] = await Promise.all([

@@ -110,6 +110,9 @@ async function controlOsdHere(action: keyof typeof osdJobs, osd: OsdId, tools: M
   }
   await shown(cluster);
   return needed
-    ? { osd, warning: `some data is not served without osd.${osd}: microceph disk start ${osd}` }
+    ? {
+        osd,
+        warning: `some data is unavailable while osd.${osd} is stopped; to start it again, run: microceph disk start ${osd}`,
+      }
     : { osd };
 }

@@ -89,7 +89,7 @@ export function diskListText(list: DiskList): string {
     table("\nAvailable unpartitioned disks on this system", columns, list.AvailableDisks.map(cells)),
     ifAny("Available disks on other members", ["LOCATION", ...columns], remote),
     ifAny("Disks that are not available", ["LOCATION", "CAPACITY", "PATH", "WHY"], unavailable),
-    ifAny("OSDs that need a look", ["OSD", "LOCATION", "STATE", "REASON"], troubled),
+    ifAny("OSDs that need attention", ["OSD", "LOCATION", "STATE", "REASON"], troubled),
   ].join("");
 }
 

@@ -12,7 +12,7 @@ import { checkSpare, spareConsent } from "./removal-check.ts";
 
 const removalRequest = z.object({ osd: z.int().min(0), bypass: z.boolean(), ...spareConsent });
 
-const bypassHint = "--bypass-safety-checks removes it, and what only it has is lost";
+const bypassHint = "--bypass-safety-checks removes it anyway, and data that has no other replica is lost";
 
 /** Long enough for the monitors to find each other again after a host died. */
 const callMs = 60_000;
@@ -38,7 +38,7 @@ export const removeDiskJob = defineJob({
     const { cluster, daemon } = tools;
     let memory = memorySchema.safeParse(tools.memory).data;
     if (memory === undefined) {
-      tools.report(1, "checking that the others can do without it");
+      tools.report(1, "checking that the OSD can be removed safely");
       const call: CallOptions = { deadlineMs: callMs, signal: tools.signal };
       const ceph = commandsOf(cluster);
       const { uuid, destroyed } = await entryOf(ceph, asked.osd, call);
@@ -67,9 +67,9 @@ export const removeDiskJob = defineJob({
         if (owner === undefined) return { osd: asked.osd, uuid, cleaned: true };
         // Its host cleans up when it comes back.
         if (!isAlive(cluster, owner)) return { osd: asked.osd, uuid, cleaned: false };
-        wait.report(98, "its disk is emptied");
+        wait.report(98, "erasing the disk");
       } else if (removals[uuid] === undefined && (await isThere(cluster, uuid, tools.signal))) {
-        throw new MicrocephError("CANCELLED", `the removal of osd.${asked.osd} was called off`);
+        throw new MicrocephError("CANCELLED", `the removal of osd.${asked.osd} was cancelled`);
       } else if (removals[uuid] !== undefined && tools.isCancelled?.()) {
         await cancelDiskRemoval(cluster, asked.osd);
       } else {
@@ -93,7 +93,7 @@ export async function cancelDiskRemoval(cluster: MemberContext, osd: number): Pr
   const purged = purgedOsds(cluster.journal.entries());
   const open = requests.filter(([uuid]) => !purged.has(uuid));
   if (open.length === 0) {
-    throw new MicrocephError("REMOVAL_TOO_LATE", `osd.${osd} is not being removed, or is removed already`);
+    throw new MicrocephError("REMOVAL_TOO_LATE", `osd.${osd} is not being removed, or is already removed`);
   }
   for (const [uuid] of open) cluster.document.setRemoval(uuid, null);
   cluster.wake("disk removal called off");
@@ -120,7 +120,7 @@ class DrainProgress {
     this.#firstKiB ??= own.usedKiB;
     const moved = this.#firstKiB - own.usedKiB;
     const share = this.#firstKiB === 0 ? 0 : Math.max(0, moved / this.#firstKiB);
-    const text = `its data moves to the others: ${own.pgs} placement groups, ${Math.round(own.usedKiB / 1024)} MiB left`;
+    const text = `moving data to other OSDs: ${own.pgs} placement groups, ${Math.round(own.usedKiB / 1024)} MiB left`;
     tools.report(5 + Math.round(share * 85), text);
   }
 }
@@ -128,6 +128,10 @@ class DrainProgress {
 /** Throws NOT_FOUND. */
 export async function entryOf(ceph: CephCommands, osd: number, call: CallOptions): Promise<OsdDumpEntry> {
   const found = (await ceph.osdDump(call)).osds.find(({ id }) => id === osd);
-  if (found === undefined) throw new MicrocephError("NOT_FOUND", `there is no osd.${osd}`, { data: { osd } });
+  if (found === undefined)
+    throw new MicrocephError("NOT_FOUND", `there is no osd.${osd}`, {
+      hint: "Run `microceph disk list` to see the OSDs.",
+      data: { osd },
+    });
   return found;
 }

@@ -102,10 +102,10 @@ export const replaceDiskJob = defineJob({
     const result = await replaceInTurn(parts, tools);
     const [line] = (result as unknown as DiskReport).report;
     if (line === undefined || line.report === "Failure") {
-      const why = line?.error ?? "the disk is not there";
+      const why = line?.error ?? "the disk was not found";
       throw new MicrocephError(
         "PROGRAM_FAILED",
-        `osd.${asked.osd} keeps its number and waits for another disk: ${why}`,
+        `osd.${asked.osd} keeps its ID and is waiting for a replacement disk: ${why}`,
         { data: { osd: asked.osd, path: asked.disk } },
       );
     }
@@ -122,7 +122,7 @@ export function startReplacement({ daemon, start }: Call, asked: DiskReplacement
     if (disk === asked.disk) return shown(job);
     throw new MicrocephError(
       "DISK_IN_USE",
-      `osd.${osd} is moving to ${disk} already: microceph jobs show ${job.id}`,
+      `osd.${osd} is already moving to ${disk}: see \`microceph jobs show ${job.id}\``,
     );
   }
   return start(replaceDiskJob, asked);
@@ -142,7 +142,7 @@ export const vacateDiskJob = defineJob({
       if (entry.up && (await tools.ceph.safeToDestroy(entry.id, call)) !== true) {
         throw new MicrocephError(
           "OSD_NEEDED",
-          `osd.${osd} still holds data: \`ceph osd out ${osd}\` moves it first; with the new disk in place, use \`microceph disk replace\``,
+          `osd.${osd} still holds data: move the data first with \`ceph osd out ${osd}\`, or install the new disk and run \`microceph disk replace\``,
         );
       }
       return checkLeaving(tools.ceph, entry, bypass, call);
@@ -187,7 +187,7 @@ async function check(
   if (bytes < used * 1024) {
     throw new MicrocephError(
       "DISK_TOO_SMALL",
-      `${disk} has ${bytes} bytes, and osd.${osd} holds ${Math.round(used / 1024)} MiB`,
+      `${disk} has only ${bytes} bytes, but osd.${osd} holds ${Math.round(used / 1024)} MiB`,
       { data: { path, bytes } },
     );
   }
@@ -207,7 +207,7 @@ async function checkLeaving(
   if (!bypass && !entry.up && (await wholeWithout(osd, ceph, call)) === false) {
     throw new MicrocephError(
       "OSD_NEEDED",
-      `osd.${osd} is needed: without it the others do not serve all data (start what else is down first; --bypass-safety-checks gives up what only this disk has)`,
+      `osd.${osd} is needed: some data would be unavailable without it. Start the other OSDs that are down first, or use --bypass-safety-checks to give up the data that only this disk holds`,
       { data: { osd } },
     );
   }
@@ -216,7 +216,7 @@ async function checkLeaving(
     if (thin.length > 0) {
       throw new MicrocephError(
         "OSD_NEEDED",
-        `osd.${osd} is needed: of ${thin.map(({ name }) => name).join(", ")} one copy would be left meanwhile (add the new disk and remove the old one instead; --bypass-safety-checks replaces it all the same)`,
+        `osd.${osd} is needed: only one replica of ${thin.map(({ name }) => name).join(", ")} would remain during the replacement. Add the new disk and then remove the old one, or use --bypass-safety-checks to replace it anyway`,
         { data: { osd, pools: thin.map(({ name }) => name) } },
       );
     }
@@ -232,13 +232,13 @@ async function gone(daemon: NodeContext, osd: number, uuid: string, tools: JobTo
     const isAsked = cluster.document.view().removals[uuid] !== undefined;
     if (purgedOsds(cluster.journal.entries()).has(uuid)) {
       if (!(await listLocalOsds(cluster.deps.cephNode.deps)).some((one) => one.uuid === uuid)) return;
-      wait.report(40, `the old disk of osd.${osd} is emptied`);
+      wait.report(40, `erasing the old disk of osd.${osd}`);
     } else if (!isAsked && (await isThere(cluster, uuid, tools.signal))) {
-      throw new MicrocephError("CANCELLED", `the replacement of osd.${osd} was called off`);
+      throw new MicrocephError("CANCELLED", `the replacement of osd.${osd} was cancelled`);
     } else if (tools.isCancelled?.() && isAsked) {
       await cancelDiskRemoval(cluster, osd);
     } else {
-      wait.report(10, `waiting until all other copies of the data of osd.${osd} are whole`);
+      wait.report(10, `waiting until all other replicas of the data on osd.${osd} are complete`);
     }
     await wait.next();
   }

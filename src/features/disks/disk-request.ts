@@ -17,7 +17,7 @@ export function checkDiskRequest(request: DiskRequest): void {
   const { osd_match: match, all_available: all = false } = request;
   if (!match) {
     if (all && paths.length > 0) refuse("--all-available cannot be used with positional device arguments");
-    if (!all && paths.length === 0) refuse("no disk was named");
+    if (!all && paths.length === 0) refuse("no disk was specified");
   }
   const specs = paths.length > 0 ? parseDiskSpecs(paths) : [];
   for (const [device, kind] of [
@@ -29,7 +29,8 @@ export function checkDiskRequest(request: DiskRequest): void {
     if (spec?.kind !== "device") refuse(`--${kind}-device takes one block device`);
     if (paths.includes(device)) refuse(`${device} cannot be both the OSD and its ${kind.toUpperCase()}`);
   }
-  if (request.waldev && request.waldev === request.dbdev) refuse("--wal-device and --db-device are the same");
+  if (request.waldev && request.waldev === request.dbdev)
+    refuse("--wal-device and --db-device must be different devices");
   const aux = Boolean(request.waldev) || Boolean(request.dbdev);
   if (aux && (all || specs.length !== 1 || specs[0]?.kind !== "device")) {
     refuse(
@@ -38,7 +39,7 @@ export function checkDiskRequest(request: DiskRequest): void {
   }
   if (specs[0]?.kind === "loop") {
     if (request.encrypt) refuse("a loop spec does not support encryption");
-    if (request.wipe) refuse("a loop spec has nothing to wipe");
+    if (request.wipe) refuse("--wipe cannot be used with a loop spec");
   }
 }
 

@@ -34,21 +34,21 @@ export function parseDiskSpec(spec: string): DiskSpec {
   const count = Number(number);
   if (!(sizeBytes >= smallestLoopBytes && sizeBytes <= largestLoopBytes)) {
     refuse(
-      `${size.trim()}${/[0-9]$/.test(size.trim()) ? "M" : ""} is no size for a loop file: from 1G to 64T`,
+      `${size.trim()}${/[0-9]$/.test(size.trim()) ? "M" : ""} is not a valid loop file size: use a size from 1G to 64T`,
     );
   }
   if (!(count >= 1 && count <= mostLoops))
-    refuse(`${number} is no count of loop files: from 1 to ${mostLoops}`);
+    refuse(`${number} is not a valid number of loop files: use a number from 1 to ${mostLoops}`);
   return { kind: "loop", sizeBytes, count };
 }
 
 /** Parse all arguments of one `disk add`: devices, or one loop spec alone. Throws USAGE. */
 export function parseDiskSpecs(specs: readonly string[]): readonly DiskSpec[] {
-  if (specs.length === 0) refuse("no disk was named");
+  if (specs.length === 0) refuse("no disk was specified");
   const parsed = specs.map(parseDiskSpec);
   if (parsed.length > 1 && parsed.some((spec) => spec.kind === "loop")) {
-    refuse("a loop spec stands alone: no other disk in the same command");
+    refuse("a loop spec cannot be combined with other disks in one command");
   }
-  if (new Set(specs).size !== specs.length) refuse("a disk is named twice");
+  if (new Set(specs).size !== specs.length) refuse("the same disk is specified twice");
   return parsed;
 }

@@ -81,7 +81,10 @@ async function untilSized(ceph: CephCommands, lost: readonly number[], call: Cal
     if (state !== "no manager" && state.osds.every(({ id, sizeKiB }) => sizeKiB > 0 || lost.includes(id)))
       return;
     if (performance.now() >= end) {
-      throw new MicrocephError("DEADLINE_EXCEEDED", "no manager says how full the other disks are");
+      throw new MicrocephError(
+        "DEADLINE_EXCEEDED",
+        "no Ceph manager has reported the usage of the other disks",
+      );
     }
     await pause(lookMs, undefined, { signal: call.signal });
   }
@@ -128,7 +131,7 @@ export async function planSpare(
     if (held <= room) return;
     throw new MicrocephError(
       "OSD_NEEDED",
-      `${name} is needed: it holds ${mib(held)} and the others have room for ${mib(room)} before they are nearly full`,
+      `${name} is needed: it holds ${mib(held)}, but the other OSDs can take only ${mib(room)} before they are nearly full`,
       { data: { osds: [...osds] } },
     );
   };
@@ -143,10 +146,10 @@ export async function planSpare(
   const isTooFar = level === "rack";
   if (isTooFar || !confirmDowngrade) {
     const first = "microceph cluster failure-domain set host --confirm-failure-domain-downgrade";
-    const instead = isTooFar ? `; to spread them over hosts first: ${first}` : "";
+    const instead = isTooFar ? `; to spread replicas over hosts instead, first run: ${first}` : "";
     throw new MicrocephError(
       "DOWNGRADE_UNCONFIRMED",
-      `without ${name} only ${places.size} ${level}s have OSDs, and copies are spread over ${level}s (--prohibit-crush-scaledown keeps the rule, with fewer copies)${instead}`,
+      `without ${name}, only ${places.size} ${level}s would have OSDs, but replicas are spread over ${level}s (--prohibit-crush-scaledown keeps the rule, with fewer replicas)${instead}`,
       { data: { osds: [...osds], level } },
     );
   }

@@ -3,28 +3,36 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import { osdNumber } from "./osd-number.ts";
 
 export const removeCommands = [
-  command(
-    "disk remove",
-    "Take an OSD out of Ceph: its data moves to the others first, then its disk is emptied",
-  )
-    .argument("<osd>", "osd.N or N, on whichever node it is, also when that node is dead", osdNumber)
-    .option("--bypass-safety-checks", "remove it at once, whatever it holds: what only it has is lost")
+  command("disk remove", "Remove an OSD: move its data to other OSDs, then erase its disk")
+    .argument("<osd>", "the OSD, as osd.N or N; it can be on any node, even an offline one", osdNumber)
+    .option("--bypass-safety-checks", "remove the OSD immediately; data that has no other replica is lost")
     .option(
       "--confirm-failure-domain-downgrade",
-      "let copies share a host when too few hosts or racks have OSDs without it",
+      "allow replicas to share a host if too few hosts or racks would have OSDs",
     )
     .conflicts("prohibitCrushScaledown")
-    .option("--prohibit-crush-scaledown", "keep the failure domain then, with fewer copies than configured")
-    .preset("--timeout <seconds>", "how long to wait here; the removal goes on all the same", String, "1800")
-    .option("--cancel", "call a removal off: the OSD gets its data back")
+    .option(
+      "--prohibit-crush-scaledown",
+      "keep the failure domain even if too few hosts or racks remain; data then has fewer replicas than configured",
+    )
+    .preset(
+      "--timeout <seconds>",
+      "seconds to wait; the removal continues in the background afterwards",
+      String,
+      "1800",
+    )
+    .option("--cancel", "cancel a removal in progress and move the data back")
     .run(async (session, osd, options) => {
       if (options.cancel) {
         const cancelled = await session.client.cancelDiskRemoval({ osdid: osd });
-        return session.print(cancelled, () => `osd.${osd} stays.\n`);
+        return session.print(cancelled, () => `Cancelled the removal of osd.${osd}.\n`);
       }
       const seconds = Number(options.timeout);
       if (!Number.isInteger(seconds) || seconds < 1 || seconds > 7 * 86_400) {
-        throw new MicrocephError("USAGE", `--timeout takes whole seconds, not "${options.timeout}"`);
+        throw new MicrocephError(
+          "USAGE",
+          `--timeout must be a whole number of seconds, not "${options.timeout}"`,
+        );
       }
       const job = await session.client.removeDisk({
         osdid: osd,
@@ -35,25 +43,25 @@ export const removeCommands = [
       const { result } = await session.finishWithin(
         job,
         seconds,
-        `osd.${osd} is not removed after ${seconds} s; the removal goes on. To wait on: microceph disk remove ${osd}; to call it off: microceph disk remove ${osd} --cancel`,
+        `the removal of osd.${osd} has not finished after ${seconds} s and continues in the background. To keep waiting: microceph disk remove ${osd}; to cancel: microceph disk remove ${osd} --cancel`,
       );
       await session.print(result as { cleaned?: boolean } | null, (clean) =>
         clean?.cleaned
           ? `Removed osd.${osd}\n`
-          : `Removed osd.${osd}; its host does not answer and empties the disk when it comes back\n`,
+          : `Removed osd.${osd}; its host is offline and will erase the disk when it comes back\n`,
       );
     }),
 
   command(
     "disk replace",
-    "Give an OSD another disk: it keeps its number and its weight, and its data is copied once",
+    "Replace the disk of an OSD; the OSD keeps its ID and weight, so its data is copied only once",
   )
-    .argument("<osd>", "osd.N or N, also when its disk is dead", osdNumber)
-    .argument("<disk>", "the new disk, a block device of the same node")
-    .option("--wipe", "erase what is on the new disk")
+    .argument("<osd>", "the OSD, as osd.N or N; its disk may have failed", osdNumber)
+    .argument("<disk>", "the new block device, on the same node")
+    .option("--wipe", "erase existing data on the new disk")
     .option("--encrypt", "encrypt the OSD")
-    .option("--bypass-safety-checks", "at once, whatever the old one holds: what only it has is lost")
-    .option("--target <node>", "node of the new disk (the OSD's)")
+    .option("--bypass-safety-checks", "replace the disk immediately; data that has no other replica is lost")
+    .option("--target <node>", "node that has the new disk (default: the OSD's node)")
     .run(async (session, osd, path, options) => {
       const found = (await session.client.disks()).find((one) => one.osd === osd)?.location;
       const client = session.client.withTarget(options.target ?? found);
@@ -67,7 +75,7 @@ export const removeCommands = [
       await session.finish(job, client);
       await session.print(
         { osd, path },
-        () => `Replaced the disk of osd.${osd} by ${path}; its data is copied back\n`,
+        () => `Replaced the disk of osd.${osd} with ${path}; Ceph is copying its data back\n`,
       );
     }),
 ];

@@ -10,7 +10,7 @@ export function spareConsent(request: {
   if (confirm_crush_downgrade && prohibit_crush_scaledown) {
     throw new MicrocephError(
       "USAGE",
-      "--confirm-failure-domain-downgrade and --prohibit-crush-scaledown exclude each other",
+      "--confirm-failure-domain-downgrade and --prohibit-crush-scaledown cannot be used together",
     );
   }
   return { confirmDowngrade: confirm_crush_downgrade, prohibitScaledown: prohibit_crush_scaledown };

@@ -6,7 +6,7 @@ import type { Examination, Finding } from "./contract.ts";
 const styles: Readonly<Record<Finding["severity"], Style>> = { error: "red", warning: "yellow", info: "dim" };
 
 export const commands: CliCommand[] = [
-  command("doctor", "Look for what is wrong on all members and between them, and say what helps").run(
+  command("doctor", "Check all members and their network for problems, and suggest fixes").run(
     ({ client, paint, print }) => print(client.examine(), (report) => reportText(report, paint)),
   ),
 ];
@@ -19,5 +19,5 @@ function reportText({ examined, silent, findings }: Examination, paint: Paint): 
     ),
   );
   const heading = `${counted(examined.length, "node")} examined (${examined.join(", ")})${absent}`;
-  return [line(heading), ...(found.length === 0 ? ["Nothing was found.\n"] : found)].join("");
+  return [line(heading), ...(found.length === 0 ? ["No problems found.\n"] : found)].join("");
 }

@@ -23,8 +23,8 @@ export function compareNodes(nodes: readonly Examined[], nameOf: (peer: string) 
       seen.unreached.map(
         ({ what, address }): Finding => ({
           ...{ code: "PORT_BLOCKED", severity: "error" },
-          text: `${name} does not reach ${what} at ${address}, although it runs`,
-          remedy: "let TCP 3300, 6789 and 6800 to 7568 through between the members' firewalls",
+          text: `${name} cannot connect to ${what} at ${address}, although that daemon is running`,
+          remedy: "allow TCP ports 3300, 6789 and 6800 to 7568 between the members in their firewalls",
         }),
       ),
     ),
@@ -39,16 +39,16 @@ function deaf(name: string, others: readonly string[]): Finding {
   const more = others.length > 3 ? ` and ${others.length - 3} more` : "";
   return {
     ...{ code: "MULTICAST_LOST", severity: "warning" },
-    text: `${name} does not hear ${others.slice(0, 3).join(", ")}${more} by multicast: new nodes may not find the cluster`,
-    remedy: "let UDP 5353 through, or tell new nodes where to look: microceph mesh add ADDRESS",
+    text: `${name} receives no multicast from ${others.slice(0, 3).join(", ")}${more}, so new nodes may not discover the cluster`,
+    remedy: "allow UDP port 5353, or give new nodes a member's address: microceph mesh add ADDRESS",
   };
 }
 
 function failingDisks({ name, seen: { failing = [] } }: Examined): Finding[] {
   return failing.map((device) => ({
     ...{ code: "DISK_FAILING", severity: "error" },
-    text: `the disk ${device} of ${name} says by SMART that it fails`,
-    remedy: "replace it now; where it holds an OSD: microceph disk replace OSD PATH",
+    text: `SMART reports that disk ${device} on ${name} is failing`,
+    remedy: "replace the disk now; if it holds an OSD, run: microceph disk replace OSD PATH",
   }));
 }
 
@@ -59,8 +59,8 @@ function littleRoom({ name, seen: { room } }: Examined): Finding[] {
   return [
     {
       ...{ code: "LITTLE_ROOM", severity: "error" },
-      text: `${name} has ${free} left below ${path}, where its monitor and its vote write; both stop without room`,
-      remedy: `make room on that file system of ${name}`,
+      text: `${name} has only ${free} free in ${path}; its monitor and etcd store their data there and stop when it is full`,
+      remedy: `free space on that file system of ${name}`,
     },
   ];
 }
@@ -73,7 +73,7 @@ function clocks(nodes: readonly Examined[]): Finding[] {
     return [
       {
         ...{ code: "CLOCKS_DIFFER", severity: "warning" },
-        text: `the clock of ${name} is ${by} ${aheadMs > 0 ? "ahead of" : "behind"} that of the node you ask`,
+        text: `the clock of ${name} is ${by} ${aheadMs > 0 ? "ahead of" : "behind"} the clock of this node`,
         remedy: "run chrony or systemd-timesyncd on every host",
       },
     ];
@@ -85,15 +85,15 @@ function mtus(nodes: readonly Examined[]): Finding[] {
   const isMixed = new Set(known.map(({ mtu }) => mtu)).size > 1;
   const mixed: Finding = {
     ...{ code: "MTU_DIFFERS", severity: "warning" },
-    text: `interfaces in Ceph's public network send packets of different sizes: ${known.map(({ name, mtu }) => `${name} ${mtu}`).join(", ")}`,
-    remedy: "give all of them the same MTU, in the network's configuration of each host",
+    text: `the interfaces in Ceph's public network have different MTUs: ${known.map(({ name, mtu }) => `${name} ${mtu}`).join(", ")}`,
+    remedy: "set the same MTU in the network configuration of every host",
   };
   const cut = nodes.flatMap(({ name, seen }) =>
     seen.truncated.map(
       (address): Finding => ({
         ...{ code: "PACKETS_LOST", severity: "error" },
-        text: `packets of ${seen.mtu} bytes from ${name} to ${address} get lost, small ones do not: OSDs will hang`,
-        remedy: `lower the MTU of ${name}, or raise that of the switches`,
+        text: `packets of ${seen.mtu} bytes from ${name} to ${address} are dropped while small packets arrive, so OSDs will hang`,
+        remedy: `lower the MTU of ${name}, or raise the MTU of the switches`,
       }),
     ),
   );

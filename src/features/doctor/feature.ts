@@ -21,9 +21,9 @@ const ranks: readonly Finding["severity"][] = ["error", "warning", "info"];
 /** For conditions whose text names none. */
 const remedies: Readonly<Record<string, string>> = {
   MEMBER_FAILED:
-    "check its power, network and microcephd; if it is lost: microceph cluster remove NODE --dead",
+    "check the member's power, network and microcephd; if it is permanently lost, run: microceph cluster remove NODE --dead",
   VOTER_SILENT: "restart microcephd on this node",
-  EVENT_LOOP_SLOW: "look for what keeps this host's processors busy",
+  EVENT_LOOP_SLOW: "find the process that is overloading this host's CPUs",
 };
 
 /** What is wrong, or soon will be, with a remedy for each. */
@@ -90,8 +90,8 @@ function waits(text: string): Finding {
 function hangs(name: string): Finding {
   return {
     ...{ code: "MEMBER_SILENT", severity: "warning" },
-    text: `${name} is there, but was not examined: its daemon hangs, or is of an older release`,
-    remedy: `look at the log of microcephd on ${name}`,
+    text: `${name} is online but could not be checked: its daemon is hung or runs an older release`,
+    remedy: `check the log of microcephd on ${name}`,
   };
 }
 
@@ -102,7 +102,7 @@ function cephFindings(cluster: MemberContext | null, snap: string | undefined): 
   const unheard = {
     code: "NO_ANSWER",
     severity: "HEALTH_ERR",
-    summary: "not heard of since the daemon started",
+    summary: "no response since the daemon started",
   };
   const typed = (remedy: string): string =>
     snap === undefined ? remedy : remedy.replace(/\bceph (?=health|osd|pg|crash|device)/g, `${snap}.ceph `);

@@ -11,7 +11,7 @@ export function setupFindings(pending: readonly unknown[], osds: number | undefi
   const waiting: Finding = {
     code: "NODES_PENDING",
     severity: "info",
-    text: `nodes wait to be admitted: ${pending.length}`,
+    text: `nodes waiting to be admitted: ${pending.length}`,
     remedy: "microceph mesh status, then microceph mesh approve NAME",
   };
   return [...(osds === 0 ? [noDisks] : []), ...(pending.length > 0 ? [waiting] : [])];

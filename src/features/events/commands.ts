@@ -4,10 +4,10 @@ import { yamlText } from "../../cli/render/yaml.ts";
 import { eventLine } from "./event-line.ts";
 
 export const commands: CliCommand[] = [
-  command("events", "Show what happened lately, or with --follow what happens")
-    .option("--follow", "go on until Ctrl-C; without --since only what is new")
-    .option("--since <number>", "only the events after this number", numberArgument)
-    .option("--type <type...>", "only these types; osd.* stands for all that begin with osd.")
+  command("events", "Show recent cluster events, or follow new ones")
+    .option("--follow", "print events until you press Ctrl-C; without --since, only new events")
+    .option("--since <number>", "show only events after this sequence number", numberArgument)
+    .option("--type <type...>", "show only these event types; a trailing * matches a prefix, as in osd.*")
     .run(async ({ client, format, io, paint, printLine, tell }, options) => {
       const { since, follow = false, type: types = [] } = options;
       const events = client.events({ since, follow, ...(follow ? { signal: io.signal } : {}) });
@@ -21,9 +21,9 @@ export const commands: CliCommand[] = [
       }
     }),
 
-  command("metrics", "Show the metrics of this node's daemon in Prometheus' text format")
-    .option("--alerts", "instead: a file of alert rules for Prometheus, about Ceph and the mesh")
-    .option("--grafana", "instead: a dashboard to import into Grafana")
+  command("metrics", "Print this node's metrics in the Prometheus text format")
+    .option("--alerts", "print Prometheus alert rules for Ceph and the mesh instead")
+    .option("--grafana", "print a Grafana dashboard instead")
     .conflicts("alerts")
     .run(async ({ client, io, tell }, { alerts, grafana }) => {
       const show = (text: string): void => tell(text.split("\n"), (lines) => lines.join("\n"), io.stdout);
@@ -40,6 +40,6 @@ function isWanted(type: string, types: readonly string[]): boolean {
 }
 
 function numberArgument(text: string): number {
-  if (!/^[0-9]{1,15}$/.test(text)) throw new InvalidArgumentError("It takes a whole number.");
+  if (!/^[0-9]{1,15}$/.test(text)) throw new InvalidArgumentError("It must be a whole number.");
   return Number(text);
 }

@@ -9,14 +9,17 @@ type Level = Draft<typeof failureDomainRequest>["level"];
 const levels: readonly Level[] = ["auto", "osd", "host", "rack"];
 
 export const commands: CliCommand[] = [
-  command("cluster failure-domain", "Spread the copies of data over disks, hosts or racks"),
+  command("cluster failure-domain", "Choose whether replicas are spread over disks, hosts or racks"),
 
-  command("cluster failure-domain show", "Show the failure domain and what is planned").run(
+  command("cluster failure-domain show", "Show the current failure domain and any planned change").run(
     ({ client, printResult }) => printResult(client.planFailureDomain({}), domainText),
   ),
 
-  command("cluster failure-domain plan", "Show what another failure domain would move, and change nothing")
-    .argument("<level>", "osd, host or rack; auto: what would come by itself", levels)
+  command(
+    "cluster failure-domain plan",
+    "Show how much data a different failure domain would move, without changing anything",
+  )
+    .argument("<level>", "the failure domain; auto widens it as hosts and zones are added", levels)
     .run(({ client, printResult }, level) =>
       printResult(
         client.planFailureDomain({ level }),
@@ -24,34 +27,34 @@ export const commands: CliCommand[] = [
       ),
     ),
 
-  command("cluster failure-domain set", "Set the failure domain, or let it grow by itself again")
-    .argument("<level>", "auto, osd, host or rack", levels)
-    .option("--yes", "accept the planned data movement, however large")
+  command("cluster failure-domain set", "Set the failure domain, or return to automatic selection")
+    .argument("<level>", "the failure domain; auto widens it as hosts and zones are added", levels)
+    .option("--yes", "accept the data movement, regardless of its size")
     .option(
       "--confirm-failure-domain-downgrade",
-      "confirm a narrower domain: copies may then share a host or rack",
+      "confirm a narrower failure domain, in which replicas may share a host or rack",
     )
     .run(({ client, printResult }, level, { yes, confirmFailureDomainDowngrade: confirmDowngrade }) =>
       printResult(client.setFailureDomain({ level, consent: yes, confirmDowngrade }), domainText),
     ),
 
-  command("cluster zone", "Zones of the members: racks, rooms or power feeds"),
+  command("cluster zone", "Manage the availability zones of members, such as racks, rooms or power feeds"),
 
   command("cluster zone list", "List the members' zones").list(({ client, print }) =>
     print(client.zones(), zoneTable),
   ),
 
-  command("cluster zone set", "Set a member's zone; its host moves below the zone's rack in Ceph")
+  command("cluster zone set", "Set a member's zone; Ceph places the host in that zone's CRUSH rack")
     .argument("<node>", nodeHelp)
-    .argument("<zone>", "letters, digits, '.', '_' and '-'")
-    .option("--yes", "accept the data movement, however large")
+    .argument("<zone>", "zone name: letters, digits, '.', '_' and '-'")
+    .option("--yes", "accept the data movement, regardless of its size")
     .run(({ client, printResult }, node, zone, { yes }) =>
       printResult(client.setZone({ node, zone, consent: yes }), zoneText),
     ),
 
   command("cluster zone unset", "Remove a member from its zone")
     .argument("<node>", nodeHelp)
-    .option("--yes", "accept the data movement, however large")
+    .option("--yes", "accept the data movement, regardless of its size")
     .run(({ client, printResult }, node, { yes }) =>
       printResult(client.setZone({ node, zone: null, consent: yes }), zoneText),
     ),
@@ -64,15 +67,15 @@ function zoneText({ name, zone, moved }: ZoneReply): string {
 function domainText(report: FailureDomainReport): string {
   const { current, defaultRule, wish, next, reasons, allowedBytes } = report;
   const lines = [
-    `Failure domain  ${current ?? `not ours: new pools use the rule ${defaultRule ?? "of Ceph's own choice"}`}`,
-    `Set to          ${wish === "auto" ? "auto: it grows when enough hosts or zones have disks" : wish}`,
+    `Failure domain  ${current ?? `custom: new pools use the CRUSH rule ${defaultRule ?? "that Ceph chooses"}`}`,
+    `Set to          ${wish === "auto" ? "auto: widens when enough hosts or zones have disks" : wish}`,
   ];
   if (next !== null) {
     const free = next.moved.bytes <= allowedBytes;
     lines.push(
       // Pools that had to stay behind follow without a change of what new ones get.
-      `Planned         ${next.from === next.to ? "other pools follow" : `${next.from} to ${next.to}`}: ${next.reason}`,
-      `                ${movedText(next.moved)}${free ? "" : " That needs --yes."}`,
+      `Planned         ${next.from === next.to ? "update the remaining pools" : `${next.from} to ${next.to}`}: ${next.reason}`,
+      `                ${movedText(next.moved)}${free ? "" : " This requires --yes."}`,
     );
     if (next.pools.length > 0) lines.push(`Pools           ${next.pools.join(", ")}`);
   } else {
@@ -84,7 +87,7 @@ function domainText(report: FailureDomainReport): string {
 /** What `set` would refuse without it. */
 function confirmationText({ next }: FailureDomainReport): string {
   if (next === null || levels.indexOf(next.to) >= levels.indexOf(next.from)) return "";
-  return "Needed          --confirm-failure-domain-downgrade: copies would share what they do not share now\n";
+  return "Needed          --confirm-failure-domain-downgrade: replicas could then share a host or rack\n";
 }
 
 function movedText({ bytes, copies }: ZoneReply["moved"]): string {

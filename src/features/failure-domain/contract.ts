@@ -19,7 +19,7 @@ export interface FailureDomainReport extends Omit<CrushPlan, "next"> {
 export const failureDomainRequest = z.strictObject({
   level: z.enum(["auto", "osd", "host", "rack"]),
   confirmDowngrade: z.boolean().default(false),
-  consent: flag("let move what the plan says"),
+  consent: flag("accept the data movement, regardless of its size"),
 });
 
 export const failureDomainPlanRequest = failureDomainRequest.pick({ level: true }).partial();
@@ -31,18 +31,18 @@ export type Zone = Shape<typeof zone>;
 export const zoneRequest = z.strictObject({
   node: nodeReference,
   zone: label.nullable(),
-  consent: flag("let move what the plan says"),
+  consent: flag("accept the data movement, regardless of its size"),
 });
 /** Result of the job that sets a zone. */
 export type ZoneReply = Pick<Zone, "name" | "zone"> & { readonly moved: MovedData };
 
 export const failureDomainEndpoints = {
   planFailureDomain: {
-    summary: "Find out over what copies are spread, and what the next, or another, failure domain would move",
+    summary: "Report the failure domain, and how much data the next or the given failure domain would move",
     body: failureDomainPlanRequest,
   },
   setFailureDomain: {
-    summary: "Set the failure domain, or let it grow by itself again",
+    summary: "Set the failure domain, or return to automatic selection",
     body: failureDomainRequest,
   },
   zones: {
@@ -50,7 +50,7 @@ export const failureDomainEndpoints = {
     reply: z.array(zone),
   },
   setZone: {
-    summary: "Set a member's zone; null: in none",
+    summary: "Set a member's zone; null removes the member from its zone",
     body: zoneRequest,
   },
 } as const satisfies Record<string, Endpoint>;

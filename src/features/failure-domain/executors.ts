@@ -28,7 +28,11 @@ export function crushExecutors({
     const before = rules.find((candidate) => candidate.name === ourRules[from])?.id;
     const current = await poolDefault(ceph(), "osd_pool_default_crush_rule", call);
     if (current !== rule && current !== before) {
-      return { state: "abandoned", reason: "the default rule is no longer ours", cancelAcknowledged: true };
+      return {
+        state: "abandoned",
+        reason: "the default CRUSH rule was changed to a custom rule",
+        cancelAcknowledged: true,
+      };
     }
     await ceph().configSet("global", "osd_pool_default_crush_rule", String(rule), call);
     const ours = new Set(rules.filter(({ name }) => domainOfRule(name) !== null).map(({ id }) => id));
@@ -89,7 +93,7 @@ export function crushExecutors({
     // Ceph fences this one by the map's version, so it may outlast the lease: a busy host needs long for its three programs.
     const call = { deadlineMs: 60_000, signal };
     if ((await ceph().chooseTries(call)) < tries) await ceph().setChooseTries(tries, call);
-    return done(`CRUSH looks up to ${tries} times for a place of each copy`);
+    return done(`CRUSH now tries up to ${tries} times to place each copy`);
   };
 
   async function removeBucket(bucket: string, tree: OsdTree, call: CallOptions): Promise<Outcome> {
@@ -102,7 +106,7 @@ export function crushExecutors({
         return { state: "abandoned", reason: `${bucket} is no longer empty`, cancelAcknowledged: false };
       }
     }
-    return done(`the empty bucket ${bucket} is gone`);
+    return done(`removed the empty CRUSH bucket ${bucket}`);
   }
 
   async function placeHosts(
@@ -115,7 +119,7 @@ export function crushExecutors({
     for (const { bucket, rack } of places) {
       const parent = tree.buckets.find(({ name, type }) => name === bucket && type === "host")?.parent;
       if (parent === undefined || (parent !== ourRoot && !isOurRack(parent ?? ""))) {
-        left.push(`${bucket} was put into ${parent ?? "no bucket"} meanwhile`);
+        left.push(`${bucket} was moved to ${parent ?? "no bucket"} in the meantime`);
         continue;
       }
       if (rack !== null) {
@@ -125,7 +129,7 @@ export function crushExecutors({
       }
       const place = rack === null ? `root=${ourRoot}` : `rack=${rack}`;
       await ceph().run(["osd", "crush", "move", bucket, place], call);
-      placed.push(`${bucket} lies in ${rack ?? ourRoot}`);
+      placed.push(`${bucket} is now in ${rack ?? ourRoot}`);
     }
     if (placed.length === 0) {
       return { state: "abandoned", reason: left.join(", "), cancelAcknowledged: false };

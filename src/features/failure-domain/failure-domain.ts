@@ -44,7 +44,7 @@ function domainJob<Request extends z.ZodType>(
     request,
     needs: "member",
     run: (asked, { cluster, report, signal }) => {
-      report(10, "asking Ceph what would move");
+      report(10, "estimating the data movement");
       return run(cluster, asked, { deadlineMs: callMs, signal });
     },
   });
@@ -76,7 +76,7 @@ async function setDomain(
   if (planned.current === null) {
     throw new MicrocephError(
       "RULE_NOT_OURS",
-      `The default CRUSH rule ${planned.defaultRule ?? "(Ceph's own)"} is not ours to change`,
+      `The default CRUSH rule ${planned.defaultRule ?? "(Ceph's own)"} is not managed by MicroCeph`,
     );
   }
   if (level !== "auto" && !confirmDowngrade && isNarrower(level, planned.current)) {

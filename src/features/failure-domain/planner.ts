@@ -132,7 +132,9 @@ export function crushPlanner(options: typeof crushOptions, deps: PlannerDeps): P
     const osds = stayingOsds(state.live, deps.removals()).length;
     const ourPools = state.cephPools.filter((pool) => isCephsOwn(pool.name, pool.applications));
     if (chosen !== undefined && chosen !== ours) {
-      deps.explain("pool-profile", [`the default of ${chosen} copies is not ours`]);
+      deps.explain("pool-profile", [
+        `the default of ${chosen} copies was set by an operator and is left unchanged`,
+      ]);
       // Made while there was one OSD, they have a single copy that nobody asked for.
       const only = ourPools.flatMap(({ name, size }) => (size === 1 && ours === 1 ? name : []));
       if (only.length === 0 || chosen === 1 || osds < chosen) return [];
@@ -163,7 +165,7 @@ export function crushPlanner(options: typeof crushOptions, deps: PlannerDeps): P
     if (tries === cephsTries) return [];
     const now = await deps.ceph()?.chooseTries(call);
     if (now === undefined || now >= tries) return [];
-    return [crushProposal(kinds.chooseTries, { tries }, "places of copies differ much in size")];
+    return [crushProposal(kinds.chooseTries, { tries }, "the failure domains differ greatly in size")];
   };
 
   return async (signal) => {

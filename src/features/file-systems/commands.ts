@@ -6,26 +6,26 @@ import { bytes as bytesText } from "../../cli/render/words.ts";
 import type { FileSystemRow } from "./contract.ts";
 
 export const commands: CliCommand[] = [
-  command("fs", "File systems (CephFS)"),
+  command("fs", "Manage shared file systems (CephFS)"),
 
-  command("fs list", "List the file systems, and who serves them")
+  command("fs list", "List the file systems and their metadata servers")
     .alias("ls")
     .list(({ client, print }) => print(client.fileSystems(), fileSystemTable)),
 
-  command("fs create", "Make a file system, with the two pools it is kept in")
-    .argument("<name>", "letters, digits, '.', '_' and '-'")
-    .option("--size <n>", "copies (what new pools get)", numberFromOne)
-    .option(confirmOption, "confirm a single copy")
+  command("fs create", "Create a file system with its data and metadata pools")
+    .argument("<name>", "file system name: letters, digits, '.', '_' and '-'")
+    .option("--size <n>", "number of replicas (default: the cluster's default for new pools)", numberFromOne)
+    .option(confirmOption, "allow a single replica; one disk failure then loses data")
     .run(async ({ client, print, io }, name, { size, yesIReallyMeanIt: confirmed }) => {
       const request = { name, confirmed, size };
       await print(client.createFileSystem(request), (made) => madeText(made, io.env));
     }),
 
   command("fs remove", "Remove a file system, its pools and all files")
-    .argument("<name>")
+    .argument("<name>", "file system to remove")
     .option(confirmOption, "confirm that all files are deleted")
     .run(({ client, printResult }, name, { yesIReallyMeanIt: confirmed }) =>
-      printResult(client.removeFileSystem({ name, confirmed }), () => `${name} is removed.\n`),
+      printResult(client.removeFileSystem({ name, confirmed }), () => `Removed file system ${name}.\n`),
     ),
 ];
 
@@ -42,14 +42,11 @@ function fileSystemTable(rows: readonly FileSystemRow[]): Table {
 function madeText({ name, active, standby }: FileSystemRow, env: CliIo["env"]): string {
   const served =
     active.length + standby === 0
-      ? "No metadata server is there to serve it yet: see microceph status.\n"
+      ? "No metadata server is running yet, so the file system cannot be mounted. Check `microceph status`.\n"
       : "";
   // A snap cannot mount, and the host's ceph-fuse has neither its ceph.conf nor a key.
   if (env.SNAP_NAME === "microceph") {
-    return `${name} is made. To mount it, also on this host, a client needs what these print:
-  microceph.ceph config generate-minimal-conf
-  microceph.ceph fs authorize ${name} client.NAME / rw
-${served}`;
+    return `Created file system ${name}. To mount it, even on this host, a client needs the output of these commands:\n  microceph.ceph config generate-minimal-conf\n  microceph.ceph fs authorize ${name} client.NAME / rw\n${served}`;
   }
-  return `${name} is made. Mount it with:\n  ceph-fuse --client_fs ${name} /mnt    # apt-get install ceph-fuse\n${served}`;
+  return `Created file system ${name}. Mount it with:\n  ceph-fuse --client_fs ${name} /mnt    # apt-get install ceph-fuse\n${served}`;
 }

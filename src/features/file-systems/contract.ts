@@ -9,17 +9,22 @@ const fileSystemName = z.string().min(1).max(200);
 const fileSystemRow = z.object({
   name: fileSystemName,
   metadata_pool: z.string(),
-  data_pools: z.array(z.string()).describe("the first is where new files go unless told otherwise"),
+  data_pools: z.array(z.string()).describe("the first pool is the default for new files"),
   active: z.array(text).describe("metadata servers that serve it now"),
-  standby: z.int().describe("metadata servers that stand by for any file system"),
-  bytes: z.number().nullable().describe("stored by users, before copies; null while no manager tells"),
+  standby: z.int().describe("number of standby metadata servers, shared by all file systems"),
+  bytes: z.number().nullable().describe("stored data before replication; null if no manager has reported it"),
 });
 export type FileSystemRow = Shape<typeof fileSystemRow>;
 
 export const fileSystemRequest = z.strictObject({
   name: newPoolName.max(48),
-  size: z.int().min(1).max(10).optional().describe("copies; default: what new pools get"),
-  confirmed: flag("confirm a single copy"),
+  size: z
+    .int()
+    .min(1)
+    .max(10)
+    .optional()
+    .describe("number of replicas (default: the cluster's default for new pools)"),
+  confirmed: flag("allow a single replica; one disk failure then loses data"),
 });
 
 const fileSystemParams = z.strictObject({ name: fileSystemName });
@@ -30,13 +35,13 @@ export const fileSystemEndpoints = {
     reply: z.array(fileSystemRow),
   },
   createFileSystem: {
-    summary: "Make a file system, with the two pools it is kept in",
+    summary: "Create a file system with its data and metadata pools",
     body: fileSystemRequest,
     reply: fileSystemRow,
   },
   createFolder: {
     summary:
-      "Make a folder (a subvolume group, mode 777) in a file system without mounting it; one that exists stays as it is",
+      "Create a directory (a subvolume group, mode 777) without mounting the file system; an existing one is unchanged",
     params: fileSystemParams,
     body: z.strictObject({ folder: z.string().regex(folderName.pattern, folderName.rule) }),
     reply: z.object({ path: z.string() }),

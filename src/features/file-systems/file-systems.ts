@@ -92,12 +92,15 @@ export async function createFileSystem(
   const call = { deadlineMs: callMs, signal };
   const { all, standby } = await present(ceph, call);
   if (all.some((one) => one.name === name)) {
-    throw new MicrocephError("NAME_TAKEN", `there is a file system ${name} already`, { data: { name } });
+    throw new MicrocephError("NAME_TAKEN", `file system ${name} already exists`, { data: { name } });
   }
   // In a new cluster the standby daemons may be still to come.
   if (standby === 0 && all.length >= Math.min(daemonLimit, cluster.journal.members().size)) {
     const names = all.map((one) => one.name).join(", ");
-    throw new MicrocephError("MDS_NEEDED", `${name} would stay offline: all metadata servers serve ${names}`);
+    throw new MicrocephError(
+      "MDS_NEEDED",
+      `${name} would stay offline: all metadata servers are in use by ${names}`,
+    );
   }
   checkSize(size, confirmed, `the file system ${name} would have`);
   const [metadata, data] = poolsFor(name);
@@ -112,7 +115,7 @@ export async function createFileSystem(
   });
   const row = (await listFileSystems(cluster, signal)).find((one) => one.name === name);
   if (row === undefined)
-    throw new MicrocephError("NOT_FOUND", `the file system ${name} was removed meanwhile`);
+    throw new MicrocephError("NOT_FOUND", `file system ${name} was removed while it was being created`);
   return row;
 }
 
@@ -145,12 +148,15 @@ export async function checkFileSystemRemoval(
   const [{ all }, pools] = await Promise.all([present(ceph, call), ceph.pools(call)]);
   const one = all.find((each) => each.name === name);
   if (one === undefined) {
-    throw new MicrocephError("NOT_FOUND", `there is no file system ${name}`, { data: { name } });
+    throw new MicrocephError("NOT_FOUND", `there is no file system ${name}`, {
+      hint: "Run `microceph fs list` to see the file systems.",
+      data: { name },
+    });
   }
   if (!confirmed) {
     const bytes = (await listFileSystems(cluster, signal)).find((row) => row.name === name)?.bytes ?? null;
     const held = bytes === null ? "all its files" : `its files (${bytes} bytes)`;
-    throw new MicrocephError("DATA_LOSS_UNCONFIRMED", `with the file system ${name} ${held} would be lost`, {
+    throw new MicrocephError("DATA_LOSS_UNCONFIRMED", `removing file system ${name} would delete ${held}`, {
       data: { name, bytes },
     });
   }
@@ -168,11 +174,11 @@ export const removeFileSystemJob = defineJob({
     const call = { deadlineMs: callMs, signal };
     // Another one of this name may have been made since this was asked for.
     if ((await present(ceph, call)).all.some((one) => one.id === id && one.name === name)) {
-      report(20, `${name} is taken from its metadata servers`);
+      report(20, `taking ${name} offline`);
       await runConfirmed(ceph, ["fs", "fail", name], call);
       await ceph.run(["fs", "rm", name, "--yes-i-really-mean-it"], call);
     }
-    report(50, "its pools are removed");
+    report(50, "removing the file system's pools");
     await deletePools(ceph, pools, work);
     return { name };
   },

@@ -7,27 +7,24 @@ import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.t
 import { refusalOf } from "./refusal.ts";
 
 export const commands: CliCommand[] = [
-  command("jobs", "Long operations of this node"),
+  command("jobs", "Show and cancel long-running operations"),
 
   command("jobs list", "List the jobs of this node, oldest first")
-    .option("--target <node>", "those of another member")
+    .option("--target <node>", "list the jobs of this member instead")
     .with(shortFormat)
     .list(({ client, print }) => print(client.jobs(), jobTable)),
 
-  command("jobs show", "Show one job, and follow it while it runs")
-    .argument("<id>", "its beginning is enough")
-    .option("--target <node>", "of another member")
+  command("jobs show", "Show a job, and follow its progress if it is running")
+    .argument("<id>", "job ID, or a unique prefix")
+    .option("--target <node>", "member that runs the job (default: this node)")
     .run(async (session, id) => {
       const found = await jobNamed(session, id);
       await session.print(found.state === "running" ? await session.finish(found) : found, jobText);
     }),
 
-  command(
-    "jobs cancel",
-    "Stop a removal, a move, an upgrade or restarts in turn at the next safe step, and show how the job ended",
-  )
-    .argument("<id>", "its beginning is enough")
-    .option("--target <node>", "of another member")
+  command("jobs cancel", "Cancel a removal, move, upgrade or rolling restart at the next safe step")
+    .argument("<id>", "job ID, or a unique prefix")
+    .option("--target <node>", "member that runs the job (default: this node)")
     .run(async (session, id) => {
       const job = await session.client.cancelJob({ id: (await jobNamed(session, id)).id });
       await session.finish(job).catch((error: unknown) => {
@@ -41,7 +38,10 @@ export const commands: CliCommand[] = [
 async function jobNamed({ client }: Session, id: string): Promise<Job> {
   // An unset variable of a script must not cancel the only job.
   if (id === "")
-    throw new MicrocephError("USAGE", "an empty id is too short to name a job: microceph jobs list");
+    throw new MicrocephError(
+      "USAGE",
+      "an empty ID is too short to identify a job: see `microceph jobs list`",
+    );
   const [job, another] = (await client.jobs()).filter((one) => one.id.startsWith(id));
   return another === undefined && job !== undefined ? job : client.job({ id });
 }

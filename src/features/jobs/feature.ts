@@ -21,6 +21,9 @@ export const feature: Feature<typeof jobEndpoints> = {
 };
 
 function found(job: JobRecord | undefined, id: string): JobRecord {
-  if (job === undefined) throw new MicrocephError("NOT_FOUND", `there is no job ${id}`);
+  if (job === undefined)
+    throw new MicrocephError("NOT_FOUND", `there is no job ${id}`, {
+      hint: "Run `microceph jobs list` to see the jobs. Add --target NODE for the jobs of another member.",
+    });
   return job;
 }

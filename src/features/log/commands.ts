@@ -1,9 +1,9 @@
 import { type CliCommand, command } from "../../cli/command.ts";
 
 export const commands: CliCommand[] = [
-  command("log", "How much this node's daemon logs"),
+  command("log", "Show or set the log level of microcephd on this node"),
 
-  command("log set-level", "Set the daemon's log level; it lasts over restarts")
+  command("log set-level", "Set the daemon's log level; the level persists across restarts")
     .argument("<level>", "0 to 6, or panic, fatal, error, warning, info, debug, trace")
     .run(({ client, print }, level) => print(client.setLogLevel({ level }), () => "")),
 

@@ -7,14 +7,14 @@ export type LogLevel = Shape<typeof logLevel>;
 
 export const logEndpoints = {
   logLevel: {
-    summary: "How much this node's daemon logs: 0 (panic) to 6 (trace)",
+    summary: "The log level of this node's daemon: 0 (panic) to 6 (trace)",
     reply: logLevel,
   },
   setLogLevel: {
-    summary: "Have this node's daemon log more, or less, from now on",
+    summary: "Set the log level of this node's daemon",
     body: z.strictObject({
       level: z
-        .union([z.string().max(16), z.int()], "it takes 0 to 6, or the name of a level: debug")
+        .union([z.string().max(16), z.int()], "must be 0 to 6, or a level name such as debug")
         .describe("0 to 6, or panic, fatal, error, warning, info, debug, trace"),
     }),
     reply: logLevel,

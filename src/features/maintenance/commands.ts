@@ -6,19 +6,24 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { MaintenanceReport } from "./contract.ts";
 
 export const commands: CliCommand[] = [
-  command("cluster maintenance", "Take a member out of service for a while, and back"),
+  command("cluster maintenance", "Take a member out of service temporarily, and bring it back"),
 
   command(
     "cluster maintenance enter",
-    "Prepare a member for maintenance: its data is not moved, what is active there is handed over",
+    "Prepare a member for maintenance: keep its data in place and fail over its active daemons",
   )
     .argument("<node>", nodeHelp)
-    .option("--force", "go on although a check fails")
-    .option("--dry-run", "only say what would be done")
-    .preset("--set-noout [bool]", "Ceph does not move the data of this host meanwhile", truth, true)
+    .option("--force", "continue even if a safety check fails")
+    .option("--dry-run", "show the steps without executing them")
+    .preset(
+      "--set-noout [bool]",
+      "prevent Ceph from moving this host's data while its OSDs are down",
+      truth,
+      true,
+    )
     .preset("--stop-osds [bool]", "stop the host's OSDs", truth, false)
-    .option("--check-only", "only check")
-    .option("--ignore-check", "do not check")
+    .option("--check-only", "run only the safety checks")
+    .option("--ignore-check", "skip the safety checks")
     .run((session, node, options) =>
       run(session, {
         node,
@@ -32,12 +37,12 @@ export const commands: CliCommand[] = [
 
   command(
     "cluster maintenance exit",
-    "Bring a member back into service: what maintenance has changed is put back",
+    "Return a member to service and undo the changes of `maintenance enter`",
   )
     .argument("<node>", nodeHelp)
-    .option("--dry-run", "only say what would be done")
-    .option("--check-only", "only check")
-    .option("--ignore-check", "do not check")
+    .option("--dry-run", "show the steps without executing them")
+    .option("--check-only", "run only the safety checks")
+    .option("--ignore-check", "skip the safety checks")
     .run((session, node, options) => run(session, { node, status: "non-maintenance", ...flags(options) })),
 ];
 

@@ -5,12 +5,15 @@ import { flag, name, nodeReference, type Shape } from "../../api/contract/shape.
 /** MicroCeph's words and defaults. */
 export const maintenanceRequest = z.strictObject({
   status: z.enum(["maintenance", "non-maintenance"]),
-  force: flag("go on although the checks fail"),
-  dry_run: flag("only say what would be done"),
-  set_noout: z.boolean().default(true).describe("Ceph does not move the data of this host's OSDs meanwhile"),
-  stop_osds: flag("stop the host's OSDs, also over a restart of the host"),
-  check_only: flag("only check"),
-  ignore_check: flag("do not check"),
+  force: flag("continue even if a safety check fails"),
+  dry_run: flag("show the steps without executing them"),
+  set_noout: z
+    .boolean()
+    .default(true)
+    .describe("prevent Ceph from moving this host's data while its OSDs are down"),
+  stop_osds: flag("stop the host's OSDs; they stay stopped after a reboot"),
+  check_only: flag("run only the safety checks"),
+  ignore_check: flag("skip the safety checks"),
 });
 export const maintenanceParams = z.strictObject({ node: nodeReference });
 
@@ -33,7 +36,7 @@ export type MaintenanceReport = Shape<typeof maintenanceReport>;
 
 export const maintenanceEndpoints = {
   maintenance: {
-    summary: "Bring a member into maintenance, or out of it; the job's result is a MaintenanceReport",
+    summary: "Put a member into maintenance, or take it out. Job result: MaintenanceReport",
     params: maintenanceParams,
     body: maintenanceRequest,
   },

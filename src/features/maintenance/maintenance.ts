@@ -39,7 +39,7 @@ const change = (name: string, run: Step["run"]): Step => ({ name, check: false, 
 export const maintenance: Handler<"maintenance"> = (request, { cluster, start }) => {
   resolveNode(request.node, namedMembers(cluster));
   if (request.check_only && request.ignore_check) {
-    throw new MicrocephError("USAGE", "--check-only and --ignore-check exclude each other");
+    throw new MicrocephError("USAGE", "--check-only and --ignore-check cannot be used together");
   }
   return start(maintenanceJob, request);
 };
@@ -105,15 +105,21 @@ function maintenanceOf(member: NamedMember, { cluster, daemon, signal }: MemberW
     const away = new Set<string>([handle, ...others.map((other) => other.handle)]);
     const left = [...monitors].filter((one) => !away.has(one)).length;
     if (monitors.has(handle as never) && left * 2 <= monitors.size) {
-      warnings.push(`${without} no monitor quorum is left: Ceph stands still while it is down`);
+      warnings.push(
+        `${without}, the monitors have no quorum: Ceph stops serving data while the node is down`,
+      );
     }
     const voters = cluster.voters();
     const votersLeft = voters.filter((peer) => peer !== id && !others.some((other) => other.id === peer));
     if (voters.includes(id) && votersLeft.length * 2 <= voters.length) {
-      warnings.push(`${without} nothing can be decided while it is down`);
+      warnings.push(
+        `${without}, the voters have no quorum: the cluster cannot make changes while the node is down`,
+      );
     }
     if (journal.members().size === 2) {
-      warnings.push("of two members the other one has the only copy of what is written meanwhile");
+      warnings.push(
+        "the cluster has two members, so data written during the maintenance is stored only on the other member",
+      );
     }
     return warnings;
   }
@@ -219,7 +225,7 @@ function maintenanceOf(member: NamedMember, { cluster, daemon, signal }: MemberW
     if (missing.length === 0) return;
     throw new MicrocephError(
       "NO_QUORUM",
-      `besides those in node '${name}' there are less than ${missing.join(" and ")}${besides(others)}`,
+      `besides those in node '${name}', there are fewer than ${missing.join(" and ")}${besides(others)}`,
     );
   }
 

@@ -39,7 +39,7 @@ export function checkFresh(daemon: NodeContext): void {
   const { state } = daemon.membership.lifecycle;
   // Not "Database is online", which the charm takes for success.
   if (state === "removed") {
-    const text = "this node was removed from its cluster: first microceph cluster reset";
+    const text = "this node was removed from its cluster: run `microceph cluster reset` first";
     throw new MicrocephError("ALREADY_INITIALIZED", text, { data: { state } });
   }
   if (state !== "fresh") {
@@ -115,7 +115,7 @@ export async function foundAlone(
   const { daemon } = tools;
   if (daemon.cluster === null) {
     await assertPortFree(daemon.settings.meshPort);
-    tools.report(5, "founding a cluster of this node alone");
+    tools.report(5, "creating a single-node cluster");
     found(daemon, request, ofCeph);
     await daemon.settled();
   }

@@ -9,28 +9,37 @@ import { sqlCommand } from "./sql-command.ts";
 import { tokenCommands } from "./token-commands.ts";
 
 export const commands: CliCommand[] = [
-  command("cluster", "Found, configure, upgrade and recover the cluster; manage its members"),
+  command("cluster", "Create, configure, upgrade and recover the cluster, and manage its members"),
 
-  command("cluster bootstrap", "Found a cluster on this node now, instead of waiting for others")
+  command("cluster bootstrap", "Create a new cluster on this node, without waiting for other nodes")
     .option("--name <name>", "name of the cluster")
-    .option("--microceph-ip <address>", "address of this node, and of the first Ceph monitor")
-    .option("--mon-ip <address>", "address of this node for the first Ceph monitor, if another")
+    .option("--microceph-ip <address>", "address of this node, also used for the first Ceph monitor")
+    .option("--mon-ip <address>", "address for the first Ceph monitor, if it differs from --microceph-ip")
     .option(
       "--public-network <cidr>",
-      "network of Ceph's clients, a subnet of this node; others between commas",
+      "subnet that Ceph clients use; this node must have an address in it; separate several subnets with commas",
     )
-    .option("--cluster-network <cidr>", "network between the OSDs, a subnet of this node")
-    .option("--availability-zone <zone>", "zone of this node: voters and monitors are spread over zones")
-    .option("--v2-only", "daemons speak the second messenger protocol alone (port 3300)")
-    .option("--defer-ceph", "members only: Ceph waits for `microceph cluster bootstrap-ceph`")
+    .option(
+      "--cluster-network <cidr>",
+      "subnet for replication traffic between OSDs; this node must have an address in it",
+    )
+    .option(
+      "--availability-zone <zone>",
+      "availability zone of this node; voters and monitors are spread across zones",
+    )
+    .option("--v2-only", "use only version 2 of Ceph's messenger protocol (port 3300)")
+    .option(
+      "--defer-ceph",
+      "create the cluster without Ceph; start Ceph later with `microceph cluster bootstrap-ceph`",
+    )
     .run(({ client, printResult }, options) => {
       for (const [field, value] of Object.entries(options)) {
         if (value === "") throw new MicrocephError("USAGE", `--${kebab(field)} was given without a value`);
       }
       return printResult<{ fsid?: string } | null>(client.bootstrap(options), (done) => {
-        if (options.deferCeph) return "The cluster is founded. Next: microceph cluster bootstrap-ceph\n";
+        if (options.deferCeph) return "Created the cluster. Next: microceph cluster bootstrap-ceph\n";
         const fsid = done?.fsid === undefined ? "" : ` (Ceph ${done.fsid})`;
-        return `The cluster is founded${fsid}. Next: microceph disk add …, microceph status\n`;
+        return `Created the cluster${fsid}. Next, add disks with \`microceph disk add\` and check \`microceph status\`.\n`;
       });
     }),
 
@@ -40,12 +49,15 @@ export const commands: CliCommand[] = [
 
   command("cluster rename", "Rename a member; Ceph keeps the old name")
     .argument("<node>", nodeHelp)
-    .argument("<name>", "letters, digits, '.', '_' and '-'")
+    .argument("<name>", "new name: letters, digits, '.', '_' and '-'")
     .run(({ client, print }, node, name) =>
-      print(client.renameMember({ node, name }), (clean) => `${node} is called ${clean.name} now.\n`),
+      print(client.renameMember({ node, name }), (clean) => `Renamed ${node} to ${clean.name}.\n`),
     ),
 
-  command("cluster migrate", "Move one member's vote, monitor, manager and metadata server to another")
+  command(
+    "cluster migrate",
+    "Move the voter, monitor, manager and metadata server roles from one member to another",
+  )
     .argument("<source>", nodeHelp)
     .argument("<destination>", nodeHelp)
     .run(({ client, printResult }, source, destination) =>

@@ -9,7 +9,7 @@ const networks = z
   .string()
   .min(1)
   .max(1024)
-  .describe("CIDR of a subnet of this node; with those of other members between commas");
+  .describe("a subnet of this node in CIDR notation; add the subnets of other members, separated by commas");
 
 /** Found a cluster on this node; every field has a default. The job's result: {cluster, fsid}. */
 export const bootstrapRequest = z.strictObject({
@@ -19,8 +19,11 @@ export const bootstrapRequest = z.strictObject({
   publicNetwork: networks.optional(),
   clusterNetwork: networks.optional(),
   availabilityZone: plainName(63).optional(),
-  v2Only: z.boolean().optional().describe("daemons speak the second messenger protocol alone"),
-  deferCeph: z.boolean().optional().describe("members only: Ceph waits for PUT /1.0/ceph/bootstrap"),
+  v2Only: z.boolean().optional().describe("use only version 2 of Ceph's messenger protocol (port 3300)"),
+  deferCeph: z
+    .boolean()
+    .optional()
+    .describe("create the cluster without Ceph; start Ceph with PUT /1.0/ceph/bootstrap"),
 });
 
 /** One row of `microceph cluster list`. */
@@ -31,8 +34,11 @@ const clusterMember = z.object({
   fingerprint: z.string(),
   status: z.enum(["ONLINE", "UNREACHABLE", "NOT FOUND", "UPGRADING", "NEEDS UPGRADE"]),
   presence,
-  maintenance: z.boolean().optional().describe("it is in maintenance: away on purpose, now or soon"),
-  leaving: z.boolean().optional().describe("it is being removed: what it carries moves to the others"),
+  maintenance: z.boolean().optional().describe("true if the member is in maintenance mode"),
+  leaving: z
+    .boolean()
+    .optional()
+    .describe("true if the member is being removed and its data and roles are moving to other members"),
   last_heartbeat: time.nullable(),
 });
 export type ClusterMember = Shape<typeof clusterMember>;
@@ -41,7 +47,7 @@ export type ClusterMember = Shape<typeof clusterMember>;
 export const defaultTokenSeconds = 10_800;
 
 export const tokenRequest = z.strictObject({
-  name: label.describe("name that the node gets"),
+  name: label.describe("name for the new member"),
   expire_after: z
     .int()
     .min(10)
@@ -62,20 +68,18 @@ export type ShownTokenReply = Shape<typeof shownToken>;
 const tokenParams = z.strictObject({ name: z.string().min(1).max(63) });
 export const tokenJoinRequest = z.strictObject({
   token: z.string().min(16).max(2048),
-  microcephIp: ipAddress.optional().describe("an address of this node, which must have it"),
+  microcephIp: ipAddress.optional().describe("an address that is assigned to this node"),
   availabilityZone: plainName(63).optional(),
 });
 
 const removalRequest = z.strictObject({
   node: nodeReference.describe("name, handle, or PeerId prefix of six or more characters"),
-  dead: flag("it failed and does not come back: nothing of it is waited for"),
-  force: flag("as `dead`, if it has failed; else without effect"),
-  revoke: flag("it may be in other hands: replace the keys that it knew"),
-  confirm_crush_downgrade: flag(
-    "copies may share hosts or racks afterwards, where fewer are left than there are copies",
-  ),
+  dead: flag("the member has failed permanently; remove it without its cooperation"),
+  force: flag("same as `dead` if the member has failed; otherwise no effect"),
+  revoke: flag("the member may be compromised; replace the keys that it knew"),
+  confirm_crush_downgrade: flag("allow replicas to share a host or rack if too few hosts or racks remain"),
   prohibit_crush_scaledown: flag(
-    "where fewer hosts or racks are left than copies, keep the rule and have fewer copies",
+    "keep the failure domain even if too few hosts or racks remain; data then has fewer replicas than configured",
   ),
 });
 
@@ -86,7 +90,7 @@ const removalPlan = z.object({
   dead: z.boolean(),
   osds: z.array(z.int()),
   steps: z.array(z.string()),
-  left: z.string().describe("what the cluster survives afterwards"),
+  left: z.string().describe("the failures that the cluster tolerates afterwards"),
   refused: refusal,
 });
 export type RemovalPlan = Shape<typeof removalPlan>;
@@ -94,14 +98,14 @@ export type RemovalPlan = Shape<typeof removalPlan>;
 const removalReply = z.object({
   name,
   id: nodeReference,
-  left: z.array(text).optional().describe("keys that were to be replaced and could not be, and why"),
+  left: z.array(text).optional().describe("keys that could not be replaced, with the reason"),
   warning: z.string().optional().describe("why a confirmed downgrade of the failure domain was not made"),
 });
 export type RemovalReply = Shape<typeof removalReply>;
 
 export const migrationRequest = z.strictObject({
-  source: nodeReference.describe("member that is to carry less"),
-  destination: nodeReference.describe("member that takes it over"),
+  source: nodeReference.describe("member that gives up its roles"),
+  destination: nodeReference.describe("member that takes over the roles"),
 });
 
 /** Result of the job. */
@@ -114,7 +118,7 @@ export type MigrationReply = Shape<typeof migrationReply>;
 
 export const clusterEndpoints = {
   bootstrap: {
-    summary: "Found a cluster on this node",
+    summary: "Create a cluster on this node",
     body: bootstrapRequest,
   },
   members: {
@@ -122,7 +126,7 @@ export const clusterEndpoints = {
     reply: z.array(clusterMember),
   },
   issueToken: {
-    summary: "Make a token by which one node joins; only this reply holds its secret",
+    summary: "Create a join token for one node; only this reply contains its secret",
     body: tokenRequest,
     reply: z.object({ name, token: z.string(), expires_at: time }),
   },
@@ -131,7 +135,7 @@ export const clusterEndpoints = {
     reply: z.array(shownToken),
   },
   revokeToken: {
-    summary: "Take a join token back that was not used",
+    summary: "Revoke an unused join token",
     params: tokenParams,
     reply: tokenParams,
   },
@@ -140,21 +144,21 @@ export const clusterEndpoints = {
     body: tokenJoinRequest,
   },
   planRemoval: {
-    summary: "What the removal of a member would do; changes nothing",
+    summary: "Preview the removal of a member without changing anything",
     body: removalRequest,
     reply: removalPlan,
   },
   removeMember: {
-    summary: "Move what a member carries and forget it; the job's result: {name, id}",
+    summary: "Move a member's data and roles to other members, then remove it. Job result: {name, id}",
     body: removalRequest,
   },
   cancelRemoval: {
-    summary: "Call a removal off; what has moved stays where it is",
+    summary: "Cancel a removal; roles that have already moved are not moved back",
     body: z.strictObject({ node: nodeReference }),
     reply: removalReply,
   },
   renameMember: {
-    summary: "Give a member another name; its handle, by which Ceph knows it, stays",
+    summary: "Rename a member; its handle, the name that Ceph uses, does not change",
     params: z.strictObject({ node: nodeReference }),
     body: z.strictObject({ name }),
     reply: removalReply,

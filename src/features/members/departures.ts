@@ -60,7 +60,7 @@ export function departuresOf(
       kind: removeKind,
       body: { peer, handle, reason },
       agent: null,
-      reason: `${handle} carries nothing more, and ${reason}`,
+      reason: `${handle} has no data or roles left, and ${reason}`,
       lane: `${removeKind} ${peer}`,
     }));
   };
@@ -70,7 +70,7 @@ export function departuresOf(
     // Between the plan and now it may have been called back, or have got a vote or a disk.
     const { ready, reasons } = await plan(signal);
     if (!ready.some((one) => one.peer === peer)) {
-      const why = reasons.find((text) => text.startsWith(`${handle} `)) ?? `${handle} stays`;
+      const why = reasons.find((text) => text.startsWith(`${handle} `)) ?? `${handle} remains a member`;
       return { state: "abandoned", reason: why, cancelAcknowledged: false };
     }
     await forgetDaemons(handle, signal);
@@ -88,7 +88,7 @@ export function departuresOf(
     let uuids = new Map<number, string>();
     if (fsidOf(journal.entries()) !== null) {
       const ceph = member.deps.cephNode.commands;
-      if (ceph === null) throw new MicrocephError("NOT_READY", "this node does not know Ceph yet");
+      if (ceph === null) throw new MicrocephError("NOT_READY", "this node has no Ceph configuration yet");
       const [map, tree, dump] = await Promise.all([
         ceph.monMap(call),
         ceph.osdTree(call),

@@ -11,7 +11,7 @@ const lookMs = 1_000;
 
 export const initCommand = command(
   "init",
-  "Guided first set-up: found or join a cluster, tokens for further nodes, disks",
+  "Set up this node interactively: create or join a cluster, issue join tokens, add disks",
 ).run((session) => new Guide(session).run());
 
 /** Questions on standard error, answers from standard input, one line each; what it does is what commands do. */
@@ -32,11 +32,11 @@ class Guide {
       );
     }
     if (state === "fresh") await this.#enter(status);
-    else this.#say(`This node is ${state === "member" ? "a member" : "claimed"} already.`);
+    else this.#say(`This node is already ${state === "member" ? "a member" : "claimed"}.`);
     await this.#untilMember();
     await this.#tokens();
     await this.#disks();
-    this.#say("Done. `microceph status` shows the whole.");
+    this.#say("Done. Run `microceph status` to see the cluster.");
   }
 
   #say(text: string): void {
@@ -47,8 +47,9 @@ class Guide {
   async #ask(question: string, fallback = ""): Promise<string> {
     const { io } = this.#session;
     const answer = await io.ask(printable(`${question}${fallback === "" ? "" : ` [${fallback}]`}: `));
-    if (io.signal.aborted) throw new MicrocephError("CANCELLED", "nothing more is set up");
-    if (answer === null) throw new MicrocephError("USAGE", "the input ended before all was answered");
+    if (io.signal.aborted) throw new MicrocephError("CANCELLED", "setup was interrupted");
+    if (answer === null)
+      throw new MicrocephError("USAGE", "the input ended before all questions were answered");
     return answer.trim() === "" ? fallback : answer.trim();
   }
 
@@ -65,46 +66,50 @@ class Guide {
     for (;;) {
       const answer = await this.#ask(question, fallback);
       if (/^\d{1,3}$/.test(answer) && Number(answer) >= 1 && Number(answer) <= count) return Number(answer);
-      this.#say(`A number from 1 to ${count}, please.`);
+      this.#say(`Enter a number from 1 to ${count}.`);
     }
   }
 
   async #enter(status: MeshStatus): Promise<void> {
     const { client } = this.#session;
     const seen = status.pending.map(({ name }) => name);
-    if (seen.length > 0) this.#say(`Other nodes without a cluster are seen: ${seen.join(", ")}.`);
+    if (seen.length > 0) this.#say(`Discovered other nodes that are not in a cluster: ${seen.join(", ")}.`);
     const { fingerprints } = await client.fingerprint();
     const choices: { readonly text: string; readonly act: () => Promise<void> }[] = [
-      { text: "found a new cluster on this node", act: () => this.#bootstrap() },
+      { text: "create a new cluster on this node", act: () => this.#bootstrap() },
       ...fingerprints.map(({ cluster, words }) => ({
-        text: `join the cluster ${cluster.name} (a member must show the same words for this node: ${words})`,
+        text: `join the cluster ${cluster.name} (a member must show the same fingerprint words for this node: ${words})`,
         act: async () => {
           await client.join({ cluster: cluster.id });
-          this.#say("A member approves it, if it does not take new nodes by itself: microceph mesh approve");
+          this.#say(
+            "Unless the cluster admits new nodes automatically, run this on a member: microceph mesh approve",
+          );
         },
       })),
       { text: "join a cluster with a token", act: () => this.#joinByToken() },
       {
-        text: "wait: three nodes that see each other form a cluster by themselves",
+        text: "wait: three nodes that discover each other form a cluster automatically",
         act: async () => undefined,
       },
     ];
     choices.forEach(({ text }, index) => {
       this.#say(`  ${index + 1}) ${text}`);
     });
-    const chosen = await this.#choose("What shall this node do", choices.length, "1");
+    const chosen = await this.#choose("Choose an option", choices.length, "1");
     await choices[chosen - 1]?.act();
   }
 
   async #bootstrap(): Promise<void> {
-    const name = await this.#ask("Name of the cluster (empty: one is made up)");
-    const microcephIp = await this.#ask("Address of this node (empty: that of the default route)");
+    const name = await this.#ask("Name of the cluster (leave empty to generate one)");
+    const microcephIp = await this.#ask(
+      "Address of this node (leave empty to use the interface of the default route)",
+    );
     const request = { ...(name === "" ? {} : { name }), ...(microcephIp === "" ? {} : { microcephIp }) };
     await this.#session.finish(await this.#session.client.bootstrap(request));
   }
 
   async #joinByToken(): Promise<void> {
-    const token = await this.#ask("Token, as `microceph cluster add` has printed it");
+    const token = await this.#ask("Token from `microceph cluster add`");
     await this.#session.finish(await this.#session.client.joinByToken({ token }));
   }
 
@@ -114,8 +119,8 @@ class Guide {
     for (;;) {
       const { self } = await client.mesh();
       if (self.state === "member") return;
-      if (io.signal.aborted) throw new MicrocephError("CANCELLED", "no longer waiting");
-      const waiting = self.waitingFor ?? "it is taken into the cluster";
+      if (io.signal.aborted) throw new MicrocephError("CANCELLED", "stopped waiting");
+      const waiting = self.waitingFor ?? "the cluster is admitting this node";
       if (waiting !== said) this.#say(`Waiting: ${waiting}`);
       said = waiting;
       await io.pause(lookMs);
@@ -123,9 +128,11 @@ class Guide {
   }
 
   async #tokens(): Promise<void> {
-    this.#say("Further nodes on this network find the cluster by themselves; others join with a token.");
+    this.#say(
+      "Other nodes on this network discover the cluster automatically. Nodes on other networks need a join token.",
+    );
     for (;;) {
-      const name = await this.#ask("Name of a node that is to join with a token (empty: none)");
+      const name = await this.#ask("Name of a node that needs a join token (leave empty to continue)");
       if (name === "") return;
       await this.#tolerantly(async () => {
         const { token } = await this.#session.client.issueToken({ name });
@@ -139,15 +146,16 @@ class Guide {
     const { client } = this.#session;
     for (;;) {
       const disks = await client.availableDisks();
-      this.#say(disks.length === 0 ? "No empty disk is free on this node." : "Free disks of this node:");
+      this.#say(disks.length === 0 ? "This node has no available disks." : "Available disks on this node:");
       for (const disk of disks) this.#say(`  ${diskLine(disk)}`);
       const path = await this.#ask(
-        "Disk to add: a path, all, or loop,SIZE,COUNT for trying out (empty: done)",
+        "Disk to add: a path, all, or loop,SIZE,COUNT for testing (leave empty to finish)",
       );
       if (path === "") return;
-      const wipe = !path.startsWith("loop,") && path !== "all" && (await this.#yes("Erase what is on it"));
+      const wipe =
+        !path.startsWith("loop,") && path !== "all" && (await this.#yes("Erase existing data on the disk"));
       const support = path.startsWith("loop,") ? null : await client.encryptionSupport();
-      const encrypt = support?.supported === true && (await this.#yes("Encrypt it"));
+      const encrypt = support?.supported === true && (await this.#yes("Encrypt the disk"));
       const what = path === "all" ? { all_available: true, path: [] } : { path: [path] };
       await this.#tolerantly(async () => {
         const job = await this.#session.finish(await client.addDisks({ ...what, wipe, encrypt }));

@@ -38,9 +38,13 @@ export function readToken(text: string): TokenContent {
     if (text.length > maxTokenLength) throw new RangeError("too long");
     return contentSchema.parse(JSON.parse(Buffer.from(text.trim(), "base64url").toString("utf8")));
   } catch (cause) {
-    throw new MicrocephError("USAGE", "this is no token of `microceph cluster add`, or only a part of one", {
-      cause,
-    });
+    throw new MicrocephError(
+      "USAGE",
+      "the token is invalid or incomplete: copy the whole output of `microceph cluster add`",
+      {
+        cause,
+      },
+    );
   }
 }
 
@@ -65,7 +69,7 @@ export function issueToken(
   };
   const member = namedMembers(cluster).find((one) => one.name === name || one.handle === name);
   if (member?.alive === false) {
-    const text = `a member that is away is called ${name}: microceph cluster remove ${shellWord(name)} --dead makes room for another`;
+    const text = `an offline member is already named ${name}: to replace it, first run \`microceph cluster remove ${shellWord(name)} --dead\``;
     throw new MicrocephError("NAME_TAKEN", text, { data: { name } });
   }
   for (const [id, { expiresAt }] of openTokens(cluster.document, name, now)) {
@@ -128,7 +132,10 @@ export function listTokens(document: Pick<DocumentStore, "view">): ShownTokenRep
 /** Revoke an unused token. Throws NOT_FOUND. */
 export function revokeToken(cluster: MemberContext, name: string, now: number): void {
   const found = openTokens(cluster.document, name, now);
-  if (found.length === 0) throw new MicrocephError("NOT_FOUND", `there is no token for ${name} to revoke`);
+  if (found.length === 0)
+    throw new MicrocephError("NOT_FOUND", `there is no token for ${name} to revoke`, {
+      hint: "Run `microceph cluster token list` to see the tokens.",
+    });
   for (const [id] of found) cluster.document.setToken(id, null);
 }
 

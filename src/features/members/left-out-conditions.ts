@@ -11,7 +11,7 @@ export function leftOutConditions(
     return [
       warning(
         "FACTS_LEFT_OUT",
-        `${name} has more than members can tell each other: ${counts.join(", ")} are left out of lists`,
+        `${name} has more items than it can publish to other members, so lists omit ${counts.join(", ")}`,
       ),
     ];
   });

@@ -48,7 +48,7 @@ const memorySchema = z.object({
 const callMs = 60_000;
 /** A plan is told at once, with what is known. */
 const planMs = 1_500;
-const lowerHint = "lower the pools' size first, or add disks elsewhere";
+const lowerHint = "reduce the pools' replica count first, or add disks to other members";
 
 /**
  * What the removal of a member would do, and what the others' disks say against it; changes nothing. Throws what refuses
@@ -70,7 +70,7 @@ export async function planRemoval(
     return { ...plan, refused: await refusalOf(check) };
   } catch (error) {
     if (!isUnanswered(error)) throw error;
-    const later = "whether the others can do without its disks is looked at once Ceph answers";
+    const later = "check that its disks can be removed safely, as soon as Ceph responds";
     return { ...plan, steps: [later, ...steps] };
   }
 }
@@ -85,7 +85,7 @@ function outline(cluster: MemberContext, request: RemovalRequest): RemovalPlan {
     throw new MicrocephError(
       "LAST_MEMBER",
       // The charm matches MicroCeph's words.
-      `Cannot leave a cluster with 1 members: ${name} is the last member, and there is no other to move anything to`,
+      `Cannot leave a cluster with 1 members: ${name} is the last member, so no other member can take its data`,
     );
   }
   const state = presenceOf(cluster, id);
@@ -94,9 +94,13 @@ function outline(cluster: MemberContext, request: RemovalRequest): RemovalPlan {
     throw new MicrocephError("MEMBER_ALIVE", `${name} is ${state}, not failed`, { data: { node: name } });
   }
   if (!dead && state === "failed") {
-    throw new MicrocephError("MEMBER_DEAD", `${name} does not answer, so it cannot move what it carries`, {
-      data: { node: name },
-    });
+    throw new MicrocephError(
+      "MEMBER_DEAD",
+      `${name} is unreachable, so it cannot hand over its data and roles`,
+      {
+        data: { node: name },
+      },
+    );
   }
   const votes = quorumSize(staying.length);
   const services = document.view().nodes[id]?.services ?? [];
@@ -104,24 +108,23 @@ function outline(cluster: MemberContext, request: RemovalRequest): RemovalPlan {
   const disks = osds.map((osd) => `osd.${osd}`).join(", ");
   const steps = [
     !cluster.quorum.report().ok &&
-      "nothing of this is done before most voters are there again: `microceph cluster recover` goes on without those that are lost",
-    services.includes("mon") &&
-      "its monitor leaves the monitor map, another host's takes its place if one is needed",
-    cluster.voters().includes(id) && "its vote is taken away, another member gets one if one is needed",
+      "wait until a majority of the voters is back; if they are permanently lost, run `microceph cluster recover`",
+    services.includes("mon") && "remove its monitor, and start one on another host if needed",
+    cluster.voters().includes(id) && "remove it from the voters, and promote another member if needed",
     osds.length > 0 &&
       (dead
-        ? `Ceph copies the data of ${disks} anew where the failure domain has a place; its disks are not erased`
-        : `the data of ${disks} moves to other disks, then the disks are emptied`),
+        ? `recreate the data of ${disks} on other disks, as far as the failure domain allows; its disks are not erased`
+        : `move the data of ${disks} to other disks, then erase its disks`),
     ...["mgr", "mds"]
       .filter((type) => services.includes(type))
-      .map((type) => `its ${type} is replaced by another host's`),
+      .map((type) => `replace its ${type} with one on another host`),
     ...gatewaySteps(cluster, id),
-    "its keys and its place in the CRUSH map go, and it is handed its tombstone: this identity never comes back",
+    "delete its keys and its CRUSH map entry, and permanently ban its identity from the cluster",
     ...(request.revoke
       ? [
-          "Ceph's administrator and monitors get other keys: the monitors restart at once, and Ceph stands still for some seconds",
-          "it could see the keys of gateways and encrypted OSDs: those are replaced, too",
-          "open join tokens and approvals are withdrawn",
+          "replace the Ceph admin and monitor keys; all monitors restart together, which pauses Ceph for a few seconds",
+          "replace the keys of gateways and encrypted OSDs, which it could read",
+          "revoke unused join tokens and pending approvals",
         ]
       : []),
   ].filter((step) => step !== false);
@@ -130,7 +133,7 @@ function outline(cluster: MemberContext, request: RemovalRequest): RemovalPlan {
   return { name, handle, dead, osds, steps, left };
 }
 
-const gateways = { rgw: "S3 gateway", nfs: "NFS gateway", ingress: "host of the common address" } as const;
+const gateways = { rgw: "S3 gateway", nfs: "NFS gateway", ingress: "host of the virtual IP" } as const;
 
 /** What becomes of its gateways. `ceph orch host rm` matches "the last ". */
 function gatewaySteps(cluster: MemberContext, peer: PeerId): string[] {
@@ -139,10 +142,10 @@ function gatewaySteps(cluster: MemberContext, peer: PeerId): string[] {
     if (spec === null || !hostsOf(cluster, service).includes(peer)) return [];
     const named = spec.targets.filter((one) => one !== peer).length;
     const own = service === "ingress" ? service : gateways[service];
-    if (spec.count > named) return `its ${own} moves to another member, if one can take it`;
-    if (named > 0) return `its ${own} goes with it and is not replaced`;
+    if (spec.count > named) return `move its ${own} to another member, if one is available`;
+    if (named > 0) return `remove its ${own} without a replacement`;
     if (!spec.targets.includes(peer)) return [];
-    return `the last ${gateways[service]} goes with it: \`microceph enable ${service} --target\` names another member first`;
+    return `the last ${gateways[service]} is removed with it; to keep the service, first run \`microceph enable ${service} --target\` with another member`;
   });
 }
 
@@ -164,7 +167,7 @@ export const removeMemberJob = defineJob({
       let mode: "drain" | "fewer-copies" = dead ? "fewer-copies" : "drain";
       let warning: string | undefined;
       if (osds.length > 0 && (!dead || asked.confirmDowngrade)) {
-        tools.report(1, "checking that the others can do without its disks");
+        tools.report(1, "checking that its disks can be removed safely");
         const call = { deadlineMs: callMs, signal: tools.signal };
         const [ceph, leavers] = [commandsOf(cluster), { osds, name, how: lowerHint }];
         if (dead) ({ mode, warning } = await giveWayToLost(cluster, ceph, leavers, asked, call));
@@ -202,12 +205,12 @@ export const removeMemberJob = defineJob({
         if (cluster.journal.tombstones().has(peer) && !cluster.journal.members().has(peer)) break;
         if (returnedMembers(cluster).includes(peer)) {
           await cancelRemoval(cluster, peer, tools.signal);
-          throw new MicrocephError("MEMBER_ALIVE", `${name} is back: nothing more of it is removed`);
+          throw new MicrocephError("MEMBER_ALIVE", `${name} is back online, so its removal was stopped`);
         }
         const isCancelled = tools.isCancelled?.();
         if (isCancelled) await cancelRemoval(cluster, peer, tools.signal);
         if (isCancelled || leavingNow(cluster)(peer) === null) {
-          throw new MicrocephError("CANCELLED", `the removal of ${name} was called off`);
+          throw new MicrocephError("CANCELLED", `the removal of ${name} was cancelled`);
         }
         if (!isBinding) isBinding = await bind(cluster, { peer, leaving }, tools.signal);
         wait.report(...progressOf(cluster, target));
@@ -228,7 +231,10 @@ async function bind(cluster: MemberContext, asked: Judgement, signal: AbortSigna
     return await judge(cluster, asked, signal);
   } catch (error) {
     signal.throwIfAborted();
-    cluster.deps.log.info({ ...asked, error: messageOf(error) }, "not decided yet that a member must leave");
+    cluster.deps.log.info(
+      { ...asked, error: messageOf(error) },
+      "could not commit the removal of a member yet",
+    );
     return false;
   }
 }
@@ -266,15 +272,15 @@ function progressOf(
   if (leaving === "moving" && peer !== cluster.self && cluster.presence.stateOf(peer) === "failed") {
     return [
       10,
-      `${name} does not answer; if it does not come back: microceph cluster remove ${shellWord(name)} --dead`,
+      `${name} is unreachable; if it is permanently lost, run: microceph cluster remove ${shellWord(name)} --dead`,
     ];
   }
   const facts = cluster.document.view().nodes[peer];
   const osds = (facts?.osds ?? []).map(({ osd }) => `osd.${osd}`);
-  if (facts?.services.includes("mon")) return [20, "its monitor is moved"];
-  if (cluster.voters().includes(peer)) return [40, "its vote is moved"];
-  if (osds.length > 0) return [60, `the data of ${osds.join(", ")} moves to other disks`];
-  return [90, "it is forgotten"];
+  if (facts?.services.includes("mon")) return [20, "moving its monitor"];
+  if (cluster.voters().includes(peer)) return [40, "moving its voter role"];
+  if (osds.length > 0) return [60, `moving the data of ${osds.join(", ")} to other disks`];
+  return [90, "removing it from the member list"];
 }
 
 /** What the cluster survives afterwards, honestly. */
@@ -287,6 +293,6 @@ function tolerance(members: number, votes: number, away: readonly string[]): str
         ? "the loss of one node"
         : `the loss of ${dies} nodes`;
   const lost =
-    away.length === 0 ? "" : `, and ${away.join(", ")} ${away.length === 1 ? "is" : "are"} away now`;
+    away.length === 0 ? "" : `; ${away.join(", ")} ${away.length === 1 ? "is" : "are"} offline now`;
   return `${members} ${members === 1 ? "member" : "members"} with ${votes} ${votes === 1 ? "vote" : "votes"} will survive ${survives}${lost}`;
 }

@@ -40,12 +40,12 @@ export function checkMigration(cluster: MemberContext, asked: Shape<typeof migra
     if (leaving(id) !== null) {
       throw new MicrocephError(
         "USAGE",
-        `${name} leaves the cluster: its vote and daemons move automatically`,
+        `${name} is being removed from the cluster, so its roles move automatically`,
       );
     }
     const state = presenceOf(cluster, id);
     if (state !== "alive") {
-      const hint = `${name} is ${state}: what it carried is moved by \`cluster remove --dead\`, or after its grace time`;
+      const hint = `${name} is ${state}: its roles move after the grace period, or when you run \`cluster remove --dead\``;
       throw new MicrocephError("MEMBER_DEAD", hint, { data: { node: name } });
     }
   }
@@ -53,7 +53,7 @@ export function checkMigration(cluster: MemberContext, asked: Shape<typeof migra
   if (moved.length === 0) {
     throw new MicrocephError(
       "NOTHING_TO_MOVE",
-      `${from.name} carries no vote, monitor, manager or metadata server that ${to.name} has not got itself`,
+      `${from.name} has no voter, monitor, manager or metadata server role that ${to.name} does not already have`,
     );
   }
   if (moved.includes("voter") || moved.includes("mon")) requireElectable(cluster, [to]);
@@ -69,7 +69,7 @@ function refuseAgainstRequest(cluster: MemberContext, part: Part, from: NamedMem
   const [node, verb, contrary] = isOff ? [to.name, "disable", "enable"] : [from.name, "enable", "disable"];
   throw new MicrocephError(
     "WISH_CONFLICT",
-    `\`${verb} ${daemon}\` was said of ${node}: take that back first, by microceph ${contrary} ${daemon} --target ${node}`,
+    `\`${verb} ${daemon}\` was run for ${node}: undo that first with \`microceph ${contrary} ${daemon} --target ${node}\``,
     { data: { node, daemon } },
   );
 }
@@ -130,7 +130,7 @@ export const migrateJob = defineJob({
     const named = (peer: PeerId): NamedMember => {
       const member = namedMembers(cluster).find(({ id }) => id === peer);
       if (member === undefined)
-        throw new MicrocephError("CANCELLED", "one of the two was removed from the cluster");
+        throw new MicrocephError("CANCELLED", "the source or the destination was removed from the cluster");
       return member;
     };
     try {
@@ -148,17 +148,19 @@ export const migrateJob = defineJob({
         );
         if (left.length === 0 && doubled.length === 0) break;
         if (document.view().labels[from]?.seats !== "away") {
-          throw new MicrocephError("CANCELLED", `the migration away from ${named(from).name} was called off`);
+          throw new MicrocephError("CANCELLED", `the migration from ${named(from).name} was cancelled`);
         }
         if (daemon.now() > until) {
           throw new MicrocephError(
             "DEADLINE_EXCEEDED",
-            `${named(from).name} still carries ${[...left, ...doubled].join(", ")}: microceph explain mon`,
+            `${named(from).name} still runs ${[...left, ...doubled].join(", ")}: see \`microceph explain mon\``,
           );
         }
         tools.report(
           Math.round((100 * (2 * (moved.length - left.length) - doubled.length)) / (2 * moved.length)),
-          left.length > 0 ? `waiting for ${words(left)}` : `${named(from).name} gives up ${words(doubled)}`,
+          left.length > 0
+            ? `waiting for ${words(left)}`
+            : `${named(from).name} is handing over ${words(doubled)}`,
         );
         await daemon.events.next(tools.signal, 1_000);
       }
@@ -173,6 +175,11 @@ export const migrateJob = defineJob({
 });
 
 function words(of: readonly Part[]): string {
-  const names = { voter: "the vote", mon: "the monitor", mgr: "the manager", mds: "the metadata server" };
+  const names = {
+    voter: "the voter role",
+    mon: "the monitor",
+    mgr: "the manager",
+    mds: "the metadata server",
+  };
   return of.map((part) => names[part]).join(", ");
 }

@@ -15,7 +15,7 @@ export function quorumConditions(mesh: MeshStatus, monitorsShortMs: number): Con
   }
   for (const { name, maintenance } of members) {
     if (!maintenance) continue;
-    const text = `${name} is in maintenance; at its end: microceph cluster maintenance exit ${shellWord(name)}`;
+    const text = `${name} is in maintenance; when you are done, run: microceph cluster maintenance exit ${shellWord(name)}`;
     found.push(info("IN_MAINTENANCE", text));
   }
   return found;
@@ -30,7 +30,7 @@ function fewMonitors(
   const dead = members.find(({ name, presence }) => presence === "failed" && missing.includes(name));
   const help =
     dead === undefined
-      ? "why, and what is tried: microceph explain mon"
-      : `if ${dead.name} is gone for good: microceph cluster remove ${shellWord(dead.name)} --dead`;
+      ? "for details, run: microceph explain mon"
+      : `if ${dead.name} is permanently lost, run: microceph cluster remove ${shellWord(dead.name)} --dead`;
   return `${inQuorum} of ${wanted} monitors are in quorum${names}, ${spare > 0 ? spare : "none"} may fail; ${help}`;
 }

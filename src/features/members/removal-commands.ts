@@ -17,24 +17,24 @@ interface RemoveOptions {
 /** As `disk remove` has them. */
 const downgradeOption = [
   "--confirm-failure-domain-downgrade",
-  "copies may share hosts or racks afterwards, where too few are left",
+  "allow replicas to share a host or rack if too few hosts or racks remain",
 ] as const;
 const scaledownOption = [
   "--prohibit-crush-scaledown",
-  "where too few hosts or racks are left, keep the rule and have fewer copies",
+  "keep the failure domain even if too few hosts or racks remain; data then has fewer replicas than configured",
 ] as const;
 
 export const removalCommands = [
-  command("cluster remove", "Move what a member carries to the others, then forget it")
+  command("cluster remove", "Move a member's data and roles to other members, then remove it")
     .argument("<node>", nodeHelp)
-    .option("--dead", "it failed and does not come back: the others act without it")
-    .option("-f, --force", "as --dead if it has failed")
+    .option("--dead", "the member has failed permanently; remove it without its cooperation")
+    .option("-f, --force", "same as --dead if the member has failed")
     .option(
       "--revoke",
-      "it may be in other hands: replace the keys that it used; follow with `cluster rotate-keys`",
+      "the member may be compromised: replace the keys that it used; run `cluster rotate-keys` afterwards",
     )
-    .option("--dry-run", "only say what would be done")
-    .option("--cancel", "call a removal off; what has moved stays where it is")
+    .option("--dry-run", "show the steps without executing them")
+    .option("--cancel", "cancel a removal in progress; roles that have already moved are not moved back")
     .option(...downgradeOption)
     .option(...scaledownOption)
     .run(async (session, node, options) => {
@@ -42,8 +42,8 @@ export const removalCommands = [
       await remove(session, node, options);
     }),
 
-  command("cluster leave", "Move what this node carries to the others, then leave the cluster")
-    .option("--dry-run", "only say what would be done")
+  command("cluster leave", "Move this node's data and roles to other members, then leave the cluster")
+    .option("--dry-run", "show the steps without executing them")
     .option(...downgradeOption)
     .option(...scaledownOption)
     .run(async (session, options) => remove(session, (await session.client.mesh()).self.id, options)),
@@ -51,9 +51,12 @@ export const removalCommands = [
 
 async function cancel(session: Session, node: string, options: RemoveOptions): Promise<void> {
   if (options.dead || options.force || options.dryRun) {
-    throw new MicrocephError("USAGE", "--cancel goes with no other option");
+    throw new MicrocephError("USAGE", "--cancel cannot be combined with other options");
   }
-  await session.print(session.client.cancelRemoval({ node }), ({ name }) => `${name} stays a member.\n`);
+  await session.print(
+    session.client.cancelRemoval({ node }),
+    ({ name }) => `Cancelled the removal of ${name}.\n`,
+  );
 }
 
 async function remove(session: Session, node: string, options: RemoveOptions): Promise<void> {
@@ -76,7 +79,7 @@ async function remove(session: Session, node: string, options: RemoveOptions): P
 }
 
 function otherKeysText({ name }: RemovalPlan): string {
-  return `${name} could read the keys of all other daemons, and those still open Ceph. Next: microceph cluster rotate-keys\n`;
+  return `${name} could read the keys of all other daemons, and those keys are still valid. Next: microceph cluster rotate-keys\n`;
 }
 
 function replyText({ name, left = [], warning }: RemovalReply): string {
@@ -89,6 +92,6 @@ function replyText({ name, left = [], warning }: RemovalReply): string {
 }
 
 function planText({ name, dead, steps, left }: RemovalPlan): string {
-  const head = dead ? `${name} is removed as dead, by the others alone:` : `${name} leaves:`;
-  return `${[head, ...steps.map((step) => `  - ${step}`), `Afterwards ${left}.`].join("\n")}\n`;
+  const head = dead ? `Steps to remove the dead member ${name}:` : `Steps to remove ${name}:`;
+  return `${[head, ...steps.map((step) => `  - ${step}`), `Afterwards, ${left}.`].join("\n")}\n`;
 }

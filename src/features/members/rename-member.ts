@@ -12,7 +12,7 @@ export const renameMember: Handler<"renameMember"> = ({ node, name }, { cluster 
   const { id } = resolveNode(node, members);
   const other = members.find((one) => one.id !== id && (one.name === name || one.handle === name));
   if (other !== undefined) {
-    throw new MicrocephError("NAME_TAKEN", `${other.name} (${other.id}) is called ${name} already`, {
+    throw new MicrocephError("NAME_TAKEN", `${other.name} (${other.id}) already uses the name ${name}`, {
       data: { name, id: other.id },
     });
   }

@@ -32,8 +32,8 @@ export function revocationPlanner(runtime: MemberContext): Planner {
       const handle = isRenewal ? "anybody" : tombstones.get(peer)?.handle;
       if (handle === undefined || open.has(peer)) return [];
       const reason = isRenewal
-        ? "client.admin and mon. are to have other keys"
-        : `${handle} is gone: the keys that it knew are to be replaced`;
+        ? "rotation of the client.admin and mon. keys was requested"
+        : `${handle} was removed, and the keys that it knew must be replaced`;
       // No monitor is added, or taken out, while the monitors' own key changes.
       return [{ kind: kinds.rekey, body: { peer, handle }, agent: null, reason, lane: lanes.seats }];
     });

@@ -30,7 +30,7 @@ export async function revoke(peer: PeerId, formerHandle: string, tools: NodeWork
     ];
     for (const path of paths) {
       const what = `${path.replace(/^\/1\.0\/(?:disks|services)\/(.*)\/.*$/, "$1")} of ${name}`;
-      tools.report(97, `${what} gets another key`);
+      tools.report(97, `rotating the key of ${what}`);
       try {
         await finishOn(cluster, id, path, { deadlineMs: memberMs, signal: tools.signal });
       } catch (error) {
@@ -63,10 +63,10 @@ export async function replaceOwnKeys(
     if (performance.now() > end) {
       throw new MicrocephError(
         "DEADLINE_EXCEEDED",
-        "client.admin and mon. have not got other keys yet; it goes on",
+        "timed out waiting for the client.admin and mon. keys to be rotated; the rotation continues in the background",
       );
     }
-    tools.report(percent, "client.admin and mon. get other keys");
+    tools.report(percent, "rotating the client.admin and mon. keys");
     await tools.daemon.events.next(tools.signal, 1_000);
   }
 }

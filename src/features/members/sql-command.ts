@@ -10,9 +10,9 @@ interface SqlAnswer {
 
 export const sqlCommand = command(
   "cluster sql",
-  "Answer a SELECT on MicroCeph's tables, which are filled from the cluster's state",
+  "Run a read-only SELECT on MicroCeph-compatible tables that are generated from the cluster state",
 )
-  .argument("<query>", "a SELECT, or .schema")
+  .argument("<query>", "a SELECT statement, or .schema to list the tables")
   .list(async ({ client, print }, query) => {
     const select = query === ".schema" ? "SELECT sql FROM sqlite_master" : query;
     await print(answer(select, client), ({ columns, rows }) => ({
@@ -29,7 +29,8 @@ async function answer(query: string, client: ApiClient): Promise<SqlAnswer> {
     const instead = sqlTables[named[0] ?? ""]?.changedBy ?? "microceph cluster sql .schema";
     throw new MicrocephError(
       "NOT_FOUND",
-      `there is no database to change, and one SELECT is all that is answered; instead: ${instead}`,
+      `only a single SELECT statement is supported, because there is no database to change; use this instead: ${instead}`,
+      { hint: "Run `microceph cluster sql .schema` to see the tables that you can query." },
     );
   }
   const names = (await client.members()).map(({ name }) => name).sort();

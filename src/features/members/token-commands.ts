@@ -6,28 +6,36 @@ import { freshSelf } from "../recovery/fresh-self.ts";
 import type { ShownTokenReply } from "./contract.ts";
 
 export const tokenCommands = [
-  command(
-    "cluster add",
-    "Make a token by which one node joins: for networks without multicast, or without asking",
-  )
-    .argument("<name>", "name that the node gets")
-    .preset("-t, --timeout <duration>", "how long it may be used: 90s, 30m, 12h, 7d", parseDuration, 10_800)
+  command("cluster add", "Create a join token for one node, which then needs neither multicast nor approval")
+    .argument("<name>", "name for the new member")
+    .preset(
+      "-t, --timeout <duration>",
+      "how long the token is valid, such as 90s, 30m, 12h or 7d",
+      parseDuration,
+      10_800,
+    )
     .run(async ({ client, print, tell }, name, options) => {
       const { mode } = await client.admission();
       const issued = await client.issueToken({ name, expire_after: options.timeout });
       await print(issued, ({ token }) => `${token}\n`);
       if (mode !== "closed") return;
-      tell(name, (clean) => `Admission is closed: before ${clean} joins, microceph mesh admission approve\n`);
+      tell(
+        name,
+        (clean) => `Admission is closed. Before ${clean} can join, run: microceph mesh admission approve\n`,
+      );
     }),
 
   command("cluster join", "Join a cluster with a token")
-    .argument("<token>", "as `microceph cluster add` has printed it on a member")
-    .option("--microceph-ip <address>", "address of this node; Ceph's, too, if it is in the public network")
-    .option("--availability-zone <zone>", "zone of this node: voters and monitors are spread over zones")
+    .argument("<token>", "the token that `microceph cluster add` printed on a member")
     .option(
-      "--defer-ceph",
-      "has no effect: the cluster places daemons, by its placement policy if it has one",
+      "--microceph-ip <address>",
+      "address of this node; Ceph also uses it if it is in the public network",
     )
+    .option(
+      "--availability-zone <zone>",
+      "availability zone of this node; voters and monitors are spread across zones",
+    )
+    .option("--defer-ceph", "has no effect; the cluster decides which daemons run on this node")
     .run(async (session, token, { microcephIp, availabilityZone }) => {
       const request = { token, microcephIp, availabilityZone };
       const job = await session.client.joinByToken(request).catch(async (error: unknown) => {
@@ -39,14 +47,14 @@ export const tokenCommands = [
       await session.printResult(job, () => "");
     }),
 
-  command("cluster token", "Tokens by which nodes join"),
+  command("cluster token", "Manage join tokens"),
 
   command("cluster token list", "List the tokens, without their secrets").list(({ client, print }) =>
     print(client.tokens(), tokenTable),
   ),
 
   command("cluster token revoke", "Revoke an unused token")
-    .argument("<name>", "name that it was made for")
+    .argument("<name>", "node name that the token was created for")
     .run(({ client, print }, name) => print(client.revokeToken({ name }), () => "")),
 ];
 

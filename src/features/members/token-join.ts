@@ -85,13 +85,13 @@ async function joinByToken(
     }
   }
   while (membership.lifecycle.state !== "member" || daemon.cluster === null) {
-    tools.report(60, "a member takes this node in");
+    tools.report(60, "waiting for a member to admit this node");
     await daemon.events.next(tools.signal, 1_000);
   }
   forget();
   const { cluster } = daemon;
   if (cluster.options.cluster.id !== content.cluster) {
-    throw new MicrocephError("ALREADY_INITIALIZED", "this node has joined another cluster meanwhile");
+    throw new MicrocephError("ALREADY_INITIALIZED", "this node joined another cluster in the meantime");
   }
   if (availabilityZone !== undefined) {
     cluster.document.setLabels(daemon.identity.peerId, { zone: availabilityZone });
@@ -114,21 +114,24 @@ async function shown(token: TokenContent, lobbies: readonly StaticPeer[], tools:
     if (outcome === "closed") {
       throw new MicrocephError(
         "TOKEN_REFUSED",
-        "admission to the cluster is closed: first `microceph mesh admission approve` on a member, then join again",
+        "admission to the cluster is closed: run `microceph mesh admission approve` on a member, then join again",
       );
     }
     const now = daemon.steadyNow();
     if (outcome === "refused") {
       refusedSince ??= now;
       if (now - refusedSince >= unknownMs) {
-        throw new MicrocephError("TOKEN_REFUSED", "the cluster does not accept this token, or no longer");
+        throw new MicrocephError(
+          "TOKEN_REFUSED",
+          "the cluster rejected the token: it is unknown, used, revoked or expired",
+        );
       }
-      tools.report(20, "the token is not known there yet");
+      tools.report(20, "the cluster does not know the token yet; retrying");
     } else {
       refusedSince = null;
       tools.report(
         10,
-        `no member that can honour it answers at ${lobbies.map(({ address }) => address).join(", ")}`,
+        `waiting for a member that can accept the token to respond at ${lobbies.map(({ address }) => address).join(", ")}`,
       );
     }
     await daemon.events.next(signal, 1_000);

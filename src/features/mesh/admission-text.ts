@@ -6,12 +6,13 @@ export function admissionText(admission: Admission, asOf: string): string {
   const { mode, until } = admission;
   switch (mode) {
     case "auto": {
-      const end = until === null ? "with no end" : `turns to approve in ${left(until, asOf) ?? "a moment"}`;
-      return `auto: takes every fresh node; ${end}`;
+      const end =
+        until === null ? "does not expire" : `changes to approve in ${left(until, asOf) ?? "a moment"}`;
+      return `auto: admits every new node; ${end}`;
     }
     case "approve":
-      return "approve: fresh nodes are listed and wait until you approve them";
+      return "approve: new nodes wait until you approve them";
     case "closed":
-      return "closed: no fresh node is taken";
+      return "closed: no new nodes are admitted";
   }
 }

@@ -17,31 +17,34 @@ import type {
 import { meshStatusText } from "./status-text.ts";
 
 export const commands: CliCommand[] = [
-  command("mesh", "Nodes that find each other: see, approve, refuse"),
+  command("mesh", "Discover nodes and control which ones join the cluster"),
 
-  command("mesh status", "Show the cluster, its members, who may decide, and who waits for approval")
+  command("mesh status", "Show the cluster, its members, its leader, and the nodes waiting for approval")
     .option(...watchOption)
     .run(({ client, paint, print, show }, { watch }) =>
       show(watch, () => print(client.mesh(), (status) => meshStatusText(status, paint))),
     ),
 
-  command("mesh approve", "Let pending nodes into the cluster")
-    .argument("[node...]", "names, or PeerId prefixes of six or more characters")
-    .option("--all", "every node that is pending now")
+  command("mesh approve", "Admit pending nodes to the cluster")
+    .argument("[node...]", "node names, or PeerId prefixes of at least six characters")
+    .option("--all", "approve all nodes that are pending now")
     .run(async ({ client, print, tell }, nodes, options) => {
       const all = options.all ?? false;
       if (all === nodes.length > 0)
-        throw new MicrocephError("USAGE", "name the nodes to approve, or give --all");
+        throw new MicrocephError("USAGE", "specify either the nodes to approve or --all");
       const approved = await client.approve({ nodes, all });
-      await print(approved, (list) => named(list, "Approved", "Nothing is pending."));
+      await print(approved, (list) => named(list, "Approved", "No nodes are pending."));
       if (approved.length > 0 && (await client.admission()).mode === "closed") {
-        tell("Admission is closed: they are taken once `microceph mesh admission approve` is set.", line);
+        tell(
+          "Admission is closed. The approved nodes join after you run `microceph mesh admission approve`.",
+          line,
+        );
       }
     }),
 
-  command("mesh add", "Greet a node by its address, where no multicast goes; it is found as by mDNS then")
+  command("mesh add", "Discover a node by its address, on networks without multicast (mDNS)")
     .argument("<address>", "ADDRESS, ADDRESS:PORT or [ADDRESS]:PORT")
-    .option("--remove", "stop greeting it")
+    .option("--remove", "remove the address from the list")
     .run(async ({ client, print }, address, options) => {
       const peers = options.remove
         ? await client.removeStaticPeer({ address })
@@ -49,24 +52,28 @@ export const commands: CliCommand[] = [
       await print(peers, peerLines);
     }),
 
-  command("mesh peers", "List the addresses that this node greets by unicast").run(({ client, print }) =>
+  command("mesh peers", "List the addresses added with `mesh add`").run(({ client, print }) =>
     print(client.staticPeers(), peerLines),
   ),
 
-  command("mesh deny", "Refuse a pending node until it is approved again")
+  command("mesh deny", "Reject a pending node until you approve it")
     .argument("<node>", nodeHelp)
     .run(({ client, print }, node) =>
       print(client.deny({ node }), (list) => named(list, "Denied", "Nothing was denied.")),
     ),
 
-  command("mesh admission", "Show or set how the cluster takes fresh nodes")
-    .argument("[mode]", "auto: claim every fresh node seen; approve: ask; closed: take none", [
+  command("mesh admission", "Show or set how the cluster admits new nodes")
+    .argument("[mode]", "auto: admit every new node; approve: wait for approval; closed: admit none", [
       "auto",
       "approve",
       "closed",
     ])
-    .option("--for <duration>", "how long auto lasts: 90s, 30m, 12h, 7d (24h)", parseDuration)
-    .option("--forever", "auto without end")
+    .option(
+      "--for <duration>",
+      "how long auto lasts, such as 90s, 30m, 12h or 7d (default: 24h)",
+      parseDuration,
+    )
+    .option("--forever", "keep auto admission on indefinitely")
     .run(async ({ client, print }, mode, options) => {
       checkAdmission(mode, options);
       const admission = mode
@@ -76,55 +83,58 @@ export const commands: CliCommand[] = [
       await print(admission, (clean) => `${admissionText(clean, asOf)}\n`);
     }),
 
-  command("mesh setting", "Settings of the cluster: grace times, and who may vote"),
+  command("mesh setting", "Manage cluster settings: grace periods and eligible voters"),
 
   command("mesh setting list", "List the settings that are set").list(({ client, print }) =>
     print(client.settings(), settingTable),
   ),
 
   command("mesh setting get", "Show one setting")
-    .argument("<key>")
+    .argument("<key>", "name of the setting")
     .run(({ client, print }, key) => print(client.setting({ key }), ({ value }) => `${value}\n`)),
 
   command(
     "mesh setting set",
-    "Change a setting: grace.monitor and grace.service take seconds, voters the hosts that may vote",
+    "Change a setting: grace.monitor or grace.service (seconds), or voters (the hosts that may vote)",
   )
-    .argument("<key>")
-    .argument("<value>")
+    .argument("<key>", "name of the setting")
+    .argument("<value>", "new value")
     .run(({ client, print }, key, value) => print(client.setSetting({ key, value }), () => "")),
 
-  command("mesh setting reset", "Unset a setting: its default holds again")
-    .argument("<key>")
+  command("mesh setting reset", "Reset a setting to its default")
+    .argument("<key>", "name of the setting")
     .run(({ client, print }, key) => print(client.resetSetting({ key }), () => "")),
 
-  command("mesh fingerprint", "Show the words to compare before you approve this node").run(
+  command("mesh fingerprint", "Show the fingerprint words to compare before you approve this node").run(
     ({ client, print }) => print(client.fingerprint(), fingerprintText),
   ),
 
-  command("mesh join", "Open this fresh node's window, so that a cluster may claim it")
-    .argument("[cluster]", "id, or unique name, of the only cluster that may")
+  command("mesh join", "Open the join window of this node, so that a cluster can admit it")
+    .argument("[cluster]", "ID or unique name of the only cluster that may admit this node")
     .run(async ({ client, print }, cluster) => {
       const self = await client.join({ cluster });
-      await print(self, (clean) => selfText(clean, `${clean.name} may be claimed now.`));
+      await print(self, (clean) => selfText(clean, `A cluster can now claim ${clean.name}.`));
     }),
 
-  command("mesh release", "Free this node from a claim that was not completed").run(({ client, print }) =>
+  command(
+    "mesh release",
+    "Release this node from a cluster that claimed it but did not finish admitting it",
+  ).run(({ client, print }) =>
     print(client.release(), (clean) => selfText(clean, `${clean.name} is ${clean.state}.`)),
   ),
 ];
 
 function checkAdmission(mode: AdmissionMode | undefined, options: { for?: number; forever?: true }): void {
   if (options.for !== undefined && options.forever) {
-    throw new MicrocephError("USAGE", "--for and --forever exclude each other");
+    throw new MicrocephError("USAGE", "--for and --forever cannot be used together");
   }
   if ((options.for !== undefined || options.forever) && mode !== "auto") {
-    throw new MicrocephError("USAGE", "--for and --forever go with `admission auto` only");
+    throw new MicrocephError("USAGE", "--for and --forever can be used only with `admission auto`");
   }
 }
 
 function peerLines(peers: readonly StaticPeerReply[]): string {
-  if (peers.length === 0) return "No node is greeted by its address.\n";
+  if (peers.length === 0) return "No addresses have been added with `microceph mesh add`.\n";
   return peers.map(({ address, port }) => `${hostPort(address, port)}\n`).join("");
 }
 
@@ -135,7 +145,7 @@ function named(nodes: NamedNodes, done: string, none: string): string {
 
 function fingerprintText(report: FingerprintReport): string {
   if (report.fingerprints.length === 0) {
-    return `${report.name} sees no cluster, and a fingerprint takes two. Look at \`microceph mesh status\`.\n`;
+    return `${report.name} has not discovered a cluster, so it has no fingerprint to compare. Check \`microceph mesh status\`.\n`;
   }
   const lines = report.fingerprints.map(
     ({ cluster, words }) => `${words}  (${report.name} with ${cluster.name}, ${cluster.id})`,

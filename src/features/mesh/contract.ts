@@ -40,8 +40,11 @@ const memberStatus = z.object({
   /** mon, mgr, mds, osd, rgw, nfs.<group> … */
   services: z.array(z.string()),
   zone: z.string().nullable(),
-  maintenance: z.boolean().optional().describe("it is in maintenance: away on purpose, now or soon"),
-  leaving: z.boolean().optional().describe("it is being removed: what it carries moves to the others"),
+  maintenance: z.boolean().optional().describe("true if the member is in maintenance mode"),
+  leaving: z
+    .boolean()
+    .optional()
+    .describe("true if the member is being removed and its data and roles are moving to other members"),
 });
 export type MemberStatus = Shape<typeof memberStatus>;
 
@@ -75,7 +78,7 @@ const monitorCounts = z.object({
   wanted: z.int(),
   total: z.int(),
   inQuorum: z.int(),
-  missing: z.array(name).describe("members whose monitor is decided on, and not in quorum"),
+  missing: z.array(name).describe("members whose assigned monitor is not in quorum"),
 });
 export type MonitorCounts = Shape<typeof monitorCounts>;
 
@@ -88,7 +91,7 @@ export const meshStatus = z.object({
   monitors: monitorCounts
     .nullable()
     .optional()
-    .describe("null: there are none, or they do not answer this node"),
+    .describe("null if there are no monitors or they do not respond to this node"),
   members: z.array(memberStatus),
   pending: z.array(pendingNode),
   conflicts: z.array(z.object({ kind: z.string(), detail: text })),
@@ -98,7 +101,7 @@ export type MeshStatus = Shape<typeof meshStatus>;
 const approveRequest = z
   .strictObject({ nodes: z.array(nodeReference).max(1000).default([]), all: z.boolean().default(false) })
   .refine((request) => request.all !== request.nodes.length > 0, {
-    error: "name nodes to approve, or set all, but not both",
+    error: "specify either nodes or all",
   });
 /** Nodes whose approval or refusal was recorded. */
 const namedNodes = z.array(z.object({ id: z.string(), name, fingerprint: z.string() }));
@@ -113,10 +116,10 @@ const admissionRequest = z
     forever: z.boolean().optional(),
   })
   .refine((request) => !(request.forSeconds !== undefined && request.forever), {
-    error: "forSeconds and forever exclude each other",
+    error: "forSeconds and forever cannot be used together",
   })
   .refine((request) => request.mode === "auto" || (request.forSeconds === undefined && !request.forever), {
-    error: "only mode auto takes forSeconds or forever",
+    error: "forSeconds and forever require mode auto",
   });
 
 /** The words of this node with each cluster that could claim it, or with its own. */
@@ -142,16 +145,16 @@ export const meshEndpoints = {
     reply: meshStatus,
   },
   staticPeers: {
-    summary: "Addresses that this node greets by unicast",
+    summary: "Addresses that this node contacts by unicast for discovery",
     reply: z.array(staticPeer),
   },
   addStaticPeer: {
-    summary: "Greet a node by unicast, from now on: where no multicast goes",
+    summary: "Add an address for unicast discovery, for networks without multicast",
     body: staticPeerRequest,
     reply: z.array(staticPeer),
   },
   removeStaticPeer: {
-    summary: "Stop greeting a node by unicast",
+    summary: "Remove an address from unicast discovery",
     body: staticPeerRequest,
     reply: z.array(staticPeer),
   },
@@ -161,30 +164,30 @@ export const meshEndpoints = {
     reply: namedNodes,
   },
   deny: {
-    summary: "Refuse a pending node; of an approval and a denial at the same time the denial holds",
+    summary: "Reject a pending node; a denial wins over a concurrent approval",
     body: z.strictObject({ node: nodeReference }),
     reply: namedNodes,
   },
   admission: {
-    summary: "How the cluster takes fresh nodes",
+    summary: "How the cluster admits new nodes",
     reply: admission,
   },
   setAdmission: {
-    summary: "Set how the cluster takes fresh nodes",
+    summary: "Set how the cluster admits new nodes",
     body: admissionRequest,
     reply: admission,
   },
   fingerprint: {
-    summary: "Words that both sides of a claim show",
+    summary: "The fingerprint words that both the node and the cluster display",
     reply: fingerprintReport,
   },
   join: {
-    summary: "Open this node's window for a claim, by one cluster if named",
+    summary: "Open this node's join window, optionally for one cluster only",
     body: joinRequest,
     reply: selfStatus,
   },
   release: {
-    summary: "Release this node from a claim that was not completed",
+    summary: "Release this node from a cluster that claimed it but did not finish admitting it",
     body: z.strictObject({}),
     reply: selfStatus,
   },

@@ -49,7 +49,9 @@ export const feature: Feature<typeof meshEndpoints> = {
     removeStaticPeer: ({ address }, { daemon }) => {
       const peer = parsePeer(address, daemon.settings.lobbyPort);
       if (!daemon.staticPeers.remove(peer)) {
-        throw new MicrocephError("NOT_FOUND", `${address} was not added by \`microceph mesh add\``);
+        throw new MicrocephError("NOT_FOUND", `${address} was not added by \`microceph mesh add\``, {
+          hint: "Run `microceph mesh peers` to see the added addresses.",
+        });
       }
       daemon.membership.refreshStaticPeers();
       return daemon.staticPeers.list();

@@ -31,11 +31,11 @@ export function quorumAlarm(mesh: MeshStatus, paint: Paint): string {
   const missing = mesh.members.filter((member) => member.voter && member.presence !== "alive");
   const voters = missing.map((member) => `${member.name} (${member.presence})`).join(", ");
   const { lostSince } = mesh.lease;
-  const lasts = lostSince === undefined ? "" : ` Found ${ago(lostSince, mesh.asOf)}.`;
+  const lasts = lostSince === undefined ? "" : ` Detected ${ago(lostSince, mesh.asOf)}.`;
   return [
-    `${paint("alarm", "NO QUORUM:")} ${paint("red", "a majority of the voters cannot be reached: nothing can be decided.")}${lasts}`,
-    `  Last decision: ${lastDecision(mesh)}.${voters ? ` Voters that are away: ${voters}.` : ""}`,
-    "  Running Ceph daemons go on; settings can be read and changed here. Bring the missing voters or the network back.",
+    `${paint("alarm", "NO QUORUM:")} ${paint("red", "a majority of the voters is unreachable, so the cluster cannot make changes.")}${lasts}`,
+    `  Last decision: ${lastDecision(mesh)}.${voters ? ` Unreachable voters: ${voters}.` : ""}`,
+    "  Ceph daemons keep running, and you can still read and change settings on this node. Bring the missing voters or the network back.",
     "",
   ].join("\n");
 }
@@ -101,7 +101,7 @@ function selfText(mesh: MeshStatus, paint: Paint): string {
 
 function windowText(mesh: MeshStatus): string {
   const { open, until } = mesh.self.window;
-  if (!open) return "shut: no cluster may claim this node; `microceph mesh join` opens it";
+  if (!open) return "closed: no cluster may claim this node; `microceph mesh join` opens the window";
   const rest = until === null ? undefined : left(until, mesh.asOf);
   return `open: a cluster may claim this node${rest ? ` for another ${rest}` : ""}`;
 }
@@ -112,7 +112,7 @@ function tolerance(mesh: MeshStatus, paint: Paint): string {
   if (voters.length === 0) return "none known yet";
   const away = voters.filter((member) => member.presence !== "alive").length;
   const spare = Math.floor((voters.length - 1) / 2) - away;
-  const count = `${voters.length}${away === 0 ? "" : ` (${away} away)`}`;
+  const count = `${voters.length}${away === 0 ? "" : ` (${away} offline)`}`;
   if (spare < 0) return paint("red", `${count}: ${-spare} short of a majority`);
   if (spare === 0) return `${count}: ${paint("yellow", `none ${away === 0 ? "" : "more "}may fail`)}`;
   return `${count}: ${spare} ${away === 0 ? "" : "more "}may fail`;
@@ -187,8 +187,8 @@ function pendingBlock(mesh: MeshStatus, node: PendingNode, paint: Paint): string
 function nextStep(mesh: MeshStatus, node: PendingNode, paint: Paint): string {
   const mode = mesh.cluster?.admission.mode;
   if (!node.windowOpen)
-    return `its window is shut: run ${paint("bold", "microceph mesh join")} on ${node.name}`;
-  if (mode === "auto") return "nothing to do: it is claimed by itself";
+    return `its join window is closed: run ${paint("bold", "microceph mesh join")} on ${node.name}`;
+  if (mode === "auto") return "nothing to do: the node is admitted automatically";
   const command = `microceph mesh approve ${referenceOf(mesh, node)}`;
   if (mode === "closed")
     return `admission is closed: ${paint("bold", "microceph mesh admission approve")}, then ${command}`;

@@ -10,8 +10,8 @@ const ofCeph = [
   rule("critical", "CephUnavailableData", "2m", {
     // Groups whose OSDs are all gone keep the state that was last heard of them.
     expr: "sum(ceph_pg_total) - sum(ceph_pg_active) > 0 or sum(ceph_pg_stale) > 0",
-    summary: "{{ $value }} placement groups serve nothing",
-    description: "Clients that need this data wait. On any member: microceph doctor",
+    summary: "{{ $value }} placement groups are unavailable",
+    description: "Clients that need this data are blocked. On any member, run: microceph doctor",
   }),
   rule("critical", "CephHealthError", "2m", {
     expr: "ceph_health_status == 2",
@@ -25,13 +25,14 @@ const ofCeph = [
   }),
   rule("critical", "CephMetricsMissing", "5m", {
     expr: "absent(ceph_health_status)",
-    summary: "No manager of Ceph answers Prometheus",
-    description: "Nothing else is known of Ceph meanwhile. On any member: microceph status",
+    summary: "Prometheus cannot scrape any Ceph manager",
+    description: "No other Ceph alert can fire until this is fixed. On any member, run: microceph status",
   }),
   rule("warning", "CephMonitorOutOfQuorum", "5m", {
     expr: "ceph_mon_quorum_status == 0",
     summary: "{{ $labels.ceph_daemon }} is out of quorum",
-    description: "Fewer hosts may fail than usual. On any member: microceph explain mon",
+    description:
+      "The cluster tolerates fewer host failures than usual. On any member, run: microceph explain mon",
   }),
   rule("warning", "CephOsdDown", "5m", {
     expr: "ceph_osd_up == 0",
@@ -56,8 +57,9 @@ const ofMembers = [
   }),
   rule("critical", "MicrocephNoQuorum", "5m", {
     expr: "microceph_quorum == 0",
-    summary: "{{ $labels.instance }} knows of no quorum of voters",
-    description: "Ceph goes on; nothing can be decided. On this member: microceph mesh status",
+    summary: "{{ $labels.instance }} cannot reach a majority of the voters",
+    description:
+      "Ceph keeps running, but the cluster cannot make changes. On this member, run: microceph mesh status",
   }),
   rule("warning", "MicrocephMemberFailed", "10m", {
     expr: 'max(microceph_members{state="failed"}) > 0',
@@ -66,8 +68,8 @@ const ofMembers = [
   }),
   rule("warning", "MicrocephDaemonSlow", "10m", {
     expr: 'microceph_event_loop_delay_seconds{quantile="1"} > 2',
-    summary: "microcephd on {{ $labels.instance }} is late by {{ $value }} s",
-    description: "Its host is overloaded: others may take it for gone",
+    summary: "The event loop of microcephd on {{ $labels.instance }} is delayed by {{ $value }} s",
+    description: "The host is overloaded, so other members may consider it failed",
   }),
   rule("warning", "MicrocephEventsLost", "0m", {
     expr: "increase(microceph_events_dropped_total[10m]) > 0",

@@ -9,20 +9,20 @@ const source = z.strictObject({
     .max(1024)
     .startsWith("/")
     .default("/var/snap/microceph")
-    .describe("has MicroCeph's `common` and `current`"),
+    .describe("directory that contains MicroCeph's `common` and `current`"),
 });
 
 export const moveRequest = source.extend({
   daemon: z.string().max(300).describe("as the plan names it: osd.1, mon.n1"),
-  back: flag("give it back to MicroCeph"),
-  bypass_safety_checks: flag("stop it although clients must wait meanwhile"),
+  back: flag("move the daemon back to the MicroCeph snap; possible until `cluster take-over`"),
+  bypass_safety_checks: flag("stop the daemon even if that blocks clients"),
 });
 export type MoveRequest = Shape<typeof moveRequest>;
 
 const plannedMove = z.object({
   daemon: z.string(),
   owner: z.enum(["microceph", "mesh", "interrupted"]),
-  obstacle: z.string().nullable().describe("what keeps it from moving in"),
+  obstacle: z.string().nullable().describe("what blocks the move"),
 });
 export type PlannedMove = Shape<typeof plannedMove>;
 

@@ -138,7 +138,7 @@ export async function shareStore({ theirs, ours }: Homes): Promise<boolean> {
 export async function returnOsd(homes: Homes): Promise<void> {
   const { theirs, ours } = homes;
   if (await exists(ours)) {
-    if (!(await shareStore(homes))) throw refusal(`${theirs} no longer leads to this OSD's data`);
+    if (!(await shareStore(homes))) throw refusal(`${theirs} no longer points to this OSD's data`);
     // It may have got another key here.
     await copyFile(join(ours, "keyring"), join(theirs, "keyring"));
     await syncTree(theirs);
@@ -152,13 +152,13 @@ export async function returnOsd(homes: Homes): Promise<void> {
 export async function storeObstacle({ theirs, ours }: Homes): Promise<string | null> {
   const names = await readdir(theirs);
   if (names.some((name) => name.startsWith("unencrypted")))
-    return "it is encrypted: drain and purge it with `ceph osd`, and add its disk anew";
+    return "it is encrypted: drain and purge it with `ceph osd`, then add its disk again";
   const loop = await lstat(join(theirs, backingFile)).catch(() => null);
   for (const name of ["block", ...names.filter((one) => one.startsWith("block."))]) {
     const store = await stat(join(theirs, name)).catch(() => null);
     if (store?.isBlockDevice()) continue;
     if (loop === null || store?.ino !== loop.ino || store.dev !== loop.dev)
-      return `${name} leads neither to a device nor to its own loop file`;
+      return `${name} points neither to a device nor to the OSD's own loop file`;
     if (loop.dev !== (await stat(dirname(ours))).dev)
       return `its loop file is on another file system than ${dirname(ours)}`;
   }

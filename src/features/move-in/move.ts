@@ -74,7 +74,7 @@ export function startMove(request: MoveRequest, { daemon, start }: Call): Job {
     );
   if (running === undefined) return start(moveJob, request);
   if (isDeepStrictEqual(running.request, request)) return shown(running);
-  throw refusal(`${request.daemon} is moving already: wait, or \`microceph jobs cancel ${running.id}\``);
+  throw refusal(`${request.daemon} is already moving: wait, or run \`microceph jobs cancel ${running.id}\``);
 }
 
 async function moveOsd(mover: Mover, request: MoveRequest, tools: MemberWork): Promise<void> {
@@ -90,7 +90,7 @@ async function moveOsd(mover: Mover, request: MoveRequest, tools: MemberWork): P
     // Only while theirs runs: after `disk adopt`, the OSD that is up is ours.
     if (await runsThere(mover)) await ceph.run(["osd", "stop", id], { signal });
     const hasEnded = async (): Promise<true | undefined> => ((await runsThere(mover)) ? undefined : true);
-    await waitUntil(`the end of MicroCeph's ${name}`, hasEnded, { ...patience, signal });
+    await waitUntil(`MicroCeph's ${name} to stop`, hasEnded, { ...patience, signal });
     await unfenceOsd(ours);
   }
   report(70, `starting ${name}`);
@@ -112,7 +112,7 @@ async function moveService(
     await handOver(theirs, ours);
     await cephNode[type].start();
     await waitUntil(
-      `the start of ${name}`,
+      `${name} to start`,
       async () => (await answersOnSocket(deps, type, handle)) || undefined,
       { ...patience, signal },
     );
@@ -136,7 +136,7 @@ async function moveBack(mover: Mover, request: MoveRequest, tools: MemberWork): 
   const { type, id, owner, theirs, ours } = mover;
   // Whatever MicroCeph's folder says: it may be left over from another OSD that had this number.
   if (type === "osd" && (await exists(ours)) && !(await shareStore(mover)))
-    throw refusal(`${theirs} no longer leads to this OSD's data`);
+    throw refusal(`${theirs} no longer points to this OSD's data`);
   if (!request.bypass_safety_checks && (await answersOnSocket(cephNode.deps, type, id)))
     await untilSpare(mover, tools);
   await cephNode.inOrder(async () => {

@@ -36,7 +36,7 @@ export interface Mover extends Homes {
 /** Throws MOVE_REFUSED. */
 export function requireGuest({ journal }: MemberContext): void {
   if (!isGuest(journal.entries()))
-    throw refusal("daemons move only between `cluster adopt` and `cluster take-over`");
+    throw refusal("daemons can be moved only after `cluster adopt` and before `cluster take-over`");
 }
 
 /** Throws MOVE_REFUSED unless `from` holds the state of the Ceph that this cluster has adopted. */
@@ -45,7 +45,7 @@ export async function findMovers(cluster: MemberContext, from: string): Promise<
   requireGuest(cluster);
   const conf = join(from, "current", "conf", "ceph.conf");
   if (/^\s*fsid\s*=\s*(\S+)/m.exec((await readFileIfPresent(conf)) ?? "")?.[1] !== fsidOf(entries)) {
-    throw refusal(`${conf} is missing, or not that of Ceph ${fsidOf(entries)}`);
+    throw refusal(`${conf} is missing, or does not belong to Ceph cluster ${fsidOf(entries)}`);
   }
   const found: Mover[] = [];
   for (const type of types) {
@@ -89,14 +89,14 @@ export async function obstacleOf(
   const installed = cluster.deps.versions.ceph.split(".")[0];
   const other = (await releasesOf(cluster, mover, call)).find((release) => release !== installed);
   if (other !== undefined)
-    return `MicroCeph runs Ceph ${other}, and this node has ${installed}: make them the same first`;
+    return `MicroCeph runs Ceph ${other}, but this node has ${installed}: install the same release first`;
   if (type === "osd") return osdObstacle(cluster, mover, call);
   if (id !== cluster.handle)
     return `Ceph knows this member as ${cluster.handle}: ${type === "mon" ? "once other hosts have monitors, stop it, `ceph mon remove` it and" : "stop it and"} run \`microceph enable ${type}\``;
   const stop = `stop it first: snap stop --disable microceph.${type}`;
   if (type === "mon") {
     const endpoint = monitorEndpoint(cluster);
-    if (endpoint === undefined || !cluster.mayHaveMonitor) return "it was taken out of the monitor map";
+    if (endpoint === undefined || !cluster.mayHaveMonitor) return "it was removed from the monitor map";
     if (!cluster.deps.cephNode.deps.hasAddress(hostOf(endpoint))) return `${endpoint} is not on this host`;
     const isNeeded = (cluster.deps.cephNode.access?.monitors.length ?? 0) < 3;
     if (await answersAt(endpoint)) return isNeeded ? `${stop} (Ceph has no quorum until it has moved)` : stop;
@@ -118,10 +118,10 @@ async function releasesOf(
 async function osdObstacle(cluster: MemberContext, mover: Mover, call: CallOptions): Promise<string | null> {
   const { theirs, ours, owner } = mover;
   if (owner === "interrupted" && !(await exists(join(theirs, fencedMarker))))
-    return "MicroCeph has not finished making it";
+    return "MicroCeph has not finished creating it";
   const unfit = await storeObstacle(mover);
   if (unfit !== null) return unfit;
-  if ((await exists(ours)) && !(await shareStore(mover))) return `${ours} holds something else`;
+  if ((await exists(ours)) && !(await shareStore(mover))) return `${ours} contains other data`;
   const ceph = commandsOf(cluster);
   const [dump, tree, { label }] = await Promise.all([
     ceph.osdDump(call),
@@ -130,11 +130,11 @@ async function osdObstacle(cluster: MemberContext, mover: Mover, call: CallOptio
   ]);
   const isIt = ({ id }: { readonly id: number }): boolean => String(id) === mover.id;
   if (label === null || label.osdUuid !== dump.osds.find(isIt)?.uuid)
-    return "its disk does not hold the OSD that Ceph has under this number";
+    return "its disk does not hold the OSD that has this ID in Ceph";
   const host = tree.osds.find(isIt)?.host;
   return host === cluster.handle
     ? null
-    : `CRUSH has it below ${host}, not ${cluster.handle}: its data would move. If that is this host: ceph osd crush rename-bucket ${host} ${cluster.handle}`;
+    : `CRUSH lists it under host ${host}, not ${cluster.handle}, so its data would move. If both names mean this host, run: ceph osd crush rename-bucket ${host} ${cluster.handle}`;
 }
 
 export async function planMoves(
@@ -149,7 +149,7 @@ export async function planMoves(
       owner: one.owner,
       obstacle: await obstacleOf(cluster, one, { signal, deadlineMs: planMs }).catch((error: unknown) => {
         if (!isUnanswered(error)) throw error;
-        return "Ceph's monitors do not answer: move in, or start, those that are stopped";
+        return "the Ceph monitors do not respond: move in or start the monitors that are stopped";
       }),
     })),
   );

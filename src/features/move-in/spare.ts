@@ -7,7 +7,8 @@ import { rollingOf } from "../upgrade/rolling-restart.ts";
 import { refusal } from "./folders.ts";
 import { type Mover, requireGuest } from "./plan.ts";
 
-const needed = (why: string): MicrocephError => refusal(`${why}; --bypass-safety-checks lets clients wait`);
+const needed = (why: string): MicrocephError =>
+  refusal(`${why}; --bypass-safety-checks moves it anyway, and clients are blocked meanwhile`);
 
 /**
  * Wait until no other daemon moves on any member, and Ceph serves all data without this one. Only a move that stops a

@@ -42,7 +42,7 @@ export function showNetworks(cluster: MemberContext): NetworksShown {
 
 function networksNow(cluster: MemberContext): Networks {
   const networks = networksOf(cluster.journal.entries());
-  if (networks === null) throw new MicrocephError("NOT_READY", "the cluster is being founded");
+  if (networks === null) throw new MicrocephError("NOT_READY", "the cluster is still being created");
   return { publicNetwork: networks.publicNetwork, clusterNetwork: networks.clusterNetwork };
 }
 
@@ -59,10 +59,11 @@ export function checkNetworksChange(cluster: MemberContext, change: Change): Net
     const before = addressIn(addresses, now.publicNetwork);
     const after = addressIn(addresses, publicNetwork);
     if (before !== null && after !== before) {
-      const where = after === null ? "would be in none of these" : `would be at ${after} instead`;
+      const where =
+        after === null ? "would have no address in the new subnets" : `would use ${after} instead`;
       throw new MicrocephError(
         "SETTING_REFUSED",
-        `${name} is at ${before} in the public network and ${where}: keep its subnet, before new ones; a host moves to another subnet when its address changes`,
+        `${name} uses ${before} in the public network and ${where}: list its current subnet first. To move a host to another subnet, change the host's address`,
         { data: { node: name } },
       );
     }
@@ -70,7 +71,7 @@ export function checkNetworksChange(cluster: MemberContext, change: Change): Net
     if (clusterNetwork !== null && hasOsds && addressIn(addresses, clusterNetwork) === null) {
       throw new MicrocephError(
         "SETTING_REFUSED",
-        `${name} has OSDs and no address in ${clusterNetwork} (it has ${addresses.join(", ") || "none"}); members learn of a new address within ten seconds`,
+        `${name} has OSDs but no address in ${clusterNetwork} (it has ${addresses.join(", ") || "none"}); if you just added the address, wait ten seconds and try again`,
         { data: { node: name } },
       );
     }

@@ -4,7 +4,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { NetworksReply, NetworksShown } from "./contract.ts";
 
 export const commands: CliCommand[] = [
-  command("cluster network", "Ceph's public and cluster networks"),
+  command("cluster network", "Show or change Ceph's public and cluster networks"),
 
   command("cluster network show", "Show the subnets, and each member's address in them").run(
     ({ client, print }) => print(client.networks(), networksText),
@@ -12,14 +12,20 @@ export const commands: CliCommand[] = [
 
   command(
     "cluster network set",
-    "Change Ceph's networks: ceph.conf is updated on all members, and OSDs restart in turn where they have to",
+    "Change Ceph's networks: update ceph.conf on all members, and restart the OSDs one after another if needed",
   )
-    .option("--public <subnets>", "subnets (CIDR, comma list) of monitors, OSDs and clients")
-    .option("--cluster <subnets>", "subnets for the OSDs among themselves; none: the public ones")
-    .option("--skip-restart", "restart nothing; OSDs use another cluster network after their next start")
+    .option("--public <subnets>", "comma-separated subnets (CIDR) for monitors, OSDs and clients")
+    .option(
+      "--cluster <subnets>",
+      'comma-separated subnets (CIDR) for traffic between OSDs, or "none" to use the public network',
+    )
+    .option(
+      "--skip-restart",
+      "do not restart OSDs; they use the new cluster network after their next restart",
+    )
     .run(async ({ client, printResult }, { public: publicNetwork, cluster: among, skipRestart }) => {
       if (publicNetwork === undefined && among === undefined) {
-        throw new MicrocephError("USAGE", "give --public, --cluster, or both");
+        throw new MicrocephError("USAGE", "specify --public, --cluster, or both");
       }
       const clusterNetwork = among === "none" ? null : among;
       const request = { publicNetwork, clusterNetwork, skip_restart: skipRestart };
@@ -40,7 +46,11 @@ function replyText({ publicNetwork, clusterNetwork, restarted, pending }: Networ
     `Public network: ${publicNetwork}`,
     `Cluster network: ${clusterNetwork ?? "the public network"}`,
     ...(restarted.length === 0 ? [] : [`Restarted: ${restarted.join(", ")}.`]),
-    ...(pending ? ["OSDs use it after their next start: microceph cluster upgrade run --all"] : []),
+    ...(pending
+      ? [
+          "The OSDs use the new network after their next restart. To restart them now, run: microceph cluster upgrade run --all",
+        ]
+      : []),
   ];
   return `${lines.join("\n")}\n`;
 }

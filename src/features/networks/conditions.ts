@@ -14,7 +14,7 @@ export function networkConditions({ cluster }: NodeContext, { members }: MeshSta
     const addresses = cluster.addressesOf(id as PeerId);
     if (network === null || presence === "failed" || addresses.length === 0) return [];
     if (addressIn(addresses, network) !== null) return [];
-    const text = `${name} has no address in Ceph's public network ${network} (it has ${addresses.join(", ")}), so its daemons are not reached: microceph cluster network set --public ${network},SUBNET`;
+    const text = `${name} has no address in Ceph's public network ${network} (it has ${addresses.join(", ")}), so its daemons are unreachable; to add its subnet, run: microceph cluster network set --public ${network},SUBNET`;
     return [warning("OUTSIDE_PUBLIC_NETWORK", text)];
   });
 }

@@ -8,12 +8,12 @@ const networks = z.string().min(1).max(1024);
 export const networksChange = z.strictObject({
   publicNetwork: networks
     .optional()
-    .describe("subnets (CIDR, comma list) in which monitors, OSDs and clients meet"),
+    .describe("comma-separated subnets (CIDR) for monitors, OSDs and clients"),
   clusterNetwork: networks
     .nullable()
     .optional()
-    .describe("subnets (CIDR, comma list) for the OSDs among themselves; null: the public network"),
-  skip_restart: flag("restart nothing: OSDs use another cluster network after their next start"),
+    .describe("comma-separated subnets (CIDR) for traffic between OSDs; null: use the public network"),
+  skip_restart: flag("do not restart OSDs; they use the new cluster network after their next restart"),
 });
 
 const networksShown = z.object({
@@ -47,7 +47,7 @@ export const networkEndpoints = {
     reply: networksShown,
   },
   changeNetworks: {
-    summary: "Change them; the job's result is a NetworksReply",
+    summary: "Change Ceph's networks. Job result: NetworksReply",
     body: networksChange,
   },
 } as const satisfies Record<string, Endpoint>;

@@ -7,7 +7,7 @@ import type { Upkeep } from "../../node/member/upkeep-task.ts";
 export const followMove: Upkeep = (member) => [
   {
     follows: ["journal"],
-    trouble: "Ceph's daemons do not follow new addresses yet",
+    trouble: "could not move the Ceph daemons to their new addresses yet",
     run: async () => {
       // Others may have been decided meanwhile.
       while (await follow(member)) {
@@ -31,7 +31,10 @@ async function follow(member: MemberContext): Promise<boolean> {
   const { access } = cephNode;
   const isLast = (): boolean => renumberingOf(journal.entries())?.entry === body?.entry;
   if (body !== null && member.mayHaveMonitor && (await catchUp(cephNode, body, isLast))) {
-    log.info({ move: body.entry }, "the monitor was away when the others moved, and has their map now");
+    log.info(
+      { move: body.entry },
+      "updated the map of a monitor that was offline while the others changed address",
+    );
   }
   if (body === null || access === null) return cephNode.followMove(null, isLast);
   const moved = accessAfter(access, body);

@@ -6,19 +6,24 @@ import type { NfsExportRow } from "./contract.ts";
 import { mountCommand } from "./mount-command.ts";
 
 export const commands: CliCommand[] = [
-  command("nfs", "Folders of file systems that NFS clients can mount"),
+  command("nfs", "Share file systems over NFS"),
 
-  command("nfs export", "Folders of file systems, and who may mount them"),
+  command("nfs export", "Manage NFS exports"),
 
-  command("nfs export create", "Show a folder of a file system to NFS clients, at every gateway")
-    .argument("<pseudo-path>", "the path by which clients know it: /share")
-    .requiredOption("--fs <name>", "the file system: microceph fs list")
-    .preset("--path <path>", "the folder of it that they see; it must be there", String, "/")
-    .option("--read-only", "they may not write")
-    .preset("--squash <whose>", "which users are mapped to nobody", ["none", "root", "all"], "none")
+  command("nfs export create", "Export a directory of a file system through all NFS gateways")
+    .argument("<pseudo-path>", "path that clients mount, for example /share")
+    .requiredOption("--fs <name>", "file system to export (see `microceph fs list`)")
+    .preset("--path <path>", "existing directory to export", String, "/")
+    .option("--read-only", "export read-only")
+    .preset(
+      "--squash <users>",
+      "which client users are mapped to the user nobody",
+      ["none", "root", "all"],
+      "none",
+    )
     .preset(
       "--client <address>",
-      "address or network that may mount it: 192.0.2.7, 192.0.2.0/24, 192.0.2.*; may be given again (all)",
+      "allowed client address or network, such as 192.0.2.7, 192.0.2.0/24 or 192.0.2.*; repeatable (default: all clients)",
       collect,
       [],
     )
@@ -36,12 +41,12 @@ export const commands: CliCommand[] = [
       if (!isServed) tell({ fs, path }, uncheckedText);
     }),
 
-  command("nfs export list", "List what is exported")
+  command("nfs export list", "List the NFS exports")
     .alias("ls")
     .list(({ client, print }) => print(client.exports(), exportTable)),
 
-  command("nfs export remove", "Remove an NFS export; the files stay")
-    .argument("<pseudo-path>")
+  command("nfs export remove", "Remove an NFS export; the files are kept")
+    .argument("<pseudo-path>", "path of the export, as clients mount it")
     .run(async ({ client, print }, pseudo) => {
       const removed = await client.removeExport({ pseudo_path: pseudo });
       await print(removed, () => `Removed the export ${pseudo}.\n`);
@@ -61,11 +66,11 @@ function exportTable(rows: readonly NfsExportRow[]): Table {
 function madeText({ pseudo_path }: NfsExportRow, { wanted, nodes }: PlacedReport): string {
   const first = nodes.find(({ state, url }) => state === "placed" && url !== null);
   if (wanted === null || first?.url == null) {
-    return `${pseudo_path} is exported once there is a gateway: microceph enable nfs --cluster-id NAME\n`;
+    return `Created the export ${pseudo_path}. No NFS gateway is running yet; to start one, run: microceph enable nfs --cluster-id NAME\n`;
   }
   return `${pseudo_path} is exported. Mount it with:\n  ${mountCommand(first.url, pseudo_path)}\n`;
 }
 
 function uncheckedText({ fs, path }: Pick<NfsExportRow, "fs" | "path">): string {
-  return `No metadata server serves ${fs} now, so ${path} was not looked up: gateways leave out a folder that does not exist.\n`;
+  return `No metadata server is serving ${fs}, so ${path} could not be checked. The gateways skip the export if the directory does not exist.\n`;
 }

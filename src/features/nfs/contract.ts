@@ -6,31 +6,38 @@ import { nfsClient, nfsClusterId, nfsPath, nfsSquash, typedNfsClient, typedNfsPa
 import { disableServiceRequest, enableGatewayRequest, placedReport } from "../services/contract.ts";
 
 export const enableNfsRequest = enableGatewayRequest.pick({ targets: true, count: true, zone: true }).extend({
-  cluster_id: nfsClusterId.describe("name of the service; a host has the gateway of one"),
+  cluster_id: nfsClusterId.describe(
+    "a name of your choice for the NFS cluster; a host can run the gateway of only one NFS cluster",
+  ),
   bind_address: ipAddress
     .optional()
     .describe(
-      "of the one target, or of this node; as before when it is left out, at first all of a host's; 0.0.0.0: all",
+      "address to bind on the single target or this node; 0.0.0.0: all addresses; omitted: unchanged, initially all",
     ),
-  bind_port: z.int().min(1).max(65_535).optional().describe("as before when it is left out; 2049 at first"),
+  bind_port: z
+    .int()
+    .min(1)
+    .max(65_535)
+    .optional()
+    .describe("port that the gateway listens on (default: unchanged, initially 2049)"),
   v4_min_version: z
     .int()
     .min(0)
     .max(2)
     .optional()
-    .describe("lowest minor version of NFS 4; as before when it is left out, 1 at first"),
+    .describe("lowest accepted NFSv4 minor version: 0, 1 or 2 (default: unchanged, initially 1)"),
 });
 export const disableNfsRequest = disableServiceRequest.extend({ cluster_id: nfsClusterId.optional() });
 
-const pseudo = typedNfsPath.refine((path) => path !== "/", "it takes a path below /: /home");
+const pseudo = typedNfsPath.refine((path) => path !== "/", "must be a path below /, for example /home");
 
 const nfsExportRow = z.object({
-  pseudo_path: nfsPath.describe("the path by which clients know it"),
+  pseudo_path: nfsPath.describe("the path that clients mount"),
   fs: z.string(),
-  path: nfsPath.describe("the folder of the file system that they see"),
+  path: nfsPath.describe("the exported directory of the file system"),
   read_only: z.boolean(),
-  squash: nfsSquash.describe("which users are mapped to nobody: none's, root's, or all"),
-  clients: z.array(nfsClient).describe("addresses and networks that may mount it; none: all"),
+  squash: nfsSquash.describe("which client users are mapped to the user nobody"),
+  clients: z.array(nfsClient).describe("addresses and networks that may mount the export; empty: all"),
 });
 export type NfsExportRow = Shape<typeof nfsExportRow>;
 
@@ -40,11 +47,11 @@ export const nfsExportRequest = z.strictObject({
   path: typedNfsPath.default("/"),
   read_only: z.boolean().default(false),
   squash: nfsSquash.default("none"),
-  clients: z.array(typedNfsClient).max(64).default([]).describe("`*`, or none: all"),
+  clients: z.array(typedNfsClient).max(64).default([]).describe("allowed clients; `*` or empty: all"),
   update: z
     .boolean()
     .optional()
-    .describe("change who may do what, where the same folder is exported so already"),
+    .describe("change the access settings if the same directory is already exported at this path"),
 });
 
 export const nfsEndpoints = {
@@ -61,16 +68,16 @@ export const nfsEndpoints = {
     body: disableNfsRequest,
   },
   exports: {
-    summary: "Folders of file systems that NFS clients can mount",
+    summary: "The NFS exports",
     reply: z.array(nfsExportRow),
   },
   createExport: {
-    summary: "Show a folder of a file system to NFS clients, at every gateway",
+    summary: "Export a directory of a file system through all NFS gateways",
     body: nfsExportRequest,
     reply: nfsExportRow,
   },
   removeExport: {
-    summary: "Remove an NFS export; the files stay",
+    summary: "Remove an NFS export; the files are kept",
     body: z.strictObject({ pseudo_path: pseudo }),
     reply: nfsExportRow,
   },

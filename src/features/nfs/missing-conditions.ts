@@ -11,7 +11,7 @@ export function missingConditions(
   return members.flatMap(({ id, name, presence }) => {
     const missing = nodes[id]?.missingExports ?? [];
     if (presence !== "alive" || missing.length === 0) return [];
-    const text = `the NFS gateway on ${name} could not mount ${missing.join(", ")}, and keeps trying: see whether the folder is there (microceph nfs export list)`;
+    const text = `the NFS gateway on ${name} could not mount ${missing.join(", ")} and keeps retrying: check that the directory exists (microceph nfs export list)`;
     return [warning("NFS_EXPORT_MISSING", text)];
   });
 }

@@ -49,7 +49,7 @@ function notOf(address: string, owner: AddressedMember | undefined, name: string
   return new MicrocephError(
     "USAGE",
     owner === undefined
-      ? `${name} has no address ${address}: give one that it has, or 0.0.0.0 for all`
-      : `${address} is an address of ${owner.name}, not of ${name}: enable nfs --target ${owner.name} --bind-address ${address}`,
+      ? `${address} is not assigned to any interface of ${name}: use one of its addresses, or 0.0.0.0 for all`
+      : `${address} belongs to ${owner.name}, not to ${name}; to bind it there, run: microceph enable nfs --target ${owner.name} --bind-address ${address}`,
   );
 }

@@ -46,8 +46,8 @@ export function configureNfsGateways(
   const ids = [...present.keys()];
   // Both move gateways and clients between hosts, which would mix the clusters.
   if (asked.count !== undefined || (before?.count ?? 0) > 0)
-    refuseOthers(ids, id, " where --count places gateways");
-  if (isNfsFronted(cluster.document.view().services)) refuseOthers(ids, id, " behind the common address");
+    refuseOthers(ids, id, " when --count places the gateways");
+  if (isNfsFronted(cluster.document.view().services)) refuseOthers(ids, id, " behind the virtual IP");
   const hosts = hostsMeant(cluster, asked.targets);
   refuseTakenHosts(cluster, hosts, id);
   const targets = targetsOf(cluster, asked, before ?? { targets: [], count: 0 });
@@ -91,14 +91,17 @@ export function disableNfsGateways(
   }
   const own = [...clustersOf(before)].flatMap(([peer, one]) => (one.cluster === id ? [peer] : []));
   if (own.length === 0) {
-    throw new MicrocephError("NOT_FOUND", `there is no NFS cluster ${id}, but ${ids.join(" and ")}`);
+    throw new MicrocephError(
+      "NOT_FOUND",
+      `there is no NFS cluster ${id}; the NFS clusters are ${ids.join(" and ")}`,
+    );
   }
   if (asked.all) return disablePlaced(daemon, "nfs", { all: false, targets: own });
   const wrong = hostsMeant(cluster, asked.targets).filter((peer) => !own.includes(peer));
   if (wrong.length > 0) {
     throw new MicrocephError(
       "NOT_FOUND",
-      `the NFS cluster ${id} has no gateway on ${namesOf(cluster, wrong).join(", ")}; --target takes ${namesOf(cluster, own).join(", ")}`,
+      `the NFS cluster ${id} has no gateway on ${namesOf(cluster, wrong).join(", ")}; its gateways are on ${namesOf(cluster, own).join(", ")}`,
     );
   }
   return disablePlaced(daemon, "nfs", asked);
@@ -118,7 +121,7 @@ function refuseTakenHosts(cluster: MemberContext, hosts: readonly PeerId[], id: 
       refuseOthers(
         [one.cluster],
         id,
-        ` on ${namesOf(cluster, [peer]).join()}: name another host by --target`,
+        ` on ${namesOf(cluster, [peer]).join()}: choose another host with --target`,
       );
     }
   }
@@ -127,9 +130,11 @@ function refuseTakenHosts(cluster: MemberContext, hosts: readonly PeerId[], id: 
 function refuseOthers(present: readonly string[], asked: string, where: string): void {
   const other = present.find((id) => id !== asked);
   if (other === undefined) return;
-  throw new MicrocephError("NAME_TAKEN", `the NFS service is ${other}, and there is one only${where}`, {
-    data: { cluster: other },
-  });
+  throw new MicrocephError(
+    "NAME_TAKEN",
+    `the NFS cluster is named ${other}, and there can be only one${where}`,
+    { hint: `Use --cluster-id ${other} to refer to the existing NFS cluster.`, data: { cluster: other } },
+  );
 }
 
 /** Exports of all NFS gateways, in the order of their paths. */
@@ -151,7 +156,10 @@ export async function createExport(
   if (isNfsFronted(cluster.document.view().services)) refuseHiddenClients([{ pseudo, clients }]);
   const known = (await listFileSystems(cluster, signal)).find(({ name }) => name === fs);
   if (known === undefined) {
-    throw new MicrocephError("NOT_FOUND", `there is no file system ${fs}`, { data: { name: fs } });
+    throw new MicrocephError("NOT_FOUND", `there is no file system ${fs}`, {
+      hint: "Run `microceph fs list` to see the file systems, or create one with `microceph fs create NAME`.",
+      data: { name: fs },
+    });
   }
   const there = exportsOf(cluster.document.view().services);
   const same = there.find((one) => one.pseudo === pseudo);
@@ -159,9 +167,14 @@ export async function createExport(
   const made: NfsExport = { id, pseudo, fs, path, readOnly, squash, clients: [...clients] };
   const isUpdate = asked.update === true && same?.fs === fs && same.path === path;
   if (same !== undefined && !isUpdate && JSON.stringify(rowOf(same)) !== JSON.stringify(rowOf(made))) {
-    throw new MicrocephError("NAME_TAKEN", `${pseudo} shows ${same.path} of ${same.fs} already`, {
-      data: { pseudo_path: pseudo },
-    });
+    throw new MicrocephError(
+      "NAME_TAKEN",
+      `the export ${pseudo} already exists, for directory ${same.path} of file system ${same.fs}`,
+      {
+        hint: "Choose another pseudo path, or remove the export first with `microceph nfs export remove`.",
+        data: { pseudo_path: pseudo },
+      },
+    );
   }
   if (same === undefined) await checkFolder(commandsOf(cluster), known, path, signal);
   cluster.document.setService(exportKey(pseudo), made as unknown as Json);
@@ -190,17 +203,19 @@ async function checkFolder(
     (error: unknown) => isRefusal(error, "ENOENT") && !error.message.includes("command descriptions"),
   );
   if (!isMissing) return;
-  throw new MicrocephError(
-    "NOT_FOUND",
-    `the file system ${name} has no folder ${path}: make it first, where ${name} is mounted`,
-    { data: { name, path } },
-  );
+  throw new MicrocephError("NOT_FOUND", `the file system ${name} has no directory ${path}`, {
+    hint: `Mount ${name} and create the directory, then run the command again.`,
+    data: { name, path },
+  });
 }
 
 /** Throws NOT_FOUND. @returns what it was */
 export function removeExport(cluster: MemberContext, pseudo: string): NfsExportRow {
   const one = exportsOf(cluster.document.view().services).find((each) => each.pseudo === pseudo);
-  if (one === undefined) throw new MicrocephError("NOT_FOUND", `nothing is exported as ${pseudo}`);
+  if (one === undefined)
+    throw new MicrocephError("NOT_FOUND", `there is no NFS export ${pseudo}`, {
+      hint: "Run `microceph nfs export list` to see the exports.",
+    });
   cluster.document.setService(exportKey(pseudo), null);
   return rowOf(one);
 }
@@ -211,17 +226,17 @@ export function exportConditions(services: Readonly<Record<string, Json>>): Cond
   const reasons = [
     ...hiddenExports(shown).map(({ pseudo, behind }) => ({
       pseudo,
-      why: `it was given the number of ${behind}, which was made at the same time; remove it, and create it again: microceph nfs export`,
+      why: `it has the same export ID as ${behind}, which was created at the same time; remove it and create it again with \`microceph nfs export\``,
     })),
     ...exportsOf(services)
       .filter(({ pseudo }) => !shown.some((one) => one.pseudo === pseudo))
       .map(({ pseudo }) => ({
         pseudo,
-        why: "it is for some clients only, and at the common address gateways cannot tell who asks; create it again for all (microceph nfs export), or take NFS off the address (microceph enable ingress --service)",
+        why: "it is restricted to certain clients, but gateways cannot identify clients behind the virtual IP; create it again for all clients (microceph nfs export), or remove NFS from the ingress (microceph enable ingress --service)",
       })),
   ];
   return reasons.map(({ pseudo, why }) =>
-    warning("NFS_EXPORT_HIDDEN", `no NFS gateway shows ${pseudo}: ${why}`),
+    warning("NFS_EXPORT_HIDDEN", `no NFS gateway serves ${pseudo}: ${why}`),
   );
 }
 

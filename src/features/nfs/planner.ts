@@ -81,11 +81,15 @@ function waiting(
   const isSpare = ({ handle, alive, leaving }: PlannedMember): boolean =>
     alive && leaving === null && !placed.some((one) => one.handle === handle);
   if (!members.some(isSpare))
-    return ["no member stands by: clients of a gateway whose host dies wait for it"];
+    return [
+      "no spare member is available: if a gateway's host fails, its clients wait until the host returns",
+    ];
   const named = members.filter(({ peer }) => targets.includes(peer)).map(({ handle }) => handle);
   return named.length === 0
     ? []
-    : [`${named.join(", ")} was asked for by name: when it dies, its clients wait`];
+    : [
+        `the gateway on ${named.join(", ")} is pinned with --target: if its host fails, its clients wait until the host returns`,
+      ];
 }
 
 /** The rank of a gateway that is to run on a host: that which it has, or one that nobody has; undefined: none is left. */

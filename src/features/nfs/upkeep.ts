@@ -12,11 +12,11 @@ export const nfsUpkeep: Upkeep = (member) => [followExports(member), mountMissin
 function followExports(member: MemberContext): UpkeepTask {
   return {
     follows: ["document"],
-    trouble: "the NFS gateway does not follow yet",
+    trouble: "could not update the exports of the NFS gateway yet",
     run: async () => {
       const { cephNode, log } = member.deps;
       if (!cephNode.nfs.isHere) return;
-      if (await cephNode.nfs.follow(member.exports())) log.info("the NFS gateway shows other exports");
+      if (await cephNode.nfs.follow(member.exports())) log.info("updated the exports of the NFS gateway");
     },
   };
 }
@@ -27,7 +27,7 @@ function mountMissing(member: MemberContext): UpkeepTask {
   let next = { at: 0, pause: pauseMs.first };
   return {
     follows: ["journal"],
-    trouble: "it is not known whether the NFS gateway shows all exports",
+    trouble: "could not check whether the NFS gateway serves all exports",
     run: async () => {
       if (!cephNode.nfs.isHere) return;
       const missing = await missingExports(cephNode.deps, member.handle);
@@ -37,7 +37,7 @@ function mountMissing(member: MemberContext): UpkeepTask {
       if (missing.length === 0) next = { at: 0, pause: pauseMs.first };
       else if (steadyNow() >= next.at) {
         next = { at: steadyNow() + next.pause, pause: Math.min(2 * next.pause, pauseMs.last) };
-        log.warn({ missing }, "the NFS gateway could not mount these exports, and tries again");
+        log.warn({ missing }, "the NFS gateway could not mount these exports; retrying");
         await reloadNfs(cephNode.deps, member.handle);
       }
     },

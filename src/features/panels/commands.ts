@@ -5,29 +5,29 @@ import { certificateOption, keyOption, pairOf } from "../services/certificate-op
 import type { PanelReport } from "./contract.ts";
 
 export const commands: CliCommand[] = [
-  command("enable dashboard", "Ceph's dashboard, with TLS and a user, on whichever manager is active")
+  command("enable dashboard", "Enable the Ceph dashboard on the active manager, with TLS and an admin user")
     .option(
       "--ssl-port <port>",
-      "where managers listen (8443, or as before); the ingress: the next one",
+      "HTTPS port of the managers; the ingress uses the next higher port (default: unchanged, initially 8443)",
       panelPort,
     )
     .option(...certificateOption)
     .option(...keyOption)
-    .option("--new-password", "give the user admin another password, and show it")
+    .option("--new-password", "generate and show a new password for the user admin")
     .run(async ({ client, print }, { sslPort, newPassword, ...files }) => {
       const request = { ssl_port: sslPort, new_password: newPassword, ...(await pairOf(files)) };
       await print(client.enableDashboard(request), panelText);
     }),
 
-  command("enable prometheus", "Ceph's metrics for Prometheus, on whichever manager is active")
+  command("enable prometheus", "Export Ceph's metrics for Prometheus from the active manager")
     .option(
       "--port <port>",
-      "where managers listen (9283, or as before); the ingress: the next one",
+      "port of the managers; the ingress uses the next higher port (default: unchanged, initially 9283)",
       panelPort,
     )
     .run(({ client, print }, { port }) => print(client.enablePrometheus({ port }), panelText)),
 
-  command("disable dashboard", "Stop Ceph's dashboard; its users and settings stay").run(
+  command("disable dashboard", "Disable the Ceph dashboard; its users and settings are kept").run(
     ({ client, print }) => print(client.disableDashboard(), () => "dashboard is disabled.\n"),
   ),
 
@@ -40,7 +40,7 @@ export const commands: CliCommand[] = [
 function panelPort(text: string): number {
   const port = portNumber(text);
   if (port >= 1024 && port < 65_535) return port;
-  throw new MicrocephError("USAGE", `it takes a port from 1024 to 65534, not ${port}`);
+  throw new MicrocephError("USAGE", `the port must be from 1024 to 65534, not ${port}`);
 }
 
 function panelText({ urls, user, password }: PanelReport): string {
@@ -48,7 +48,7 @@ function panelText({ urls, user, password }: PanelReport): string {
     password === null
       ? user === null
         ? ""
-        : `User: ${user} (its password is what it was; --new-password makes another)\n`
-      : `User: ${user}\nPassword: ${password}\nIt is shown only now.\n`;
+        : `User: ${user} (the password is unchanged; --new-password generates a new one)\n`
+      : `User: ${user}\nPassword: ${password}\nSave the password now. It is not shown again.\n`;
   return `${urls.join("\n")}\n${login}`;
 }

@@ -6,15 +6,15 @@ const port = z.int().min(1024).max(65_534);
 const pem = z.string().min(1).max(131_072);
 
 export const enableDashboardRequest = z.strictObject({
-  ssl_port: port
+  ssl_port: port.optional().describe("HTTPS port of the managers; omitted: unchanged, initially 8443"),
+  ssl_certificate: pem
     .optional()
-    .describe("where every manager listens; as before when it is left out, 8443 at first"),
-  ssl_certificate: pem.optional().describe("PEM, or base64 of it; without one Ceph makes one of its own"),
+    .describe("PEM or base64-encoded PEM; if omitted, Ceph generates a self-signed certificate"),
   ssl_private_key: pem.optional(),
-  new_password: flag("give the user admin another password, and tell it"),
+  new_password: flag("generate and show a new password for the user admin"),
 });
 export const enablePrometheusRequest = z.strictObject({
-  port: port.optional().describe("where every manager listens; as before when it is left out, 9283 at first"),
+  port: port.optional().describe("port of the managers; omitted: unchanged, initially 9283"),
 });
 const disablePanelRequest = z.strictObject({});
 
@@ -22,7 +22,7 @@ const disablePanelRequest = z.strictObject({});
 export const panelReport = z.object({
   enabled: z.boolean(),
   port: z.int().nullable(),
-  urls: z.array(text).describe("at the common address, if there is an ingress; then at the active manager"),
+  urls: z.array(text).describe("at the virtual IP, if there is an ingress, then at the active manager"),
   /** Made now, and kept nowhere: told once. */
   user: z.string().nullable(),
   password: z.string().nullable(),
@@ -41,7 +41,7 @@ export const panelEndpoints = {
     reply: panelReport,
   },
   disableDashboard: {
-    summary: "Disable it; its users and settings stay",
+    summary: "Disable the Ceph dashboard; its users and settings are kept",
     body: disablePanelRequest,
     reply: panelReport,
   },
@@ -50,12 +50,12 @@ export const panelEndpoints = {
     reply: panelReport,
   },
   enablePrometheus: {
-    summary: "Have the managers show Ceph's metrics for Prometheus",
+    summary: "Export Ceph's metrics for Prometheus from the managers",
     body: enablePrometheusRequest,
     reply: panelReport,
   },
   disablePrometheus: {
-    summary: "Stop showing Ceph's metrics for Prometheus",
+    summary: "Stop exporting Ceph's metrics for Prometheus",
     body: disablePanelRequest,
     reply: panelReport,
   },

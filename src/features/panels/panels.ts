@@ -138,7 +138,7 @@ export async function managersWithout(
       .filter(({ available_modules }) => !available_modules.some(({ name }) => name === panel))
       .map(({ name }) => name);
   };
-  return waitUntil("a manager that says what it can", look, {
+  return waitUntil("a manager to report its modules", look, {
     ...call,
     deadlineMs: managerMs,
     intervalMs: 500,
@@ -190,7 +190,7 @@ async function enable(
   if (taken !== undefined) {
     throw new MicrocephError(
       "USAGE",
-      `port ${taken} is that of another service: give the ${panel} another port`,
+      `port ${taken} is used by another service: choose a different port for the ${panel} service`,
     );
   }
   await haveModule(cluster, panel, signal);

@@ -1,14 +1,14 @@
 import { type CliCommand, command } from "../../cli/command.ts";
 
 export const commands: CliCommand[] = [
-  command("cluster bootstrap-ceph", "Bootstrap the Ceph of a cluster that was founded with --defer-ceph")
-    .option("--target <node>", "member that gets the first monitor (this one)")
-    .option("--mon-ip <address>", "its address for the monitor")
-    .option("--public-network <cidr>", "network of Ceph's clients; others between commas")
-    .option("--cluster-network <cidr>", "network between the OSDs")
-    .option("--availability-zone <zone>", "zone of that member")
-    .option("--v2-only", "daemons speak the second messenger protocol alone (port 3300)")
-    .option("--force", "has no effect: an interrupted bootstrap goes on by itself")
+  command("cluster bootstrap-ceph", "Start Ceph in a cluster that was created with --defer-ceph")
+    .option("--target <node>", "member that runs the first monitor (default: this node)")
+    .option("--mon-ip <address>", "address of that member for the first monitor")
+    .option("--public-network <cidr>", "subnet that Ceph clients use; separate several subnets with commas")
+    .option("--cluster-network <cidr>", "subnet for replication traffic between OSDs")
+    .option("--availability-zone <zone>", "availability zone of that member")
+    .option("--v2-only", "use only version 2 of Ceph's messenger protocol (port 3300)")
+    .option("--force", "has no effect; an interrupted bootstrap resumes automatically")
     .run(async ({ client, printResult }, options) => {
       const job = await client.bootstrapCeph({
         mon_ip: options.monIp,

@@ -6,13 +6,15 @@ import { bootstrapRequest } from "../members/contract.ts";
 const founding = bootstrapRequest.shape;
 
 export const cephBootstrapRequest = z.strictObject({
-  target: nodeReference.optional().describe("gets the first monitor; must be the member that answers"),
+  target: nodeReference
+    .optional()
+    .describe("member that runs the first monitor; must be the member that handles the request"),
   mon_ip: founding.monIp,
   public_network: founding.publicNetwork,
   cluster_network: founding.clusterNetwork,
   availability_zone: founding.availabilityZone,
   v2_only: founding.v2Only,
-  force: z.boolean().optional().describe("has no effect: an interrupted bootstrap goes on by itself"),
+  force: z.boolean().optional().describe("has no effect; an interrupted bootstrap resumes automatically"),
 });
 export type CephBootstrapRequest = Shape<typeof cephBootstrapRequest>;
 
@@ -44,17 +46,17 @@ export type PlacementStatus = Shape<typeof placementStatus>;
 
 export const placementEndpoints = {
   capabilities: {
-    summary: "Which of MicroCeph's optional calls this daemon answers",
+    summary: "The optional MicroCeph API calls that this daemon supports",
     reply: z.object({ supported: z.array(z.string()) }),
   },
   bootstrapCeph: {
-    summary: "Bootstrap the Ceph of a cluster that was founded without; the job's result: {fsid}",
+    summary: "Bootstrap Ceph in a cluster that was created without it. Job result: {fsid}",
     body: cephBootstrapRequest,
   },
   placement: { summary: "The placement policy, and what runs where", reply: placementStatus },
-  setPlacement: { summary: "Replace the placement policy, and follow it", body: placementPolicy },
+  setPlacement: { summary: "Replace the placement policy and apply it", body: placementPolicy },
   clearPlacement: {
-    summary: "Drop the placement policy; daemons stay where they are",
+    summary: "Remove the placement policy; daemons are not moved",
     reply: placementStatus,
   },
 } as const satisfies Record<string, Endpoint>;

@@ -6,35 +6,45 @@ import { refuse } from "../../errors/microceph-error.ts";
 import type { PoolRow, ReplicasPlan } from "./contract.ts";
 
 export const commands: CliCommand[] = [
-  command("pool", "Pools, and how many copies they keep"),
+  command("pool", "Manage pools and their number of replicas"),
 
   command("pool list", "List the pools")
     .alias("ls")
     .list(({ client, print }) => print(client.pools(), poolTable)),
 
-  command("pool create", "Make a replicated pool, spread over what the cluster's failure domain says")
-    .argument("<name>", "letters, digits, '.', '_' and '-'")
-    .option("--size <n>", "copies (what new pools get)", numberFromOne)
-    .option("--pg-num <n>", "placement groups (Ceph chooses)", numberFromOne)
-    .option("--application <name>", "what it is for: rbd, cephfs, rgw or another word (rbd)")
-    .option(confirmOption, "confirm a single copy")
+  command("pool create", "Create a replicated pool that uses the cluster's failure domain")
+    .argument("<name>", "pool name: letters, digits, '.', '_' and '-'")
+    .option("--size <n>", "number of replicas (default: the cluster's default for new pools)", numberFromOne)
+    .option(
+      "--pg-num <n>",
+      "number of placement groups (default: scaled automatically by Ceph)",
+      numberFromOne,
+    )
+    .option(
+      "--application <name>",
+      "application that uses the pool: rbd, cephfs, rgw or a custom name (default: rbd)",
+    )
+    .option(confirmOption, "allow a single replica; one disk failure then loses data")
     .run(async ({ client, print }, name, { size, pgNum, application, yesIReallyMeanIt: confirmed }) => {
       const made = await client.createPool({ name, confirmed, size, pg_num: pgNum, application });
-      await print(made, (row) => `${row.pool} is made, with ${row.size} copies.\n`);
+      await print(made, (row) => `Created pool ${row.pool} with ${row.size} copies.\n`);
     }),
 
-  command("pool remove", "Remove a pool with all that is in it")
-    .argument("<name>")
+  command("pool remove", "Remove a pool and all its data")
+    .argument("<name>", "pool to remove")
     .option(confirmOption, "confirm that all its data is deleted")
     .run(({ client, printResult }, name, { yesIReallyMeanIt: confirmed }) =>
-      printResult(client.removePool({ pool: name, confirmed }), () => `${name} is removed.\n`),
+      printResult(client.removePool({ pool: name, confirmed }), () => `Removed pool ${name}.\n`),
     ),
 
-  command("pool set-rf", "Set the number of copies that pools keep")
-    .argument("[pool...]", '"*": every pool and what new ones get; "" or none: only what new ones get')
-    .requiredOption("--size <n>", "copies", numberFromOne)
-    .option("--dry-run", "only say what it means")
-    .option(confirmOption, "confirm a single copy of existing data")
+  command("pool set-rf", "Set the number of replicas (the replication factor) of pools")
+    .argument(
+      "[pool...]",
+      'pool names; "*" means all pools and the default for new pools; "" or no name means only the default',
+    )
+    .requiredOption("--size <n>", "number of replicas", numberFromOne)
+    .option("--dry-run", "show the effect without changing anything")
+    .option(confirmOption, "allow reducing existing data to a single replica")
     .run(async ({ client, print, printResult }, pools, { size, dryRun, yesIReallyMeanIt: confirmed }) => {
       const request = { pools, size, confirmed };
       if (dryRun) {
@@ -68,6 +78,8 @@ function planText({ size, min_size, default: isDefault, pools, warnings }: Repli
             bytes === null ? "?" : bytes < 0 ? `${bytesText(-bytes)} freed` : bytesText(bytes),
           ]),
         );
-  const news = isDefault ? `New pools: ${size} copies, ${min_size} of them to write.\n` : "";
+  const news = isDefault
+    ? `New pools will keep ${size} copies and accept writes while at least ${min_size} are available.\n`
+    : "";
   return `${table}${news}${warningLines(warnings)}`;
 }

@@ -5,50 +5,58 @@ import { flag, refusal, type Shape, text } from "../../api/contract/shape.ts";
 /** What this product makes; Ceph itself allows more, and such pools are listed all the same. */
 export const newPoolName = z
   .string()
-  .regex(/^[A-Za-z0-9_][A-Za-z0-9_.-]{0,62}$/, "letters, digits, '.', '_' and '-'");
+  .regex(
+    /^[A-Za-z0-9_][A-Za-z0-9_.-]{0,62}$/,
+    "use 1 to 63 letters, digits, '.', '_' and '-', not starting with '.' or '-'",
+  );
 const poolName = z.string().min(1).max(200);
 const copies = z.int().min(1).max(10);
 
 const poolRow = z.object({
   pool: poolName,
-  size: z.int().describe("copies; of an erasure-coded pool: chunks"),
+  size: z.int().describe("number of replicas, or of chunks for an erasure-coded pool"),
   crush_rule: z.string(),
   min_size: z.int(),
   pg_num: z.int(),
   erasure: z.boolean(),
   applications: z.array(z.string()),
-  bytes: z.number().nullable().describe("stored by users, before copies; null while no manager tells"),
+  bytes: z.number().nullable().describe("stored data before replication; null if no manager has reported it"),
 });
 export type PoolRow = Shape<typeof poolRow>;
 
 export const poolRequest = z.strictObject({
   name: newPoolName,
-  size: copies.optional().describe("copies; default: what new pools get"),
+  size: copies.optional().describe("number of replicas (default: the cluster's default for new pools)"),
   pg_num: z
     .int()
     .min(1)
     .max(65_536)
     .optional()
-    .describe("default: Ceph chooses, and changes it with what it holds"),
+    .describe("number of placement groups (default: scaled automatically by Ceph)"),
   application: z
     .string()
-    .regex(/^[a-z][a-z0-9_-]{0,63}$/, "it takes small letters, digits, '_' and '-', a letter first: rbd")
+    .regex(
+      /^[a-z][a-z0-9_-]{0,63}$/,
+      "use lowercase letters, digits, '_' and '-', starting with a letter, for example rbd",
+    )
     .default("rbd")
-    .describe("what it is for: rbd, cephfs, rgw or another word"),
-  confirmed: flag("confirm a single copy"),
+    .describe("application that uses the pool: rbd, cephfs, rgw or a custom name (default: rbd)"),
+  confirmed: flag("allow a single replica; one disk failure then loses data"),
 });
 
 export const replicasRequest = z.strictObject({
   pools: z
     .array(z.string().max(200))
     .max(1000)
-    .describe('names; "*": every pool and what new ones get; "" or none: only what new ones get'),
+    .describe(
+      'pool names; "*" means all pools and the default for new pools; "" or no name means only the default',
+    ),
   size: copies,
-  confirmed: z.boolean().default(false).describe("confirm a single copy of existing data"),
+  confirmed: z.boolean().default(false).describe("allow reducing existing data to a single replica"),
   follow_default: z
     .boolean()
     .optional()
-    .describe("true: named pools raise the default size, too, up to three; false: the default stays"),
+    .describe("true: also raise the default size, up to three; false: keep the default size"),
 });
 
 export const replicasPlan = z.object({
@@ -62,13 +70,13 @@ export const replicasPlan = z.object({
       from: z.int(),
       to: z.int(),
       crush_rule: z.string(),
-      failure_domain: z.string().describe("over what copies are spread"),
-      places: z.int().describe("of these there are so many with running OSDs"),
+      failure_domain: z.string().describe("the level over which replicas are spread"),
+      places: z.int().describe("number of failure domains with running OSDs"),
       pg_num: z.int(),
       bytes: z
         .number()
         .nullable()
-        .describe("written anew, or, when negative, freed; null while no manager tells"),
+        .describe("bytes to write, or to free if negative; null if no manager has reported usage"),
     }),
   ),
   warnings: z.array(text),
@@ -79,11 +87,11 @@ export type ReplicasPlan = Shape<typeof replicasPlan>;
 const capacity = z.object({
   osds: z
     .array(z.object({ osd: z.int(), size_bytes: z.number(), used_bytes: z.number(), pgs: z.int() }))
-    .describe("empty while no manager tells"),
+    .describe("empty if no manager has reported usage"),
   pools: z.array(
     poolRow.pick({ pool: true, size: true, erasure: true }).extend({
-      failure_domain: z.string().describe("over what copies are spread"),
-      places: z.int().describe("of these there are so many with running OSDs"),
+      failure_domain: z.string().describe("the level over which replicas are spread"),
+      places: z.int().describe("number of failure domains with running OSDs"),
     }),
   ),
 });
@@ -91,32 +99,32 @@ export type Capacity = Shape<typeof capacity>;
 
 export const poolEndpoints = {
   capacity: {
-    summary: "What each OSD holds, and over what each pool spreads its copies",
+    summary: "Usage of each OSD, and the failure domain of each pool",
     reply: capacity,
   },
   pools: {
-    summary: "Pools with their copies, rules and what is stored in them",
+    summary: "Pools with their replica counts, CRUSH rules and usage",
     reply: z.array(poolRow),
   },
   createPool: {
-    summary: "Make a replicated pool, spread as the cluster's failure domain says",
+    summary: "Create a replicated pool that uses the cluster's failure domain",
     body: poolRequest,
     reply: poolRow,
   },
   removePool: {
-    summary: "Remove a pool with all that is in it; the job's result: {pool}",
+    summary: "Remove a pool and all its data. Job result: {pool}",
     params: z.strictObject({ pool: poolName }),
     body: z.strictObject({
       confirmed: flag("confirm that all its data is deleted"),
     }),
   },
   planReplicas: {
-    summary: "What another number of copies means; changes nothing",
+    summary: "Preview a change of the replica count without applying it",
     body: replicasRequest,
     reply: replicasPlan,
   },
   setReplicas: {
-    summary: "Give pools, and new ones, another number of copies; the job's result is a ReplicasPlan",
+    summary: "Set the replica count of pools, or the default for new pools. Job result: ReplicasPlan",
     body: replicasRequest,
   },
 } as const satisfies Record<string, Endpoint>;

@@ -8,16 +8,16 @@ const named = 3;
 /** Copies that a lost host may take together, with what keeps them apart. */
 export function copyConditions(found: readonly SharedHosts[]): Condition[] {
   return found.map(({ pools, hosts, mendedBy }): Condition => {
-    const which = `copies of ${listed(pools)} may lie on one host`;
+    const which = `copies of ${listed(pools)} may be stored on the same host`;
     if (mendedBy === "hosts") {
-      const text = `all ${which}, and be lost with it: a third host with disks keeps them apart`;
+      const text = `all ${which} and be lost if it fails; add disks on a third host to keep them apart`;
       return { code: "COPIES_SHARE_HOST", severity: "info", text: hosts === 2 ? text : `all ${which}` };
     }
     const command =
       mendedBy === "domain"
         ? "microceph cluster failure-domain set auto"
         : `ceph osd pool set ${pools.length === 1 ? pools[0] : "POOL"} crush_rule ${mendedBy.rule ?? "RULE"}`;
-    const text = `${which}, although ${hosts} hosts have disks: ${command}`;
+    const text = `${which}, although ${hosts} hosts have disks; to fix this, run: ${command}`;
     return warning("COPIES_SHARE_HOST", text);
   });
 }

@@ -54,12 +54,13 @@ export async function createPool(
   const ceph = commandsOf(cluster);
   const call = { deadlineMs: callMs, signal };
   if ((await ceph.pools(call)).some((pool) => pool.name === name)) {
-    throw new MicrocephError("NAME_TAKEN", `there is a pool ${name} already`, { data: { pool: name } });
+    throw new MicrocephError("NAME_TAKEN", `pool ${name} already exists`, { data: { pool: name } });
   }
   checkSize(size, confirmed, `the pool ${name} would have`);
   await makePools(ceph, [name], { size, pgNum: pg_num, application }, call);
   const made = (await listPools(cluster, signal)).find(({ pool }) => pool === name);
-  if (made === undefined) throw new MicrocephError("NOT_FOUND", `the pool ${name} was removed meanwhile`);
+  if (made === undefined)
+    throw new MicrocephError("NOT_FOUND", `pool ${name} was removed while it was being created`);
   return made;
 }
 
@@ -119,7 +120,7 @@ export async function unmakePools(ceph: CephCommands, names: readonly string[]):
 function singleCopy(what: string): MicrocephError {
   return new MicrocephError(
     "DATA_LOSS_UNCONFIRMED",
-    `${what} a single copy: with the disk that holds it its data is lost`,
+    `${what} a single copy, so one disk failure would lose data`,
   );
 }
 
@@ -162,14 +163,17 @@ export async function checkPoolRemoval(
   if (user !== null) throw new MicrocephError("POOL_NEEDED", `the pool ${name} is used by ${user}`);
   if (confirmed) return pool.id;
   const bytes = (await usageOf(ceph, call))?.get(name);
-  const held = bytes === undefined ? "what it holds" : `the ${bytes} bytes that it holds`;
-  throw new MicrocephError("DATA_LOSS_UNCONFIRMED", `with the pool ${name} ${held} would be lost`, {
+  const held = bytes === undefined ? "all its data" : `its ${bytes} bytes of data`;
+  throw new MicrocephError("DATA_LOSS_UNCONFIRMED", `removing pool ${name} would delete ${held}`, {
     data: { pool: name, bytes: bytes ?? null },
   });
 }
 
 const noPool = (pool: string): MicrocephError =>
-  new MicrocephError("NOT_FOUND", `there is no pool ${pool}`, { data: { pool } });
+  new MicrocephError("NOT_FOUND", `there is no pool ${pool}`, {
+    hint: "Run `microceph pool list` to see the pools.",
+    data: { pool },
+  });
 
 const deletion = "mon_allow_pool_delete";
 
@@ -179,7 +183,7 @@ export const removePoolJob = defineJob({
   request: z.object({ pool: z.string(), id: z.int() }),
   needs: "ceph",
   run: async ({ pool, id }, work) => {
-    work.report(30, `${pool} is removed`);
+    work.report(30, `removing pool ${pool}`);
     await deletePools(work.ceph, [{ pool, id }], work);
     return { pool };
   },
@@ -233,7 +237,7 @@ export async function planReplicas(
   const chosen = pools.filter(({ name, erasure }) => (everything && !erasure) || named.includes(name));
   const coded = chosen.find(({ erasure }) => erasure);
   if (coded !== undefined) {
-    throw new MicrocephError("USAGE", `${coded.name} is erasure-coded: its size is what it was made with`);
+    throw new MicrocephError("USAGE", `${coded.name} is erasure-coded, so its size cannot be changed`);
   }
   const { size } = asked;
   const row = (pool: Pool): ReplicasPlan["pools"][number] => {
@@ -256,10 +260,12 @@ export async function planReplicas(
   const isDefault =
     asked.follow_default !== false && !isTooWide && (everything || named.length === 0 || isRaised);
   const warnings = [
-    ...(isTooWide ? [`there are fewer than ${size} hosts: new pools keep their default`] : []),
+    ...(isTooWide
+      ? [`the cluster has fewer than ${size} hosts, so the default for new pools is unchanged`]
+      : []),
     ...rows.filter(({ to }) => to === 1).map(({ pool }) => `${pool} would have a single copy`),
     ...(isDefault && rows.length === 0 && live < size
-      ? [`there are ${live} OSDs: new pools would wait for ${size}`]
+      ? [`only ${live} OSDs are running, but new pools would need ${size}`]
       : []),
   ];
   return {
@@ -279,14 +285,17 @@ export async function checkReplicas(
     const { pool, to, failure_domain: domain, places } = narrow;
     throw new MicrocephError(
       "OSD_NEEDED",
-      `${to} copies of ${pool} need ${to} ${domain}s with running OSDs, there are ${places}`,
+      `${to} copies of ${pool} need ${to} ${domain}s with running OSDs, but the cluster has ${places}`,
       { data: { pool } },
     );
   }
   const added = plan.pools.reduce((sum, { bytes }) => sum + Math.max(0, bytes ?? 0), 0);
   const { bytes } = await commandsOf(cluster).status({ deadlineMs: callMs, signal });
   if (added > bytes.available) {
-    throw new MicrocephError("OSD_NEEDED", `${added} bytes would be written, ${bytes.available} are free`);
+    throw new MicrocephError(
+      "OSD_NEEDED",
+      `the new copies need ${added} bytes, but only ${bytes.available} are free`,
+    );
   }
   // Scripts ask this of a new cluster, whose only pool holds the managers' device metrics.
   const single = plan.pools.find(({ pool, to, from }) => to === 1 && from > 1 && pool !== ".mgr");
@@ -308,7 +317,7 @@ export const setReplicasJob = defineJob({
       await ceph.configSet("global", "osd_pool_default_min_size", String(minSizeFor(size)), call);
     }
     for (const [index, { pool }] of pools.entries()) {
-      report(Math.floor((100 * index) / pools.length), `${pool} gets ${size} copies`);
+      report(Math.floor((100 * index) / pools.length), `setting ${pool} to ${size} copies`);
       await setSize(ceph, pool, size, call);
     }
     return plan;

@@ -14,23 +14,29 @@ interface RecoverOptions {
 }
 
 export const commands: CliCommand[] = [
-  command("cluster reset", "Make this node a fresh one with another key, unless a cluster still counts on it")
-    .option("--keep-disks", "forget its OSDs, and leave what is on their disks as it is")
+  command(
+    "cluster reset",
+    "Reset this node to a fresh node with a new identity, unless a cluster still depends on it",
+  )
+    .option("--keep-disks", "forget this node's OSDs, but leave the data on their disks untouched")
     .run(async (session, options) => {
       const { id } = await session.client.reset({ keep_disks: options.keepDisks });
       const self = await freshSelf(session, id);
       await session.print(self, ({ name, window }) =>
         window.open
-          ? `${name} is a fresh node now.\n`
-          : `${name} is a fresh node now. No cluster takes it before \`microceph mesh join\` here.\n`,
+          ? `${name} is now a fresh node.\n`
+          : `${name} is now a fresh node. To let a cluster admit it, run \`microceph mesh join\` on this node.\n`,
       );
     }),
 
   command("cluster recover", "Recover from the permanent loss of most voters; run it on a remaining voter")
-    .preset("--lost <node>", "a voter that is gone for good; name each of them", collect, [])
-    .option("--dry-run", "only show what each member last knew, and what would be done")
-    .option("--monitors-from-osds", "all of Ceph's monitors are lost: rebuild one from the OSDs")
-    .option("--yes-i-really-mean-it", "with --monitors-from-osds: do it")
+    .preset("--lost <node>", "a voter that is permanently lost; repeat for each one", collect, [])
+    .option(
+      "--dry-run",
+      "show each member's last known state and the recovery steps, without changing anything",
+    )
+    .option("--monitors-from-osds", "rebuild a monitor from the OSDs after all Ceph monitors are lost")
+    .option("--yes-i-really-mean-it", "confirm --monitors-from-osds")
     .run(async (session, options) => {
       if (options.monitorsFromOsds) return rebuild(session, options);
       const plan = await session.client.planRecovery();
@@ -42,7 +48,7 @@ export const commands: CliCommand[] = [
         const flags = plan.lost.map((name) => `--lost ${name}`).join(" ");
         throw new MicrocephError(
           "RECOVERY_UNCONFIRMED",
-          `switch off ${plan.lost.join(", ")} for good first; then: microceph cluster recover ${flags}`,
+          `first make sure that ${plan.lost.join(", ")} will stay powered off permanently, then run: microceph cluster recover ${flags}`,
         );
       }
       const job = await session.client.recover({ lost: [...options.lost] });
@@ -61,10 +67,10 @@ async function rebuild(session: Session, options: RecoverOptions): Promise<void>
   const unnamed = plan.lost.filter((name) => !options.lost.includes(name));
   if (unnamed.length > 0 || options.yesIReallyMeanIt !== true) {
     const flags = [...plan.lost.map((name) => `--lost ${name}`), "--yes-i-really-mean-it"].join(" ");
-    const first = unnamed.length > 0 ? `${unnamed.join(", ")} must be lost for good; ` : "";
+    const first = unnamed.length > 0 ? `${unnamed.join(", ")} must be permanently lost; ` : "";
     throw new MicrocephError(
       "RECOVERY_UNCONFIRMED",
-      `${first}to do it: microceph cluster recover --monitors-from-osds ${flags}`,
+      `${first}to confirm, run: microceph cluster recover --monitors-from-osds ${flags}`,
     );
   }
   await session.printResult(client.rebuildMonitors({ lost: [...options.lost] }), rebuiltText);
@@ -79,11 +85,11 @@ function rebuildText({ refused, hosts, steps }: RebuildPlan): string {
 
 function rebuiltText({ monitor, hosts, file_systems: fileSystems }: RebuildReply): string {
   const lines = hosts.flatMap(({ host, osds, left }) => [
-    `${host}: ${osds.length === 0 ? "no OSD" : osds.map((osd) => `osd.${osd}`).join(", ")} gave maps`,
-    ...left.map((why) => `${host}: not ${why}`),
+    `${host}: read cluster maps from ${osds.length === 0 ? "no OSD" : osds.map((osd) => `osd.${osd}`).join(", ")}`,
+    ...left.map((why) => `${host}: skipped ${why}`),
   ]);
-  const known = fileSystems.length === 0 ? [] : [`File systems known again: ${fileSystems.join(", ")}.`];
-  return `${[`The monitor ${monitor} was made anew.`, ...lines, ...known].join("\n")}\n`;
+  const known = fileSystems.length === 0 ? [] : [`Recovered file systems: ${fileSystems.join(", ")}.`];
+  return `${[`Rebuilt the monitor ${monitor}.`, ...lines, ...known].join("\n")}\n`;
 }
 
 function planText({ survivor, refused, members, steps }: RecoveryPlan): string {
@@ -101,5 +107,5 @@ function planText({ survivor, refused, members, steps }: RecoveryPlan): string {
 
 function replyText({ survivor, ceph }: RecoveryReply): string {
   const monitors = ceph ? "Ceph's monitors answer." : "Ceph's monitors do not answer yet.";
-  return `${survivor} decides alone now. ${monitors}\nGive it company again, or remove the lost: microceph cluster remove NODE --dead\n`;
+  return `${survivor} is now the only voter. ${monitors}\nBring other members back, or remove the lost ones with: microceph cluster remove NODE --dead\n`;
 }

@@ -7,7 +7,7 @@ const recoveryRequest = z.strictObject({
     .array(nodeReference)
     .min(1)
     .max(100)
-    .describe("every voter that does not answer, by name or PeerId: each is gone for good"),
+    .describe("every unreachable voter, by name or PeerId; each must be permanently lost"),
 });
 
 /** What a member last knew of the journal. */
@@ -47,7 +47,7 @@ const recoveryReply = z.object({
 export type RecoveryReply = Shape<typeof recoveryReply>;
 
 const resetRequest = z.strictObject({
-  keep_disks: flag("forget the OSDs of this node, and leave what is on their disks as it is"),
+  keep_disks: flag("forget this node's OSDs, but leave the data on their disks untouched"),
 });
 
 /** The identity that is given up. */
@@ -57,7 +57,7 @@ const rebuildRequest = z.strictObject({
   lost: z
     .array(nodeReference)
     .max(100)
-    .describe("hosts of OSDs that do not answer, by name or PeerId: each is gone for good"),
+    .describe("unreachable OSD hosts, by name or PeerId; each must be permanently lost"),
 });
 
 /** What rebuilding the monitors would do; nothing has been changed. */
@@ -98,25 +98,25 @@ export type RebuildReply = Shape<typeof rebuildReply>;
 
 export const recoveryEndpoints = {
   planRecovery: {
-    summary: "What each member last knew, and what a recovery on this node would do; changes nothing",
+    summary: "Preview a recovery on this node, with each member's last known state",
     reply: recoveryPlan,
   },
   recover: {
-    summary: "Decide alone, although the majority of the voters is gone; the job's result is a RecoveryReply",
+    summary:
+      "Make this node the only voter after a majority of the voters is lost. Job result: RecoveryReply",
     body: recoveryRequest,
   },
   reset: {
-    summary: "Make a node that no cluster counts on a fresh one, with another key; the daemon starts anew",
+    summary: "Reset a node that no cluster depends on, giving it a new identity; the daemon restarts",
     body: resetRequest,
     reply: resetReply,
   },
   planMonitorRebuild: {
-    summary: "Whether and how a monitor would be made of what the OSDs have; changes nothing",
+    summary: "Preview rebuilding a monitor from the OSDs",
     reply: rebuildPlan,
   },
   rebuildMonitors: {
-    summary:
-      "Make a monitor of what the OSDs have, when all monitors are lost; the job's result is a RebuildReply",
+    summary: "Rebuild a monitor from the OSDs after all monitors are lost. Job result: RebuildReply",
     body: rebuildRequest,
   },
 } as const satisfies Record<string, Endpoint>;

@@ -16,9 +16,10 @@ export async function freshSelf(session: Session, former: string): Promise<SelfS
       () => null,
     );
     if (self !== null && self.id !== former) return self;
-    if (io.signal.aborted) throw new MicrocephError("CANCELLED", "no longer waiting; the reset goes on");
+    if (io.signal.aborted)
+      throw new MicrocephError("CANCELLED", "stopped waiting; the reset continues in the background");
     if (io.now() - startedAt > restartMs)
-      throw new MicrocephError("NOT_READY", "the daemon has not started anew");
+      throw new MicrocephError("NOT_READY", "the daemon has not restarted yet");
     await io.pause(lookMs);
   }
 }

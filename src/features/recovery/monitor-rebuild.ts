@@ -51,9 +51,9 @@ export function rebuildRefusal(hosts: readonly OsdHost[], lost: readonly PeerId[
   const away = holding.filter(({ peer, alive }) => !alive && !lost.includes(peer));
   if (away.length > 0) {
     const names = away.map(({ handle }) => handle).join(", ");
-    return `${names} has OSDs and does not answer; what the newest map says may be there alone. If it is gone for good, name it with --lost`;
+    return `${names} has OSDs but is unreachable, and it may hold the only copy of the newest cluster map. If it is permanently lost, specify it with --lost`;
   }
-  if (!holding.some(({ alive }) => alive)) return "no member within reach has an OSD";
+  if (!holding.some(({ alive }) => alive)) return "no reachable member has an OSD";
   return null;
 }
 

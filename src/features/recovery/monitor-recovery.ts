@@ -24,12 +24,13 @@ const resultSchema = z.object({ hosts: rebuildReply.shape.hosts, fileSystems: z.
 function refusal(cluster: MemberContext): string | null {
   if (fsidOf(cluster.journal.entries()) === null) return "there is no Ceph yet";
   if (!cluster.quorum.report().ok) {
-    return "no majority of the voters is there to decide it; that comes first: microceph cluster recover --dry-run";
+    return "a majority of the voters is unreachable; recover the voters first: microceph cluster recover --dry-run";
   }
   const { answers, looks, health } = cluster.cephView;
-  if (looks === 0) return "the monitors have not been asked yet since this daemon started";
+  if (looks === 0)
+    return "the monitors have not been checked since this daemon started; try again in a moment";
   if (!answers) return null;
-  return `the monitors answer (${health?.monitors.inQuorum ?? 0} in quorum): nothing has to be rebuilt`;
+  return `the monitors are responding (${health?.monitors.inQuorum ?? 0} in quorum), so no rebuild is needed`;
 }
 
 /** What rebuilding the monitors of what the OSDs have would do. */
@@ -47,11 +48,11 @@ export const planMonitorRebuild: Handler<"planMonitorRebuild"> = (_, { cluster }
     })),
     lost: lost.map((peer) => names.get(peer) ?? peer),
     steps: [
-      "every OSD within reach is stopped for a moment, gives the cluster's maps and its key, and is started again; data is only read",
-      "one monitor is made of them, under another key, so that no former monitor can come back beside it",
-      "former monitors' stores are set aside, not removed; the other monitors are made anew from the first",
-      "managers, metadata servers, gateways and OSDs are made known again; so are file systems, by their pools",
-      "NOT known again: keys of other users (`ceph auth`), settings (`ceph config`), the dashboard's users and modules, and the keys of encrypted disks: those that are locked now stay locked. A node that was restored from a backup gives them back",
+      "stop each reachable OSD briefly, read the cluster maps and its key, and start it again; its data is not modified",
+      "build one monitor from those maps, with a new key so that no former monitor can rejoin",
+      "move the stores of former monitors aside without deleting them, and recreate the other monitors from the first",
+      "register the managers, metadata servers, gateways and OSDs again, and recover the file systems from their pools",
+      "NOT recovered: keys of other users (`ceph auth`), settings (`ceph config`), dashboard users and modules, and disk encryption keys (disks that are locked now stay locked). A node that was restored from a backup restores these",
     ],
   };
 };
@@ -61,7 +62,7 @@ function declared(cluster: MemberContext, names: readonly string[]): PeerId[] {
   const lost = names.map((name) => resolveNode(name, members, "dead"));
   for (const { id, name } of lost) {
     if (isAlive(cluster, id))
-      throw new MicrocephError("RECOVERY_REFUSED", `${name} is alive: its OSDs are asked`);
+      throw new MicrocephError("RECOVERY_REFUSED", `${name} is alive, so it cannot be declared lost`);
   }
   return lost.map(({ id }) => id);
 }
@@ -110,14 +111,12 @@ export const rebuildJob = defineJob({
       const isGone = entry === undefined && rebuildRequestOf(document.view().settings)?.id !== wish;
       goneSince = isGone ? (goneSince ?? performance.now()) : null;
       if (goneSince !== null && performance.now() - goneSince > lagMs) {
-        const why = rebuildRefusal(osdHosts(cluster), []) ?? "another rebuild was asked for";
+        const why = rebuildRefusal(osdHosts(cluster), []) ?? "another rebuild was requested";
         throw new MicrocephError("RECOVERY_REFUSED", why);
       }
       tools.report(
         entry === undefined ? 5 : 30,
-        entry === undefined
-          ? "waiting for the holder of the lease"
-          : "OSDs give their maps, and a monitor is made of them",
+        entry === undefined ? "waiting for the leader" : "rebuilding a monitor from the maps on the OSDs",
       );
       await daemon.events.next(tools.signal, 1_000);
     }

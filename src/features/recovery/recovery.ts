@@ -65,12 +65,12 @@ async function survey(cluster: MemberContext, signal: AbortSignal): Promise<Surv
   const names = there.map(({ name }) => name).join(", ");
   const refused = ((): string | null => {
     if (quorum.report().ok || there.length * 2 > voting.length) {
-      return `a majority of the voters is there (${names || "another side"}): nothing has to be recovered`;
+      return `a majority of the voters is reachable (${names || "another side"}), so no recovery is needed`;
     }
     if (!cluster.voter.votes) {
-      return `this node has no vote, so it has no copy to recover from; run it on ${names || "a voter"}`;
+      return `this node is not a voter, so it has no state to recover from; run the command on ${names || "a voter"}`;
     }
-    if (ahead !== undefined) return `${ahead.name} knows later decisions than this node; run it there`;
+    if (ahead !== undefined) return `${ahead.name} has newer decisions than this node; run the command there`;
     return null;
   })();
   const generations = members.map(({ last }) => last?.generation ?? 0);
@@ -95,13 +95,13 @@ export const planRecovery: Handler<"planRecovery"> = async (_, { cluster, daemon
       monitor: monitors.has(handle ?? "") || (nodes[id]?.services.includes("mon") ?? false),
     })),
     steps: [
-      `this node becomes the only voter, under generation ${generation}: what only ${names || "the lost"} knew is lost`,
+      `this node becomes the only voter (generation ${generation}); decisions that only ${names || "the lost voters"} stored are lost`,
       ...(lostMonitors.length > 0 && lostMonitors.length * 2 >= monitors.size
         ? [
-            `the monitors ${lostMonitors.map(({ handle }) => handle).join(", ")} leave the monitor map, the others get it without them`,
+            `the monitors ${lostMonitors.map(({ handle }) => handle).join(", ")} are removed from the monitor map`,
           ]
         : []),
-      `whoever of them comes back has neither vote nor monitor until it is given them again`,
+      "a lost member that returns is neither a voter nor a monitor until the cluster assigns those roles again",
     ],
   };
 };
@@ -128,7 +128,7 @@ function declared(cluster: MemberContext, { members, refused }: Survey, names: r
   if (missing !== undefined) {
     throw new MicrocephError(
       "RECOVERY_REFUSED",
-      `the voter ${missing.name} does not answer either; if it is gone for good, name it too`,
+      `the voter ${missing.name} is unreachable too; if it is permanently lost, also specify it with --lost`,
     );
   }
   return chosen;
@@ -148,7 +148,7 @@ async function surveyOnceCertain(names: readonly string[], tools: MemberWork): P
       ({ id, presence, last }) => chosen.includes(id) && presence !== "failed" && last === null,
     );
     if (found.refused !== null || unsure.length === 0 || performance.now() >= end) return found;
-    tools.report(5, `making certain that ${unsure.map(({ name }) => name).join(", ")} cannot be reached`);
+    tools.report(5, `confirming that ${unsure.map(({ name }) => name).join(", ")} cannot be reached`);
     await daemon.events.next(tools.signal, 500);
   }
 }
@@ -187,11 +187,11 @@ export const recoverJob = defineJob({
           dropRecoveryRequest(cluster.deps.store);
           throw new MicrocephError("RECOVERY_REFUSED", refused);
         }
-        tools.report(20, "this voter's etcd becomes a cluster of its own");
+        tools.report(20, "restarting this voter's etcd as a single-member cluster");
         await cluster.voter.recover(generation);
       }
       while (!isSaid()) {
-        tools.report(40, "taking the lease, and recording who is left");
+        tools.report(40, "becoming the leader and recording the remaining members");
         cluster.wake("recovery");
         await daemon.events.next(tools.signal, 500);
       }

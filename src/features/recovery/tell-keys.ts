@@ -9,7 +9,7 @@ const rebuiltKey = "ceph/rebuilt";
 export const tellKeys: Upkeep = ({ journal, deps }) => [
   {
     follows: ["journal"],
-    trouble: "the new monitors do not know this node's daemons yet",
+    trouble: "could not register this node's daemons with the rebuilt monitors yet",
     run: async () => {
       const { cephNode, store, log } = deps;
       const last = journal
@@ -18,7 +18,7 @@ export const tellKeys: Upkeep = ({ journal, deps }) => [
       if (last === undefined || cephNode.commands === null || store.get(rebuiltKey) === last.id) return;
       const daemons = await importOwnKeys(cephNode, cephNode.commands);
       store.put(rebuiltKey, last.id);
-      log.info({ daemons }, "the new monitors know the daemons of this node");
+      log.info({ daemons }, "registered this node's daemons with the rebuilt monitors");
     },
   },
 ];

@@ -13,36 +13,39 @@ const ofImages = (path: string, description: string) =>
 /** MicroCeph has no `rbd` here: it is a whole site that is handed over. */
 const turnSite = (verb: "promote" | "demote", role: string, confirmation: string) =>
   ofImages(`${verb} [rbd]`, `Make this site ${role} for all images mirrored with the remote`)
-    .requiredOption("--remote <name>", "the other site")
+    .requiredOption("--remote <name>", "name of the remote site")
     .option(confirmOption, confirmation)
     .run(({ client, printResult }, { remote, yesIReallyMeanIt: force }) =>
       printResult<SiteReply>(client[`${verb}Site`]({ remote, force }), ({ changed }) =>
-        changed.length === 0 ? "Nothing was to be done.\n" : `${changed.join(", ")}: ${verb}d.\n`,
+        changed.length === 0 ? "Nothing to do.\n" : `${changed.join(", ")}: ${verb}d.\n`,
       ),
     );
 
 export const commands: CliCommand[] = [
-  command("cluster export", "Print a token with which the named site mirrors images and files with this one")
-    .argument("<remote>")
-    .option("--json", "what is in the token")
+  command("cluster export", "Create a token that lets another site mirror images and files with this one")
+    .argument("<remote>", "a name of your choice for the remote site")
+    .option("--json", "print the decoded contents of the token")
     .run(async ({ client, print, printLine }, remote, { json }) => {
       const reply = await client.exportCluster({ remote });
       if (json) return printLine(JSON.parse(Buffer.from(reply.token, "base64").toString("utf8")));
       await print(reply, ({ token }) => `${token}\n`);
     }),
 
-  command("remote", "Other sites that images and files are mirrored with"),
+  command("remote", "Manage the remote sites used for mirroring"),
 
-  command("remote import", "Add another site by the token that `cluster export` made there")
-    .argument("<name>")
-    .argument("<token>")
-    .requiredOption("--local-name <name>", "what this site is called there")
+  command("remote import", "Add a remote site, using the token from its `cluster export`")
+    .argument("<name>", "a name of your choice for the remote site")
+    .argument("<token>", "the token that `cluster export` printed at the remote site")
+    .requiredOption(
+      "--local-name <name>",
+      "the remote site's name for this site, as given to `cluster export` there",
+    )
     .run(async ({ client, print }, name, token, options) => {
       const row = await client.importRemote({ name, token, local_name: options.localName });
-      await print(row, () => `${name} is known, and answers.\n`);
+      await print(row, () => `Imported the site ${name}, which is reachable.\n`);
     }),
 
-  command("remote list", "Sites that this one reaches, or that were given a key of it")
+  command("remote list", "List the sites that were imported here or that received a token of this site")
     .alias("ls")
     .option(...jsonOption)
     .list(async ({ client, print, printLine }, { json }) => {
@@ -51,20 +54,22 @@ export const commands: CliCommand[] = [
       await print(rows, remoteTable);
     }),
 
-  command("remote remove", "Forget a site, and take back the key that it was given")
-    .argument("<name>")
-    .run(({ client, print }, name) => print(client.removeRemote({ name }), () => `${name} is forgotten.\n`)),
+  command("remote remove", "Remove a remote site and revoke its key")
+    .argument("<name>", "name of the remote site")
+    .run(({ client, print }, name) =>
+      print(client.removeRemote({ name }), () => `Removed the site ${name}.\n`),
+    ),
 
-  command("replication", "Images and files mirrored between sites"),
+  command("replication", "Mirror RBD images and CephFS directories between sites"),
 
   ...fileCommands,
 
   ofImages("enable rbd", "Mirror a pool, or one image, with another site, in both directions")
     .argument("<resource>", "POOL or POOL/IMAGE")
-    .requiredOption("--remote <name>", "the other site")
-    .preset("--type <type>", "how", ["journal", "snapshot"], "journal")
-    .option("--schedule <interval>", "how often a snapshot is mirrored: 5m, 2h, 1d")
-    .option("--skip-auto-enable", "images of the pool that have no journal are left as they are")
+    .requiredOption("--remote <name>", "name of the remote site")
+    .preset("--type <type>", "mirroring mode", ["journal", "snapshot"], "journal")
+    .option("--schedule <interval>", "interval between mirror snapshots, such as 5m, 2h or 1d")
+    .option("--skip-auto-enable", "do not enable journaling on existing images that lack it")
     .run(async ({ client, print }, resource, { skipAutoEnable, ...options }) => {
       const request = { ...resourceOf(resource), ...options, skip_auto_enable: skipAutoEnable };
       await print(client.enableReplication(request), (one) => poolTable([one]));
@@ -78,8 +83,8 @@ export const commands: CliCommand[] = [
       await print(reply, () => `${resource} is no longer mirrored.\n`);
     }),
 
-  ofImages("list rbd", "Images that are mirrored, as this site sees them")
-    .option("--pool <pool>", "of this pool only")
+  ofImages("list rbd", "List the mirrored images")
+    .option("--pool <pool>", "list only the images of this pool")
     .option(...jsonOption)
     .list(async ({ client, print, printLine }, options) => {
       const pools = await client.replication({ pool: options.pool });
@@ -87,7 +92,7 @@ export const commands: CliCommand[] = [
       await print(pools, poolTable);
     }),
 
-  ofImages("status rbd", "How far the images of a pool, or one of them, are mirrored")
+  ofImages("status rbd", "Show the mirroring status of a pool or an image")
     .argument("<resource>", "POOL or POOL/IMAGE")
     .option(...jsonOption)
     .run(async ({ client, print, printLine }, resource, { json }) => {
@@ -107,26 +112,31 @@ export const commands: CliCommand[] = [
       await print(pools, poolTable);
     }),
 
-  ofImages("configure rbd", "How often a snapshot of an image is mirrored")
+  ofImages("configure rbd", "Set the mirror snapshot interval of an image")
     .argument("<resource>", "POOL/IMAGE")
-    .requiredOption("--schedule <interval>", "5m, 2h, 1d")
+    .requiredOption("--schedule <interval>", "interval between mirror snapshots, such as 5m, 2h or 1d")
     .run(async ({ client, print }, resource, options) => {
       const { pool, image } = resourceOf(resource);
-      if (image === undefined) throw new MicrocephError("USAGE", "a schedule is of one image: POOL/IMAGE");
+      if (image === undefined)
+        throw new MicrocephError("USAGE", "a schedule applies to one image: specify POOL/IMAGE");
       const request = { pool, image, schedule: options.schedule };
       await print(client.configureReplication(request), (one) => poolTable([one]));
     }),
 
-  ofImages("resync rbd", "Copy images anew from the other site, after both were written")
+  ofImages("resync rbd", "Copy images again from the remote site, after a split brain")
     .argument("<resource>", "POOL or POOL/IMAGE")
-    .option(confirmOption, "what was written here alone is lost")
+    .option(confirmOption, "confirm that changes written only at this site are lost")
     .run(async ({ client, print }, resource, { yesIReallyMeanIt: confirmed }) => {
       const reply = await client.resyncReplication({ ...resourceOf(resource), confirmed });
-      await print(reply, ({ images }) => `${images.join(", ")}: copied anew.\n`);
+      await print(reply, ({ images }) => `Started to resynchronize ${images.join(", ")}.\n`);
     }),
 
-  turnSite("promote", "primary", "also where it has not handed over: what it did not send is lost"),
-  turnSite("demote", "non-primary", "has no effect; accepted for MicroCeph's scripts"),
+  turnSite(
+    "promote",
+    "primary",
+    "promote even if the remote site is not demoted; changes that it has not sent are lost",
+  ),
+  turnSite("demote", "non-primary", "has no effect; accepted for compatibility with MicroCeph scripts"),
 ];
 
 /** Throws USAGE. */

@@ -6,20 +6,25 @@ import { plainName } from "../../ids/label.ts";
 /** Names of sites, as MicroCeph has them. */
 export const siteName = z
   .string()
-  .regex(/^[a-z0-9]{1,63}$/, "a site's name is 1 to 63 lower-case letters and digits")
+  .regex(/^[a-z0-9]{1,63}$/, "a site name must have 1 to 63 lowercase letters and digits")
   .refine((one) => !["ceph", "ganesha", "radosgw"].includes(one), "that name is reserved");
 
 const exportReply = z.object({
   remote: z.string(),
-  token: z.string().describe("for `remote import` at that site; it has a key in it, of its own rights only"),
+  token: z
+    .string()
+    .describe("input for `remote import` at the other site; contains a key with limited capabilities"),
 });
 
 const remoteParams = z.strictObject({ name: siteName });
 const remoteRow = z.object({
   name: z.string(),
-  local_name: z.string().nullable().describe("what this site is called there; null while it is not imported"),
-  imported: z.boolean().describe("this site can reach that one"),
-  exported: z.boolean().describe("that site was given a key of this one"),
+  local_name: z
+    .string()
+    .nullable()
+    .describe("the remote site's name for this site; null until the site is imported"),
+  imported: z.boolean().describe("true if this site can connect to the remote site"),
+  exported: z.boolean().describe("true if the remote site received a key for this site"),
 });
 export type RemoteRow = Shape<typeof remoteRow>;
 
@@ -28,26 +33,28 @@ const imageName = z
   .string()
   .regex(
     /^[A-Za-z0-9_.][A-Za-z0-9_.:+-]{0,127}$/,
-    "it takes up to 128 letters (a to z), digits, '.' and '_'; after the first also ':', '+' and '-'",
+    "use up to 128 letters (a to z), digits, '.' and '_', and after the first character also ':', '+' and '-'",
   );
 const resource = {
   pool: poolName,
-  image: imageName.optional().describe("one image; left out: the whole pool"),
+  image: imageName.optional().describe("one image; omitted: the whole pool"),
 };
 /** Ceph's: a number of days, hours or minutes. */
-const schedule = z.string().regex(/^[1-9][0-9]{0,4}[dhm]$/, "an interval is a number of d, h or m");
+const schedule = z
+  .string()
+  .regex(/^[1-9][0-9]{0,4}[dhm]$/, "must be a number followed by d, h or m, for example 2h");
 
 export const enableReplicationRequest = z.strictObject({
   ...resource,
   remote: siteName,
   type: z.enum(["journal", "snapshot"]).default("journal"),
-  schedule: schedule.optional().describe("how often a snapshot is mirrored"),
-  skip_auto_enable: flag("images that have no journal are left as they are"),
+  schedule: schedule.optional().describe("interval between mirror snapshots, such as 5m, 2h or 1d"),
+  skip_auto_enable: flag("do not enable journaling on existing images that lack it"),
 });
 export const configureReplicationRequest = z.strictObject({ pool: poolName, image: imageName, schedule });
 export const siteRequest = z.strictObject({
   remote: siteName,
-  force: flag("also where the other site has not handed over"),
+  force: flag("promote even if the remote site is not demoted"),
 });
 
 const replicatedImage = z.object({
@@ -62,7 +69,7 @@ const replicatedImage = z.object({
   global_id: z.string().describe("the same at all sites; empty until a daemon mirrors it"),
   peers: z
     .array(z.object({ name: z.string(), state: text, last_update: z.string() }))
-    .describe("what the other sites say of it"),
+    .describe("the image's status at the other sites"),
 });
 export type ReplicatedImage = Shape<typeof replicatedImage>;
 const replicatedPool = z.object({
@@ -84,20 +91,23 @@ const volume = plainName(128);
 const directory = z
   .string()
   .max(4096)
-  .regex(/^\/[^\0\n]*$/, "it takes a path from the root, in one line: /home")
-  .refine((path) => !path.split("/").some((part) => part === "." || part === ".."), "a path from the root");
+  .regex(/^\/[^\0\n]*$/, "must be an absolute path on one line, for example /home")
+  .refine(
+    (path) => !path.split("/").some((part) => part === "." || part === ".."),
+    "the path must not contain . or .. components",
+  );
 const part = plainName(128);
 const what = {
-  dir_path: directory.optional().describe("a folder"),
-  subvolume: part.optional().describe("or a subvolume"),
-  subvolume_group: part.optional().describe("of this group"),
+  dir_path: directory.optional().describe("a directory"),
+  subvolume: part.optional().describe("a subvolume, instead of a directory"),
+  subvolume_group: part.optional().describe("the group of the subvolume"),
 };
 
 export const enableFileReplicationRequest = z.strictObject({ volume, remote: siteName, ...what });
 export const disableFileReplicationRequest = z.strictObject({
   volume,
   ...what,
-  force: flag("the whole file system, with folders that are mirrored"),
+  force: flag("disable the whole file system even if directories are still mirrored"),
 });
 
 /** What the daemon that copies a folder says of it. */
@@ -122,14 +132,14 @@ export type ReplicatedFileSystem = Shape<typeof replicatedFileSystem>;
 
 export const replicationEndpoints = {
   exportCluster: {
-    summary: "A token with which another site mirrors images with this one",
+    summary: "Create a token that lets another site mirror images and files with this one",
     body: z.strictObject({
       remote: siteName.describe("what the other site is called here"),
     }),
     reply: exportReply,
   },
   remotes: {
-    summary: "Sites that this one reaches, or that were given a key of it",
+    summary: "List the sites that were imported here or that received a token of this site",
     reply: z.array(remoteRow),
   },
   importRemote: {
@@ -137,12 +147,14 @@ export const replicationEndpoints = {
     params: remoteParams,
     body: z.strictObject({
       token: z.string().min(1).max(8192),
-      local_name: siteName.describe("what this site is called there: it must be what the token was made for"),
+      local_name: siteName.describe(
+        "the remote site's name for this site, as given to `cluster export` there",
+      ),
     }),
     reply: remoteRow,
   },
   removeRemote: {
-    summary: "Forget a site, and take back the key that it was given",
+    summary: "Remove a remote site and revoke its key",
     params: remoteParams,
     reply: remoteRow,
   },
@@ -165,44 +177,46 @@ export const replicationEndpoints = {
     reply: z.object({ pool: z.string() }),
   },
   configureReplication: {
-    summary: "How often a snapshot of an image is mirrored",
+    summary: "Set the mirror snapshot interval of an image",
     body: configureReplicationRequest,
     reply: replicatedPool,
   },
   resyncReplication: {
-    summary: "Copy images anew from the other site",
+    summary: "Copy images again from the remote site, after a split brain",
     body: z.strictObject({
       ...resource,
-      confirmed: flag("what was written here alone is lost"),
+      confirmed: flag("confirm that changes written only at this site are lost"),
     }),
     reply: z.object({ images: z.array(z.string()) }),
   },
   promoteSite: {
-    summary: "Write here whatever is mirrored with a site; the job's result: {remote, changed}",
+    summary:
+      "Make this site primary for all images mirrored with a remote site. Job result: {remote, changed}",
     body: siteRequest,
   },
   demoteSite: {
-    summary: "Leave it to a site to write whatever is mirrored with it; the job's result: {remote, changed}",
+    summary:
+      "Make this site non-primary for all images mirrored with a remote site. Job result: {remote, changed}",
     body: siteRequest,
   },
   fileReplication: {
-    summary:
-      "File systems of which folders are mirrored to another site, or one of them, and how far they are",
+    summary: "The mirrored file systems and the status of their directories",
     query: z.strictObject({ volume: volume.optional() }),
     reply: z.array(replicatedFileSystem),
   },
   fileProgress: {
-    summary: "What this node's cephfs-mirror says of the folders of a file system",
+    summary: "The status of a file system's directories, from this node's cephfs-mirror",
     query: z.strictObject({ volume }),
     reply: z.array(folderProgress),
   },
   enableFileReplication: {
-    summary: "Mirror the snapshots of a folder, or of a subvolume, to another site",
+    summary: "Mirror the snapshots of a directory or subvolume to another site",
     body: enableFileReplicationRequest,
     reply: replicatedFileSystem,
   },
   disableFileReplication: {
-    summary: "Stop mirroring a folder or a whole file system; the copies stay",
+    summary:
+      "Stop mirroring a directory, or a whole file system if no directory is given; the remote copies are kept",
     body: disableFileReplicationRequest,
     reply: z.object({ volume: z.string() }),
   },

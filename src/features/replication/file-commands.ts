@@ -6,17 +6,17 @@ import { foldersData, volumeData } from "./replication-data.ts";
 
 const ofFolder = (path: string, description: string) =>
   command(path, description)
-    .requiredOption("--volume <name>", "the file system: microceph fs list")
-    .option("--dir-path <path>", "a folder of it, from its root")
-    .option("--subvolume <name>", "or a subvolume of it")
+    .requiredOption("--volume <name>", "the file system (see `microceph fs list`)")
+    .option("--dir-path <path>", "absolute path of a directory in the file system")
+    .option("--subvolume <name>", "a subvolume, instead of --dir-path")
     .option("--subvolumegroup <name>", "the group of the subvolume");
 
 export const fileCommands = [
   ofFolder(
     "replication enable cephfs",
-    "Mirror the snapshots of a folder to the file system of the same name at another site",
+    "Mirror the snapshots of a directory to the file system with the same name at another site",
   )
-    .requiredOption("--remote <name>", "the other site")
+    .requiredOption("--remote <name>", "name of the remote site")
     .run(({ client, print }, { dirPath, subvolumegroup, ...options }) => {
       const request = { ...options, dir_path: dirPath, subvolume_group: subvolumegroup };
       return print(client.enableFileReplication(request), (one) => folderTable([one]));
@@ -24,9 +24,9 @@ export const fileCommands = [
 
   ofFolder(
     "replication disable cephfs",
-    "Stop mirroring a folder, or without one a whole file system; the copies stay",
+    "Stop mirroring a directory, or a whole file system if no directory is given; the remote copies are kept",
   )
-    .option("--force", "also if folders of the file system are still mirrored")
+    .option("--force", "disable the file system even if some of its directories are still mirrored")
     .run(({ client, print }, { dirPath, subvolumegroup, ...options }) => {
       const request = { ...options, dir_path: dirPath, subvolume_group: subvolumegroup };
       const what = dirPath ?? options.subvolume;
@@ -34,14 +34,14 @@ export const fileCommands = [
       return print(client.disableFileReplication(request), () => `${of} is no longer mirrored.\n`);
     }),
 
-  command("replication list cephfs", "Folders that are mirrored to another site, and how far they are")
+  command("replication list cephfs", "List the mirrored directories and their status")
     .option(...jsonOption)
     .list(async ({ client, print, printLine }, { json }) => {
       const volumes = await client.fileReplication();
       return json ? printLine(foldersData(volumes)) : print(volumes, folderTable);
     }),
 
-  command("replication status cephfs", "How far the folders of a file system are mirrored")
+  command("replication status cephfs", "Show the mirroring status of a file system's directories")
     .argument("<volume>", "the file system")
     .option(...jsonOption)
     .run(async ({ client, print, printLine }, volume, { json }) => {

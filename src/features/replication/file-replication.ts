@@ -107,10 +107,10 @@ async function pathOf(
 ): Promise<string | null> {
   const { volume, dir_path: path, subvolume, subvolume_group: group } = asked;
   if (path !== undefined && subvolume !== undefined) {
-    throw new MicrocephError("USAGE", "it is a folder or a subvolume, not both");
+    throw new MicrocephError("USAGE", "specify either --dir-path or --subvolume, not both");
   }
   if (group !== undefined && subvolume === undefined) {
-    throw new MicrocephError("USAGE", "a group is of a subvolume");
+    throw new MicrocephError("USAGE", "--subvolumegroup requires --subvolume");
   }
   if (subvolume === undefined) return path ?? null;
   const where = ["fs", "subvolume", "getpath", volume, subvolume, ...(group === undefined ? [] : [group])];
@@ -133,7 +133,8 @@ export const enableFileReplication: Handler<"enableFileReplication"> = async (
   const remote = await remoteOf(ceph, site, call);
   await volumeOf(ceph, volume, call);
   const path = await pathOf(ceph, asked, call);
-  if (path === null) throw new MicrocephError("USAGE", "say which folder or subvolume is mirrored");
+  if (path === null)
+    throw new MicrocephError("USAGE", "specify what to mirror with --dir-path or --subvolume");
   const there = await CephProgram.foreign(cluster.deps.cephNode.deps.paths, remote, (program) =>
     program.json("ceph", ["--connect-timeout", "10", "fs", "ls"], call),
   );
@@ -141,7 +142,7 @@ export const enableFileReplication: Handler<"enableFileReplication"> = async (
   if (names.every(({ name }) => name !== volume)) {
     throw new MicrocephError(
       "NOT_FOUND",
-      `the site ${site} has no file system ${volume}; there: microceph fs create ${volume}`,
+      `the site ${site} has no file system ${volume}; run this at that site: microceph fs create ${volume}`,
       { data: { name: volume, remote: site } },
     );
   }
@@ -151,7 +152,7 @@ export const enableFileReplication: Handler<"enableFileReplication"> = async (
   const others = Object.values(peersSchema.parse(peers)).map(({ site_name }) => site_name);
   const stranger = others.find((name) => name !== site);
   if (stranger !== undefined) {
-    throw new MicrocephError("REPLICATION_CONFLICT", `${volume} is mirrored to ${stranger} already`, {
+    throw new MicrocephError("REPLICATION_CONFLICT", `${volume} is already mirrored to ${stranger}`, {
       data: { volume, remote: stranger },
     });
   }
@@ -210,7 +211,7 @@ async function release(cluster: MemberContext, name: string, path: string, call:
   const look = async (): Promise<true | undefined> =>
     (await foldersOf(cluster, volume, call)).includes(path) ? undefined : true;
   const wait = { ...call, deadlineMs: releaseMs, intervalMs: lookMs };
-  await waitUntil(`${path} to be let go`, look, wait).catch((error: unknown) => {
+  await waitUntil(`mirroring of ${path} to stop`, look, wait).catch((error: unknown) => {
     if (!isMicrocephError(error, "DEADLINE_EXCEEDED")) throw error;
   });
 }

@@ -74,7 +74,11 @@ export function readToken(token: string): Remote {
   try {
     return access.parse(JSON.parse(Buffer.from(token.trim(), "base64").toString("utf8")));
   } catch (error) {
-    throw new MicrocephError("USAGE", "that is no token of `microceph cluster export`", { cause: error });
+    throw new MicrocephError(
+      "USAGE",
+      "the token is invalid: copy the whole output of `microceph cluster export`",
+      { cause: error },
+    );
   }
 }
 
@@ -86,27 +90,31 @@ export const importRemote: Handler<"importRemote"> = async (
   const call = { deadlineMs: callMs, signal };
   const remote = readToken(token);
   if (remote.fsid === cluster.deps.cephNode.access?.fsid) {
-    throw new MicrocephError("USAGE", "that token is of this cluster itself");
+    throw new MicrocephError(
+      "USAGE",
+      "the token was created by this cluster; use a token from the remote site",
+    );
   }
   if (remote.importer !== local_name) {
     throw new MicrocephError(
       "USAGE",
-      `that token was made for a site called ${remote.importer}, not ${local_name}`,
+      `the token was created for a site named ${remote.importer}, not ${local_name}`,
     );
   }
-  if (name === local_name) throw new MicrocephError("USAGE", "two sites need two names");
+  if (name === local_name)
+    throw new MicrocephError("USAGE", "the remote site's name must differ from --local-name");
   const before = await readRemote(ceph, name, call);
   if (before !== null && before.fsid !== remote.fsid) {
     throw new MicrocephError(
       "NAME_TAKEN",
-      `${name} is another site already: microceph remote remove ${name}`,
+      `the name ${name} already refers to a different site; to replace it, first run: microceph remote remove ${name}`,
     );
   }
   const said = await CephProgram.foreign(cluster.deps.cephNode.deps.paths, remote, (site) =>
     site.text("ceph", ["--connect-timeout", "10", "fsid"], call),
   );
   if (said.trim() !== remote.fsid)
-    throw new MicrocephError("USAGE", "another cluster answers at these addresses");
+    throw new MicrocephError("USAGE", "a different cluster responds at the addresses in the token");
   await ceph.setSecret(`${secretPrefix}${name}`, encoded(remote), call);
   cluster.document.setService(`${importPrefix}${name}`, randomUUID());
   await writeRemoteFiles(cluster, name, signal);
@@ -140,7 +148,7 @@ export async function writeRemoteFiles(
   if (await writeRemoteConf(cluster.deps.cephNode.deps.paths, name, { ...remote, keys })) return;
   cluster.deps.log.warn(
     { site: name },
-    "files of this site's name are in conf/ already, and stay as they are",
+    "conf/ already contains files with this site's name; leaving them unchanged",
   );
 }
 
@@ -155,7 +163,7 @@ export async function remoteOf(ceph: CephCommands, name: string, call: CallOptio
   if (remote === null) {
     throw new MicrocephError(
       "NOT_FOUND",
-      `no site ${name} is imported: microceph remote import ${name} TOKEN`,
+      `the site ${name} is not imported; run: microceph remote import ${name} TOKEN`,
     );
   }
   return remote;

@@ -52,7 +52,7 @@ async function turnSite(
     }
     if (performance.now() > end) {
       const why = (refused.length > 0 ? refused : left).join("; ");
-      throw new MicrocephError("REPLICATION_INCOMPLETE", `${to} left some as they were: ${why}`, {
+      throw new MicrocephError("REPLICATION_INCOMPLETE", `could not ${to} some images: ${why}`, {
         data: { remote, left: left.length },
       });
     }

@@ -125,17 +125,17 @@ export const enableReplication: Handler<"enableReplication"> = async (asked, ask
   const { cluster, signal } = asker;
   const { pool, image, type, schedule } = asked;
   if (type === "snapshot" && image === undefined) {
-    throw new MicrocephError("USAGE", "snapshots are mirrored of single images: POOL/IMAGE");
+    throw new MicrocephError("USAGE", "--type snapshot applies to one image: specify POOL/IMAGE");
   }
   if (type === "journal" && schedule !== undefined) {
-    throw new MicrocephError("USAGE", "a schedule is for --type snapshot");
+    throw new MicrocephError("USAGE", "--schedule requires --type snapshot");
   }
   const call = { deadlineMs: callMs, signal };
   const remote = await remoteOf(asker.ceph, asked.remote, call);
   if (!(await imagePools(asker)).includes(pool)) {
     throw new MicrocephError(
       "NOT_FOUND",
-      `there is no pool ${pool} for images: microceph pool create ${pool}`,
+      `there is no pool ${pool} for images; to create it, run: microceph pool create ${pool}`,
     );
   }
   const { paths } = cluster.deps.cephNode.deps;
@@ -147,7 +147,7 @@ export const enableReplication: Handler<"enableReplication"> = async (asked, ask
     const own = await rbd.pool(pool);
     const other = await site.pool(pool).catch((cause: unknown) => {
       if (!isRefusal(cause, "ENOENT")) throw cause;
-      const text = `the site ${asked.remote} has no pool ${pool}; there: microceph pool create ${pool}`;
+      const text = `the site ${asked.remote} has no pool ${pool}; run this at that site: microceph pool create ${pool}`;
       throw new MicrocephError("NOT_FOUND", text, { cause, data: { pool, remote: asked.remote } });
     });
     const sides = [
@@ -158,7 +158,7 @@ export const enableReplication: Handler<"enableReplication"> = async (asked, ask
       if (isOn(info) && info.mode !== mode) {
         throw new MicrocephError(
           "REPLICATION_CONFLICT",
-          `the pool ${pool} is mirrored ${info.mode === "pool" ? "as a whole" : "image by image"} ${where} already`,
+          `the pool ${pool} is already mirrored ${info.mode === "pool" ? "as a whole" : "image by image"} ${where}`,
           { data: { pool } },
         );
       }
@@ -194,7 +194,7 @@ async function enableImage(rbd: Rbd, spec: string, type: "journal" | "snapshot")
   if (type === "journal") await keepJournal(rbd, spec);
   const { mirroring } = await rbd.image(spec);
   if (mirroring?.state === "enabled" && mirroring.mode !== type) {
-    throw new MicrocephError("REPLICATION_CONFLICT", `${spec} is mirrored by ${mirroring.mode} already`);
+    throw new MicrocephError("REPLICATION_CONFLICT", `${spec} is already mirrored in ${mirroring.mode} mode`);
   }
   if (mirroring?.state !== "enabled") await rbd.run("mirror", "image", "enable", spec, type);
 }
@@ -246,7 +246,8 @@ export const disableReplication: Handler<"disableReplication"> = async (
     const spec = specOf({ pool, image });
     if (!report.images.some((one) => one.image === image))
       throw new MicrocephError("NOT_FOUND", `${spec} is not mirrored`);
-    if (!confirmed) throw new MicrocephError("DATA_LOSS_UNCONFIRMED", `the copy of ${spec} goes`);
+    if (!confirmed)
+      throw new MicrocephError("DATA_LOSS_UNCONFIRMED", `the remote copy of ${spec} would be deleted`);
     await rbd.run("mirror", "image", "disable", spec, "--force");
     return { pool };
   }
@@ -255,14 +256,14 @@ export const disableReplication: Handler<"disableReplication"> = async (
     const names = secondary.map((one) => one.image).join(", ");
     throw new MicrocephError(
       "REPLICATION_CONFLICT",
-      `${names} can only be read here: microceph replication promote rbd --remote …, or disable it at the other site`,
+      `this site is not primary for ${names}: run \`microceph replication promote rbd --remote SITE\`, or disable mirroring at the other site`,
       { data: { pool } },
     );
   }
   if (report.images.length > 0 && report.remotes.length > 0 && !confirmed) {
     throw new MicrocephError(
       "DATA_LOSS_UNCONFIRMED",
-      `the copies of ${report.images.map(specOf).join(", ")} at ${report.remotes.join(", ")} go, unless they were promoted there`,
+      `the copies of ${report.images.map(specOf).join(", ")} at ${report.remotes.join(", ")} would be deleted, unless they were promoted there`,
     );
   }
   for (const one of report.mode === "image" ? report.images : []) {
@@ -286,13 +287,13 @@ export const resyncReplication: Handler<"resyncReplication"> = async ({ pool, im
     (one) => !one.is_primary && (image === undefined || one.image === image),
   );
   if (images.length === 0) {
-    throw new MicrocephError("NOT_FOUND", `${image ?? pool} has nothing that is copied from another site`);
+    throw new MicrocephError("NOT_FOUND", `${image ?? pool} has no non-primary image to resynchronize`);
   }
   const specs = images.map(specOf);
   if (!confirmed) {
     throw new MicrocephError(
       "DATA_LOSS_UNCONFIRMED",
-      `what was written to ${specs.join(", ")} here alone is lost`,
+      `changes to ${specs.join(", ")} that were written only at this site would be lost`,
     );
   }
   for (const spec of specs) {

@@ -8,7 +8,7 @@ export const followRemotes: Upkeep = (member) => {
   return [
     {
       follows: ["document"],
-      trouble: "the files of imported sites are not written yet",
+      trouble: "could not write the configuration files of the imported sites yet",
       run: async (signal) => {
         const imports = importsOf(member);
         const wanted = JSON.stringify(imports);

@@ -1,5 +1,5 @@
 /** S3's rules for the name of a new bucket. */
 export const bucketName = {
   pattern: /^(?!.*(?:\.[.-]|-\.))(?!(?:\d+\.){3}\d+$)[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/,
-  rule: "a bucket's name has 3 to 63 small letters, digits, dots and hyphens, like a host name",
+  rule: "a bucket name must have 3 to 63 lowercase letters, digits, dots and hyphens, like a host name",
 } as const;

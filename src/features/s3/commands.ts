@@ -6,14 +6,17 @@ import type { S3Bucket, S3UserRow } from "./contract.ts";
 import { s3UserText } from "./user-text.ts";
 
 export const commands: CliCommand[] = [
-  command("s3", "Users and buckets of the S3 gateways"),
+  command("s3", "Manage S3 users and buckets"),
 
-  command("s3 user", "S3 users and their keys"),
+  command("s3 user", "Manage S3 users and their keys"),
 
-  command("s3 user create", "Make a user with a key, and print what awscli, s3cmd, rclone and swift need")
-    .argument("<name>", "any name; TENANT$USER, in quotes, for one of a tenant")
-    .option("--display-name <text>", "name for people (the user's name)")
-    .option("--swift", "with a key for Swift, too")
+  command(
+    "s3 user create",
+    "Create a user with an access key, and print the settings for awscli, s3cmd, rclone and swift",
+  )
+    .argument("<name>", "user name; for a user of a tenant, write 'TENANT$USER' in single quotes")
+    .option("--display-name <text>", "display name (default: the user name)")
+    .option("--swift", "also create a Swift key")
     .run(async ({ client, print }, name, { displayName, swift = false }) => {
       const request = { name, swift, display_name: displayName };
       await print(client.createS3User(request), s3UserText);
@@ -21,12 +24,12 @@ export const commands: CliCommand[] = [
 
   command("s3 user list", "List the users").list(({ client, print }) => print(client.s3Users(), userTable)),
 
-  command("s3 user key", "Show a user's keys, and what awscli, s3cmd, rclone and swift need")
-    .argument("<name>")
-    .option("--new", "give it one more key first")
-    .option("--swift", "with --new: a key for Swift, instead of the one that was there")
+  command("s3 user key", "Show a user's keys, and the settings for awscli, s3cmd, rclone and swift")
+    .argument("<name>", "user name")
+    .option("--new", "create an additional key first")
+    .option("--swift", "with --new: create a Swift key, which replaces the existing Swift key")
     .run(async ({ client, print }, name, options) => {
-      if (options.swift && !options.new) throw new MicrocephError("USAGE", "--swift goes with --new");
+      if (options.swift && !options.new) throw new MicrocephError("USAGE", "--swift requires --new");
       const type = options.swift ? "swift" : "s3";
       const user = await (options.new
         ? client.createS3Key({ user: name, type })
@@ -35,21 +38,21 @@ export const commands: CliCommand[] = [
     }),
 
   command("s3 user remove", "Remove a user")
-    .argument("<name>")
-    .option("--purge-data", "with its buckets, and all that is in them")
+    .argument("<name>", "user name")
+    .option("--purge-data", "also delete the user's buckets and all their objects")
     .run(async ({ client, printResult }, name, options) => {
       const request = { user: name, purge_data: options.purgeData };
-      await printResult(client.removeS3User(request), () => `${name} is removed.\n`);
+      await printResult(client.removeS3User(request), () => `Removed S3 user ${name}.\n`);
     }),
 
-  command("s3 bucket", "Buckets of all users"),
+  command("s3 bucket", "Manage the buckets of all users"),
 
-  command("s3 bucket create", "Make a bucket for a user")
-    .argument("<name>")
-    .requiredOption("--owner <user>", "microceph s3 user list")
+  command("s3 bucket create", "Create a bucket for a user")
+    .argument("<name>", "bucket name")
+    .requiredOption("--owner <user>", "user who owns the bucket (see `microceph s3 user list`)")
     .run(async ({ client, print }, name, { owner }) => {
       const made = await client.createS3Bucket({ name, owner });
-      await print(made, (clean) => `${clean.owner} has the bucket ${clean.name}.\n`);
+      await print(made, (clean) => `Bucket ${clean.name} is ready and belongs to ${clean.owner}.\n`);
     }),
 
   command("s3 bucket list", "List the buckets with their owners and sizes").list(({ client, print }) =>

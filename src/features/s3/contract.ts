@@ -6,18 +6,15 @@ import { bucketName } from "./bucket-name.ts";
 /** Whatever gateways take: `a@b.c`, `TENANT$USER`, with blanks and letters of any script. */
 const s3UserName = z
   .string()
-  .min(1, "it takes a name")
-  .max(255, "it takes at most 255 characters")
+  .min(1, "must not be empty")
+  .max(255, "must have at most 255 characters")
   .refine(
     (name) => !/[\p{Cc}\p{Cs}\p{Zl}\p{Zp}]/u.test(name) && name.trim() !== "",
-    "it takes characters that can be seen",
+    "must consist of printable characters",
   );
 const s3UserParams = z.strictObject({ user: s3UserName });
 const s3KeyRequest = z.strictObject({
-  type: z
-    .enum(["s3", "swift"])
-    .default("s3")
-    .describe("`s3`: one more key; `swift`: another instead of the one that was there"),
+  type: z.enum(["s3", "swift"]).default("s3").describe("`s3`: add an S3 key; `swift`: replace the Swift key"),
 });
 
 export const s3User = z.object({
@@ -42,31 +39,30 @@ export const s3Endpoints = {
     reply: z.array(s3UserRow),
   },
   createS3User: {
-    summary: "Make an S3 user with a key",
+    summary: "Create an S3 user with a key",
     body: z.strictObject({
       name: s3UserName,
       display_name: z.string().min(1).max(128).optional(),
-      swift: flag("with a key for Swift, too"),
+      swift: flag("also create a Swift key"),
     }),
     reply: s3User,
   },
   s3User: {
-    summary: "An S3 user with its keys, and where gateways are reached",
+    summary: "An S3 user with its keys and the gateway endpoints",
     params: s3UserParams,
     reply: s3User,
   },
   createS3Key: {
-    summary: "Give an S3 user one more key, or another for Swift",
+    summary: "Add an S3 key to a user, or replace the user's Swift key",
     params: s3UserParams,
     body: s3KeyRequest,
     reply: s3User,
   },
   removeS3User: {
-    summary:
-      "Remove an S3 user; one that has buckets only with all that is in them; the job's result: {name}",
+    summary: "Remove an S3 user; a user who owns buckets requires purge_data. Job result: {name}",
     params: s3UserParams,
     body: z.strictObject({
-      purge_data: flag("with its buckets and all that is in them"),
+      purge_data: flag("also delete the user's buckets and all their objects"),
     }),
   },
   s3Buckets: {
@@ -74,7 +70,7 @@ export const s3Endpoints = {
     reply: z.array(s3Bucket),
   },
   createS3Bucket: {
-    summary: "Make a bucket for an S3 user; one that the user has already stays as it is",
+    summary: "Create a bucket for an S3 user; if the user already owns it, nothing changes",
     body: z.strictObject({
       name: z.string().regex(bucketName.pattern, bucketName.rule),
       owner: s3UserName,

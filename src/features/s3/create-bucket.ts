@@ -25,18 +25,24 @@ export async function createBucket(
   if (there !== undefined) return there;
   const [key] = keys;
   if (key === undefined) {
-    throw new MicrocephError("NOT_FOUND", `${owner} has no key: microceph s3 user key --new makes one`);
+    throw new MicrocephError(
+      "NOT_FOUND",
+      `${owner} has no key: create one with \`microceph s3 user key NAME --new\``,
+    );
   }
   const refusals: string[] = [];
   for (const endpoint of endpoints) {
     const said = await put(`${endpoint}/${name}`, key, signal).catch(messageOf);
     if (said === "BucketAlreadyExists")
-      throw new MicrocephError("NAME_TAKEN", `another user has a bucket ${name}`);
+      throw new MicrocephError("NAME_TAKEN", `the bucket ${name} belongs to another user`);
     const made = await owned();
     if (made !== undefined) return made;
     refusals.push(`${endpoint}: ${said}`);
   }
-  throw new MicrocephError("SERVICE_REFUSED", `no gateway made the bucket ${name} (${refusals.join("; ")})`);
+  throw new MicrocephError(
+    "SERVICE_REFUSED",
+    `no gateway could create the bucket ${name} (${refusals.join("; ")})`,
+  );
 }
 
 /** @returns S3's error code, or else the HTTP status */

@@ -97,7 +97,7 @@ export class S3Users {
       // Another tenant may have a bucket of the same name: whose is which, `user rm` knows.
       if (purgeData)
         await (name.includes("$") ? this.#purge(name, report) : this.#removeBuckets(name, report));
-      report(90, `${name} is removed`);
+      report(90, `removing ${name}`);
       // A bucket may have been made meanwhile.
       await this.#ask(["user", "rm", `--uid=${name}`, ...(purgeData ? ["--purge-data"] : [])], name);
     } catch (error) {
@@ -122,7 +122,7 @@ export class S3Users {
     const buckets = await this.#bucketsOf(name);
     for (const [done, bucket] of buckets.entries()) {
       const tell = (text: string): void => report(Math.floor((90 * done) / buckets.length), text);
-      tell(`bucket ${bucket} is removed (${done + 1} of ${buckets.length})`);
+      tell(`removing bucket ${bucket} (${done + 1} of ${buckets.length})`);
       const left = async (): Promise<number | undefined> =>
         (await this.buckets([`--uid=${name}`])).find((one) => one.name === bucket)?.objects;
       await this.#inRounds(["bucket", "rm", `--bucket=${bucket}`, "--purge-objects"], left, (objects) =>
@@ -183,7 +183,7 @@ export function s3UsersOf({ cluster, signal }: Pick<Call, "cluster" | "signal">)
     const { nodes } = placedReport(cluster, "rgw");
     // Without one the program would make the pools itself, and wait for OSDs that are not there.
     if (nodes.every(({ state }) => state !== "placed")) {
-      throw new MicrocephError("GATEWAY_NEEDED", "no S3 gateway is placed yet");
+      throw new MicrocephError("GATEWAY_NEEDED", "no S3 gateway is running yet");
     }
     const { paths } = cluster.deps.cephNode.deps;
     const { stdout } = await runProgram(
@@ -211,9 +211,12 @@ const hasBuckets = (user: string): MicrocephError =>
 function refusal(error: unknown, user: string): MicrocephError | null {
   if (!isMicrocephError(error, "PROGRAM_FAILED")) return null;
   const said = error.message;
-  if (/no user info saved/.test(said)) return new MicrocephError("NOT_FOUND", `no S3 user ${user}`);
+  if (/no user info saved/.test(said))
+    return new MicrocephError("NOT_FOUND", `there is no S3 user ${user}`, {
+      hint: "Run `microceph s3 user list` to see the users.",
+    });
   if (/user: .+ exists/s.test(said))
-    return new MicrocephError("NAME_TAKEN", `there is an S3 user ${user} already`);
+    return new MicrocephError("NAME_TAKEN", `the S3 user ${user} already exists`);
   if (/must specify purge data/.test(said)) return hasBuckets(user);
   return null;
 }

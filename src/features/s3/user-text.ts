@@ -7,7 +7,8 @@ type Snippet = ReturnType<typeof snippet>;
 /** The newest key, and the same ready to be pasted for the clients that people use. */
 export function s3UserText({ name, keys, swift_keys, endpoints }: S3User): string {
   const key = keys.at(-1);
-  if (key === undefined) return `${name} has no key: microceph s3 user key ${shellWord(name)} --new\n`;
+  if (key === undefined)
+    return `${name} has no key. To create one, run: microceph s3 user key ${shellWord(name)} --new\n`;
   const older = keys.slice(0, -1).map(({ access_key, secret_key }) => `  ${access_key}  ${secret_key}\n`);
   const head = [
     `User:        ${name}`,
@@ -15,7 +16,9 @@ export function s3UserText({ name, keys, swift_keys, endpoints }: S3User): strin
     `Secret key:  ${key.secret_key}`,
     `Endpoints:   ${endpoints.join(" ") || "none yet: microceph enable rgw"}`,
     ...(endpoints.some((one) => one.startsWith("https:"))
-      ? ["TLS:         clients refuse an address that the certificate lacks; then use one of its names"]
+      ? [
+          "TLS:         if the certificate does not list this address, use one of the certificate's host names instead",
+        ]
       : []),
     ...swift_keys.map(({ user, secret_key }) => `Swift:       ${user}  ${secret_key}`),
   ].join("\n");

@@ -30,7 +30,7 @@ export async function assertNobodyAnswers(
   const answers = await answersPing(address, call, means);
   const { stdout } = await means.run("ip", [family, "neigh", "show", address], call);
   if (!answers && !/ lladdr /.test(stdout)) return;
-  throw new MicrocephError("ADDRESS_IN_USE", `something answers at ${address} already`, {
+  throw new MicrocephError("ADDRESS_IN_USE", `the address ${address} is already in use on the network`, {
     data: { address },
   });
 }

@@ -12,9 +12,12 @@ export interface CertificateOptions {
 
 export const certificateOption = [
   "--ssl-certificate <pem>",
-  "certificate, with its chain: a file, or base64 of it",
+  "TLS certificate with its chain: a file path, or the base64-encoded content",
 ] as const;
-export const keyOption = ["--ssl-private-key <pem>", "its private key: a file, or base64 of it"] as const;
+export const keyOption = [
+  "--ssl-private-key <pem>",
+  "private key of the certificate: a file path, or the base64-encoded content",
+] as const;
 
 /**
  * What is a path is read here: the daemon's files are not the caller's. What is no plain text goes on as base64, which
@@ -29,7 +32,7 @@ export async function pairOf({
   const read = async (text: string, part: "certificate" | "key"): Promise<string> => {
     if (text.includes("-----BEGIN") || !/^\.{0,2}\/|^[^\n]*\.[^\n]*$/.test(text)) return text;
     const saved = await readFile(text).catch(() => {
-      throw new MicrocephError("USAGE", `${text} cannot be read`);
+      throw new MicrocephError("USAGE", `cannot read the file ${text}`);
     });
     const bytes = opened.get(resolve(text)) ?? unlocked(saved, part);
     if (isPkcs12(saved)) opened.set(resolve(text), bytes);

@@ -16,9 +16,9 @@ const reports = {
   rgw: [(client) => client.gateways(), "No S3 gateway configured."],
   ingress: [(client) => client.ingress(), "No ingress configured."],
   nfs: [(client) => client.nfs(), "No NFS gateway configured."],
-  mon: [(client) => client.counted({ daemon: "mon" }), "No monitor runs."],
-  mgr: [(client) => client.counted({ daemon: "mgr" }), "No manager runs."],
-  mds: [(client) => client.counted({ daemon: "mds" }), "No metadata server runs."],
+  mon: [(client) => client.counted({ daemon: "mon" }), "No monitor is running."],
+  mgr: [(client) => client.counted({ daemon: "mgr" }), "No manager is running."],
+  mds: [(client) => client.counted({ daemon: "mds" }), "No metadata server is running."],
   "rbd-mirror": [(client) => client.mirrors(), "No rbd-mirror configured."],
   "cephfs-mirror": [(client) => client.fileMirrors(), "No cephfs-mirror configured."],
 } satisfies Record<string, [(client: ApiClient) => Promise<PlacedReport>, string]>;
@@ -37,16 +37,16 @@ function changing<Options extends { readonly wait: boolean }>(
   };
 }
 
-const targetOption = (help = "member that runs one; may be given again (this node)") =>
+const targetOption = (help = "member to run the service on; repeatable (default: this node)") =>
   ["--target <node>", help, collect, [] as string[]] as const;
 const countOption = [
   "--count <n>",
-  "total number; another member takes over when one is away for long",
+  "total number of instances, placed automatically and moved if a member stays offline",
   wholeNumber,
 ] as const;
 const zoneOption = [
   "--zone <zone>",
-  "zone for those that --count places; '*': anywhere (as before)",
+  "zone for the instances that --count places, or '*' for any zone (default: unchanged)",
 ] as const;
 const waitOption = (until: string) => ["--wait [bool]", `wait until ${until}`, truth, true] as const;
 
@@ -55,23 +55,23 @@ const enableMirrors = (
   call: "enableMirror" | "enableFileMirror",
   what: string,
 ) =>
-  command(`enable ${service}`, `${what}: on this node, on others, or by count`)
+  command(`enable ${service}`, `Enable the daemon that ${what}`)
     .preset(...targetOption())
     .option(...countOption)
     .option(...zoneOption)
-    .preset(...waitOption("they run"))
+    .preset(...waitOption("the service is running"))
     .run(changing(service, (client, options) => client[call](placing(options))));
 
 const enableCounted = (daemon: "mon" | "mgr" | "mds", what: string, others: string) =>
-  command(`enable ${daemon}`, `A ${what} on this node, or on others by name${others}`)
+  command(`enable ${daemon}`, `Run a ${what} on this node or on the given members${others}`)
     .preset(...targetOption())
-    .preset(...waitOption("it runs"))
+    .preset(...waitOption("the daemon is running"))
     .run(changing(daemon, (client, { target }) => client.enableCounted({ daemon, targets: target })));
 
 const disableCounted = (daemon: "mon" | "mgr" | "mds", what: string, instead: string) =>
-  command(`disable ${daemon}`, `Remove the ${what} from this node, or from others by name${instead}`)
-    .preset(...targetOption("member to remove it from; may be given again (this node)"))
-    .preset(...waitOption("it is removed"))
+  command(`disable ${daemon}`, `Remove the ${what} from this node or from the given members${instead}`)
+    .preset(...targetOption("member to remove the daemon from; repeatable (default: this node)"))
+    .preset(...waitOption("the daemon is removed"))
     .run(changing(daemon, (client, { target }) => client.disableCounted({ daemon, targets: target })));
 
 function disablePlaced(
@@ -80,16 +80,17 @@ function disablePlaced(
   what: string,
   stays = "",
 ) {
-  const description = `Stop ${what} on this node, on others by name, or everywhere${stays}`;
+  const description = `Stop ${what} on this node, on the given members, or on all members${stays}`;
   const begun: CommandBuilder<[], { clusterId?: string }> = command(`disable ${service}`, description);
-  if (service === "nfs") begun.option("--cluster-id <name>", "name of the service");
+  if (service === "nfs") begun.option("--cluster-id <name>", "ID of the NFS cluster");
   return begun
-    .preset(...targetOption("member that has one; may be given again (this node)"))
-    .option("--all", "everywhere")
-    .preset(...waitOption("they are removed"))
+    .preset(...targetOption("member to stop the service on; repeatable (default: this node)"))
+    .option("--all", "stop the service on all members")
+    .preset(...waitOption("the service has stopped"))
     .run(
       changing(service, (client, { target: targets, all, clusterId }) => {
-        if (all && targets.length > 0) throw new MicrocephError("USAGE", "--all goes without --target");
+        if (all && targets.length > 0)
+          throw new MicrocephError("USAGE", "--all and --target cannot be used together");
         return client[call]({ targets, all, cluster_id: clusterId });
       }),
     );
@@ -98,15 +99,19 @@ function disablePlaced(
 export const commands: CliCommand[] = [
   command("enable", "Enable services, and choose where they run"),
 
-  command("enable rgw", "S3 and Swift gateways: on this node, on others by name, or by count")
+  command("enable rgw", "Enable S3 and Swift gateways (RGW)")
     .preset(...targetOption())
     .option(...countOption)
     .option(...zoneOption)
-    .option("--port <port>", "where they listen (80, or as before; with a certificate: only TLS)", portNumber)
-    .option("--ssl-port <port>", "where they speak TLS (443, or as before)", portNumber)
+    .option(
+      "--port <port>",
+      "HTTP port (default: unchanged, initially 80; with a certificate, HTTP is off unless you set this)",
+      portNumber,
+    )
+    .option("--ssl-port <port>", "HTTPS port (default: unchanged, initially 443)", portNumber)
     .option(...certificateOption)
     .option(...keyOption)
-    .preset(...waitOption("they serve"))
+    .preset(...waitOption("the service is running"))
     .run(
       changing("rgw", async (client, options) =>
         client.enableGateway({ ...placing(options), ...ports(options), ...(await pairOf(options)) }),
@@ -115,24 +120,32 @@ export const commands: CliCommand[] = [
 
   command(
     "enable ingress",
-    "One address in front of the gateways: haproxy and keepalived on at least two members",
+    "Enable a virtual IP in front of the gateways, with failover (haproxy and keepalived)",
   )
     .requiredOption(
       "--vip <address>",
-      "the common address: 192.0.2.10, or with the bits of its network: 192.0.2.10/24",
+      "the virtual IP, optionally with a prefix length: 192.0.2.10 or 192.0.2.10/24",
     )
-    .preset(...targetOption("member that serves it; may be given again"))
-    .option("--count <n>", "number of members that serve it (2)", wholeNumber)
+    .preset(...targetOption("member that can hold the virtual IP; repeatable"))
+    .option("--count <n>", "number of members that can hold the virtual IP (default: 2)", wholeNumber)
     .option(...zoneOption)
-    .option("--port <port>", "where it listens (80, or as before)", portNumber)
-    .option("--ssl-port <port>", "where it speaks TLS for the gateways (443, or as before)", portNumber)
-    .option("--nfs-port <port>", "where it is the address of NFS gateways (2049, or as before)", portNumber)
+    .option("--port <port>", "HTTP port on the virtual IP (default: unchanged, initially 80)", portNumber)
+    .option(
+      "--ssl-port <port>",
+      "HTTPS port on the virtual IP (default: unchanged, initially 443)",
+      portNumber,
+    )
+    .option(
+      "--nfs-port <port>",
+      "NFS port on the virtual IP (default: unchanged, initially 2049)",
+      portNumber,
+    )
     .option(
       "--service <service>",
-      "whose address it is: rgw, nfs, dashboard; may be given again (rgw and dashboard, or as before)",
+      "service behind the virtual IP: rgw, nfs or dashboard; repeatable (default: unchanged, initially rgw and dashboard)",
       frontedServices,
     )
-    .preset(...waitOption("it is served"))
+    .preset(...waitOption("the service is running"))
     .run(
       changing("ingress", (client, options) =>
         client.enableIngress({
@@ -145,22 +158,29 @@ export const commands: CliCommand[] = [
       ),
     ),
 
-  command("enable nfs", "NFS gateways to file systems: on this node, on others by name, or by count")
-    .requiredOption("--cluster-id <name>", "name of the service; a host has the gateway of one")
+  command("enable nfs", "Enable NFS gateways for the file systems")
+    .requiredOption(
+      "--cluster-id <name>",
+      "a name of your choice for the NFS cluster; a host can run the gateway of only one NFS cluster",
+    )
     .option(
       "--bind-address <address>",
-      "where that of the named member, or of this node, listens (on all its addresses, or as before)",
+      "address that the gateway binds to on the target member (default: unchanged, initially all addresses)",
     )
-    .option("--bind-port <port>", "the port (2049, or as before)", portNumber)
+    .option(
+      "--bind-port <port>",
+      "port that the gateway listens on (default: unchanged, initially 2049)",
+      portNumber,
+    )
     .option(
       "--v4-min-version <n>",
-      "lowest minor version of NFS 4: 0, 1 or 2 (1, or as before)",
+      "lowest accepted NFSv4 minor version: 0, 1 or 2 (default: unchanged, initially 1)",
       minorVersion,
     )
     .preset(...targetOption())
     .option(...countOption)
     .option(...zoneOption)
-    .preset(...waitOption("they serve"))
+    .preset(...waitOption("the service is running"))
     .run(
       changing("nfs", (client, options) =>
         client.enableNfs({
@@ -173,23 +193,20 @@ export const commands: CliCommand[] = [
       ),
     ),
 
-  enableMirrors("rbd-mirror", "enableMirror", "Copies the images of other sites to here"),
-  enableMirrors("cephfs-mirror", "enableFileMirror", "Copies folders from here to other sites"),
-  enableCounted("mon", "monitor", ", in place of an automatically placed one"),
+  enableMirrors("rbd-mirror", "enableMirror", "replicates RBD images from other sites to this one"),
+  enableMirrors("cephfs-mirror", "enableFileMirror", "replicates CephFS directories to other sites"),
+  enableCounted("mon", "monitor", ", replacing an automatically placed one"),
   enableCounted("mgr", "manager", "; up to three are placed automatically"),
   enableCounted("mds", "metadata server", "; up to three are placed automatically"),
 
-  command("certificate", "Certificates of services"),
+  command("certificate", "Manage the TLS certificates of services"),
 
-  command(
-    "certificate set",
-    "Give a service another certificate: it is taken over by one gateway after the other",
-  )
-    .argument("<service>", "whose", ["rgw"])
+  command("certificate set", "Replace the TLS certificate of a service, one gateway at a time")
+    .argument("<service>", "service that gets the certificate", ["rgw"])
     .requiredOption(...certificateOption)
     .requiredOption(...keyOption)
-    .option("--target <node>", "member whose gateway shows it (all)")
-    .option("--restart", "has no effect; accepted for MicroCeph's scripts")
+    .option("--target <node>", "member whose gateway gets the certificate (default: all)")
+    .option("--restart", "has no effect; accepted for compatibility with MicroCeph scripts")
     .run(async (session, service, options) => {
       const { ssl_certificate = "", ssl_private_key = "" } = await pairOf(options);
       const request = { ssl_certificate, ssl_private_key, node: options.target };
@@ -197,12 +214,12 @@ export const commands: CliCommand[] = [
     }),
 
   command("disable", "Disable services"),
-  disableCounted("mon", "monitor", ", once another member has one"),
-  disableCounted("mgr", "daemon", "; another member runs one instead, if there is one"),
-  disableCounted("mds", "daemon", "; another member runs one instead, if there is one"),
-  disablePlaced("rgw", "disableGateway", "S3 gateways", "; users and buckets stay"),
-  disablePlaced("nfs", "disableNfs", "NFS gateways", "; exports stay"),
-  disablePlaced("ingress", "disableIngress", "serving the common address"),
+  disableCounted("mon", "monitor", ", after another member has started one"),
+  disableCounted("mgr", "manager", "; another member takes over if one is available"),
+  disableCounted("mds", "metadata server", "; another member takes over if one is available"),
+  disablePlaced("rgw", "disableGateway", "S3 gateways", "; users and buckets are kept"),
+  disablePlaced("nfs", "disableNfs", "NFS gateways", "; exports are kept"),
+  disablePlaced("ingress", "disableIngress", "the ingress (virtual IP)"),
   disablePlaced("rbd-mirror", "disableMirror", "rbd-mirror"),
   disablePlaced("cephfs-mirror", "disableFileMirror", "cephfs-mirror"),
 ];
@@ -241,5 +258,5 @@ function placedText({ wanted, nodes, waits_for: missing }: PlacedReport, none: s
   const rows = nodes.map(({ node, url, state }) => [node, url ?? "-", state]);
   const table = rows.length === 0 ? "" : borderedTable(["NODE", "URL", "STATE"], rows);
   // A daemon of an earlier version says nothing of it.
-  return !missing ? table : `${table}It starts once there is ${missing}\n`;
+  return !missing ? table : `${table}The service will start when the cluster has ${missing}\n`;
 }

@@ -28,7 +28,7 @@ export function commonAddress(
     if (prefix !== undefined) return hostAddress(vip, String(prefix));
     throw new MicrocephError(
       "USAGE",
-      `this node has no address beside ${vip}: give the bits of its network, too, as in ${vip}/${isIPv6(vip) ? 64 : 24}`,
+      `this node has no address in the same subnet as ${vip}: add the prefix length, for example ${vip}/${isIPv6(vip) ? 64 : 24}`,
     );
   }
   return hostAddress(vip, bits);
@@ -45,7 +45,10 @@ function hostAddress(vip: string, bits: string): CommonAddress {
     subnet.prefix === 0 ||
     (subnet.text === `${vip}/${subnet.prefix}` && spare > 1)
   ) {
-    throw new MicrocephError("USAGE", `${text} is a network: choose an address in it that nobody uses`);
+    throw new MicrocephError(
+      "USAGE",
+      `${text} is a network address: choose an unused host address in that network`,
+    );
   }
   if (
     !isIPv6(vip) &&
@@ -54,7 +57,7 @@ function hostAddress(vip: string, bits: string): CommonAddress {
   ) {
     throw new MicrocephError(
       "USAGE",
-      `${vip} is the broadcast address of ${subnet.text}: choose another that nobody uses`,
+      `${vip} is the broadcast address of ${subnet.text}: choose an unused host address`,
     );
   }
   return { vip, prefix: subnet.prefix };

@@ -10,45 +10,52 @@ const pem = z.string().min(1).max(131_072);
 const zone = z
   .string()
   .regex(/^(?:\*|[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?)$/, `${labelWords}; or * for any zone`)
-  .describe('only there are those that nobody names; "*": anywhere; as before when it is left out');
+  .describe('zone for automatically placed instances; "*": any zone; omitted: unchanged');
 
 export const enableGatewayRequest = z.strictObject({
-  targets: z.array(nodeReference).max(1000).default([]).describe("members that run one each"),
-  count: z.int().min(1).max(1000).optional().describe("number in all, on any members"),
+  targets: z.array(nodeReference).max(1000).default([]).describe("members that each run one instance"),
+  count: z.int().min(1).max(1000).optional().describe("total number of instances, on any members"),
   zone: zone.optional(),
-  port: port.optional().describe("as before when it is left out, 80 at first; with a certificate: only TLS"),
-  ssl_port: port.optional().describe("as before when it is left out; 443 at first"),
+  port: port
+    .optional()
+    .describe("HTTP port; omitted: unchanged, initially 80, or no HTTP if a certificate is given"),
+  ssl_port: port.optional().describe("HTTPS port; omitted: unchanged, initially 443"),
   ssl_certificate: pem.optional(),
   ssl_private_key: pem.optional(),
 });
 export const certificateRequest = z.strictObject({
   ssl_certificate: pem,
   ssl_private_key: pem,
-  node: nodeReference.optional().describe("member whose gateway shows it; all when it is left out"),
+  node: nodeReference.optional().describe("member whose gateway gets the certificate (default: all)"),
 });
 export const enableIngressRequest = z.strictObject({
   vip: z
     .union([z.cidrv4(), z.cidrv6(), z.ipv4(), z.ipv6()], {
-      error: "it takes an IP address, with the bits of its network or without: 192.0.2.10/24",
+      error: "must be an IP address with an optional prefix length, for example 192.0.2.10/24",
     })
-    .describe("the common address: 192.0.2.10, or with the bits of its network: 192.0.2.10/24"),
-  targets: z.array(nodeReference).max(1000).default([]).describe("members that serve it"),
-  count: z.int().min(1).max(1000).optional().describe("number of members that serve it; 2 at first"),
+    .describe("the virtual IP, optionally with a prefix length: 192.0.2.10 or 192.0.2.10/24"),
+  targets: z.array(nodeReference).max(1000).default([]).describe("members that can hold the virtual IP"),
+  count: z
+    .int()
+    .min(1)
+    .max(1000)
+    .optional()
+    .describe("number of members that can hold the virtual IP (default: 2)"),
   zone: zone.optional(),
-  port: port.optional().describe("as before when it is left out; 80 at first"),
-  ssl_port: port.optional().describe("where it speaks TLS; as before when it is left out, 443 at first"),
-  nfs_port: port.optional().describe("of NFS; as before when it is left out, 2049 at first"),
+  port: port.optional().describe("HTTP port on the virtual IP (default: unchanged, initially 80)"),
+  ssl_port: port.optional().describe("HTTPS port on the virtual IP (default: unchanged, initially 443)"),
+  nfs_port: port.optional().describe("NFS port on the virtual IP (default: unchanged, initially 2049)"),
   services: z
     .array(z.enum(["rgw", "nfs", "dashboard"]))
     .min(1)
     .max(3)
     .optional()
-    .describe("whose address it is; as before when it is left out, at first of rgw and dashboard"),
+    .describe("services behind the virtual IP; omitted: unchanged, initially rgw and dashboard"),
 });
 export const enableMirrorRequest = enableGatewayRequest.pick({ targets: true, count: true, zone: true });
 const countedParams = z.strictObject({ daemon: z.enum(["mon", "mgr", "mds"]) });
 export const countedRequest = z.strictObject({
-  targets: z.array(nodeReference).max(1000).default([]).describe("members; none: this node"),
+  targets: z.array(nodeReference).max(1000).default([]).describe("members; empty means this node"),
 });
 export const disableServiceRequest = z.strictObject({
   targets: z.array(nodeReference).max(1000).default([]),
@@ -77,12 +84,12 @@ export const placedReport = z.object({
     })
     .nullable(),
   nodes: z.array(placedNode),
-  waits_for: text.nullable().describe("what has to come before any of them can start; null: nothing"),
+  waits_for: text.nullable().describe("what the service needs before it can start; null if nothing"),
 });
 export type PlacedReport = Shape<typeof placedReport>;
 
 const countedReport = placedReport.extend({
-  addresses: z.array(z.string()).optional().describe("of monitors: their IP addresses in the monitor map"),
+  addresses: z.array(z.string()).optional().describe("monitors only: their IP addresses in the monitor map"),
 });
 
 export const serviceEndpoints = {
@@ -99,8 +106,7 @@ export const serviceEndpoints = {
     body: disableServiceRequest,
   },
   setGatewayCertificate: {
-    summary:
-      "Have the gateways show another certificate, one after the other; the job's result is a PlacedReport",
+    summary: "Replace the certificate of the gateways, one at a time. Job result: PlacedReport",
     body: certificateRequest,
   },
   mirrors: {
@@ -130,14 +136,13 @@ export const serviceEndpoints = {
     body: disableServiceRequest,
   },
   counted: {
-    summary:
-      "Monitors, managers or metadata servers: where they run, and on which members they are enabled by name",
+    summary: "Where monitors, managers or metadata servers run, and the members that they are pinned to",
     params: countedParams,
     reply: countedReport,
   },
   enableCounted: {
     summary:
-      "Enable a monitor, manager or metadata server on those members; others are placed by number as before. The job ends when they run, with a PlacedReport",
+      "Pin a monitor, manager or metadata server to these members; the rest are placed automatically. The job ends when they run, with a PlacedReport",
     params: countedParams,
     body: countedRequest,
   },
@@ -147,12 +152,12 @@ export const serviceEndpoints = {
     body: countedRequest,
   },
   ingress: {
-    summary: "The common address of the gateways, and the members that serve it",
+    summary: "The virtual IP of the gateways, and the members that can hold it",
     reply: placedReport,
   },
   enableIngress: {
     summary:
-      "Enable one address in front of the S3 gateways; the job ends when it is served, with a PlacedReport",
+      "Enable a virtual IP in front of the gateways; the job ends when it is active, with a PlacedReport",
     body: enableIngressRequest,
   },
   disableIngress: {

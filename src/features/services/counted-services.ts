@@ -50,7 +50,7 @@ export function configureCounted(
   if (unable !== undefined) {
     throw new MicrocephError(
       "USAGE",
-      `Ceph starts no metadata server called ${unable.handle}, as ${unable.name} is to Ceph: name other members`,
+      `Ceph does not accept ${unable.handle}, the handle of ${unable.name}, as the name of a metadata server: choose another member`,
     );
   }
   if (type === "mon") requireElectable(cluster, members);
@@ -61,7 +61,7 @@ export function configureCounted(
   if (wanted.size > monitorCount) {
     throw new MicrocephError(
       "TOO_MANY_MONITORS",
-      `monitors would be configured on ${namesOf(cluster, [...wanted]).join(", ")}; with so many members there are to be ${monitorCount}`,
+      `monitors would be pinned to ${namesOf(cluster, [...wanted]).join(", ")}, but a cluster of this size has only ${monitorCount}`,
       { data: { seats: monitorCount } },
     );
   }
@@ -87,6 +87,7 @@ export function disableCounted(
     throw new MicrocephError(
       "NOT_FOUND",
       `${stranger.name} has no ${words[type]}, and none is configured there`,
+      { hint: "Run `microceph status` to see the services of each member." },
     );
   }
   const gone = [...off, ...peers];
@@ -99,7 +100,8 @@ export function disableCounted(
         : !namedMembers(cluster).some(
             ({ id, handle, alive }) => !gone.includes(id) && alive && running.get(handle)?.open === false,
           );
-    if (isLast) throw needed(type, `no ${words[type]} but that of ${names} would be left`);
+    if (isLast)
+      throw needed(type, `disabling the ${words[type]} on ${names} would leave the cluster without one`);
   }
   put(cluster, type, without(targets, peers), gone);
   return { service: type, peers, isWanted: false };
@@ -122,7 +124,7 @@ function checkMonitorsWithout(cluster: MemberContext, gone: readonly PeerId[], n
   if (able.length >= monitorCount) return;
   throw needed(
     "mon",
-    `${monitorCount} monitors are needed, and without ${names} only ${able.length} members are there that could have one`,
+    `the cluster needs ${monitorCount} monitors, but without ${names} only ${able.length} members can run one`,
   );
 }
 
@@ -132,7 +134,7 @@ function monitorsByName(cluster: MemberContext): number {
   if (monitorCount > 1) return monitorCount;
   throw needed(
     "mon",
-    "with one or two members there is one monitor, which is needed; it can be moved: microceph cluster migrate",
+    "a cluster of one or two members has exactly one monitor; to move it, run: microceph cluster migrate",
   );
 }
 
@@ -238,12 +240,15 @@ export async function followCounted(
     const names = open.map(({ name }) => name).join(", ");
     const doing =
       open.length === 0
-        ? "another gives its monitor up"
+        ? "waiting for another member to give up its monitor"
         : isWanted
-          ? `it starts on ${names}`
-          : `taking it off ${names}`;
+          ? `starting on ${names}`
+          : `stopping on ${names}`;
     if (performance.now() > end) {
-      throw new MicrocephError("DEADLINE_EXCEEDED", `${service} still waits: ${doing}; it goes on`);
+      throw new MicrocephError(
+        "DEADLINE_EXCEEDED",
+        `timed out waiting for ${service} (${doing}); the change continues in the background`,
+      );
     }
     tools.report(20, doing);
     await daemon.events.next(tools.signal, 500);

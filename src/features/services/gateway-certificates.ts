@@ -30,7 +30,7 @@ export function recipients(
   if (named.length > 0 || renewed.length > 0) return named;
   throw new MicrocephError(
     "USAGE",
-    "the gateways have different certificates, and this one renews none: microceph certificate set rgw --target NODE",
+    "the gateways have different certificates, and the new one renews none of them: choose a gateway with `microceph certificate set rgw --target NODE`",
   );
 }
 

@@ -183,10 +183,10 @@ export async function followService(
     }
     if (performance.now() > end) {
       const open = placedReport(cluster, service).nodes.filter(({ state }) => state !== "placed");
-      const names = open.map(({ node }) => node).join(", ") || "members that are away";
+      const names = open.map(({ node }) => node).join(", ") || "offline members";
       throw new MicrocephError(
         "DEADLINE_EXCEEDED",
-        `${service} still waits, on ${names} (${progressOf(cluster, service)}); it goes on: microceph mesh explain ${service}`,
+        `timed out waiting for ${service} on ${names} (${progressOf(cluster, service)}); the change continues in the background: see \`microceph explain ${service}\``,
       );
     }
     tools.report(20, progressOf(cluster, service));
@@ -207,7 +207,7 @@ function refusalSince(cluster: MemberContext, service: PlacedService, after: num
 
 function progressOf(cluster: MemberContext, service: PlacedService): string {
   const { wanted, nodes } = placedReport(cluster, service);
-  if (wanted === null) return "taking it off";
+  if (wanted === null) return "stopping the service";
   const open = nodes.filter(({ state }) => state === "being placed").map(({ node }) => node);
-  return open.length === 0 ? "deciding where it goes" : `it starts on ${open.join(", ")}`;
+  return open.length === 0 ? "choosing a member" : `starting on ${open.join(", ")}`;
 }

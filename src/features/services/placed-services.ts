@@ -80,12 +80,12 @@ async function gatewaysOn(
   const pair = givenPair(asked);
   const tlsPort = asked.ssl_port ?? before.tls?.port ?? defaultTlsPort;
   if (pair === null && before.tls === undefined && asked.ssl_port !== undefined) {
-    throw new MicrocephError("USAGE", "a port for TLS needs a certificate");
+    throw new MicrocephError("USAGE", "--ssl-port requires a certificate");
   }
   const port = asked.port ?? (pair === null ? before.port : null);
   refuseOwnPorts(daemon, port, pair === null ? undefined : tlsPort);
   if (port === tlsPort && (pair !== null || before.tls !== undefined)) {
-    throw new MicrocephError("USAGE", `port ${port} cannot be with and without TLS`);
+    throw new MicrocephError("USAGE", `port ${port} cannot be used for both HTTP and HTTPS`);
   }
   const given = pair === null ? undefined : await keep(daemon, pair, signal);
   const running = hostsOf(cluster, "rgw");
@@ -127,7 +127,7 @@ export function givenPair({
   ssl_private_key: key,
 }: Pick<Shape<typeof enableGatewayRequest>, "ssl_certificate" | "ssl_private_key">): CertificatePair | null {
   if ((certificate === undefined) !== (key === undefined)) {
-    throw new MicrocephError("USAGE", "a certificate and its private key go together");
+    throw new MicrocephError("USAGE", "a certificate and its private key must be given together");
   }
   return certificate === undefined || key === undefined ? null : { certificate, key };
 }
@@ -141,14 +141,19 @@ export async function setCertificate(
   const cluster = runtimeOf(daemon);
   const current = (): Spec<"rgw"> => {
     const spec = specOf(cluster, "rgw");
-    if (spec === null) throw new MicrocephError("NOT_FOUND", "no rgw is configured");
+    if (spec === null)
+      throw new MicrocephError("NOT_FOUND", "the rgw service is not enabled", {
+        hint: "Enable it first with `microceph enable rgw`, which also accepts a certificate.",
+      });
     return spec;
   };
   const { port, targets, tls } = current();
   const hosts = hostsOf(cluster, "rgw");
   const host = node === undefined ? undefined : resolveNode(node, namedMembers(cluster));
   if (host !== undefined && !hosts.includes(host.id)) {
-    throw new MicrocephError("NOT_FOUND", `${host.name} has no S3 gateway: microceph status lists them`);
+    throw new MicrocephError("NOT_FOUND", `${host.name} has no S3 gateway`, {
+      hint: "Run `microceph status` to see the services of each member.",
+    });
   }
   // Gateways speak TLS all or none, so the first certificate is everyone's.
   if (host === undefined || tls === undefined) {
@@ -194,18 +199,19 @@ export async function configureIngress(
   if (nfsPort !== undefined && nfs.size > 1) {
     throw new MicrocephError(
       "USAGE",
-      `the common address serves one NFS cluster, not ${[...nfs.keys()].join(" and ")}: microceph disable nfs --all --cluster-id ID`,
+      `the virtual IP can serve only one NFS cluster, but ${[...nfs.keys()].join(" and ")} exist; remove the others with: microceph disable nfs --all --cluster-id ID`,
     );
   }
   for (const one of nfs.values()) refusePort(one.port, ingressPorts({ port, tlsPort, nfsPort }));
   if (nfsPort === port || nfsPort === tlsPort) {
-    throw new MicrocephError("USAGE", `port ${nfsPort} cannot be for S3 and for NFS`);
+    throw new MicrocephError("USAGE", `port ${nfsPort} cannot be used for both S3 and NFS`);
   }
-  if (port === tlsPort) throw new MicrocephError("USAGE", `port ${port} cannot be with and without TLS`);
+  if (port === tlsPort)
+    throw new MicrocephError("USAGE", `port ${port} cannot be used for both HTTP and HTTPS`);
   const members = namedMembers(cluster);
   const owner = members.find(({ id }) => cluster.addressesOf(id).includes(vip));
   if (owner !== undefined) {
-    throw new MicrocephError("ADDRESS_IN_USE", `${vip} is an address of ${owner.name} itself`);
+    throw new MicrocephError("ADDRESS_IN_USE", `${vip} is already assigned to ${owner.name}`);
   }
   const near = members.filter(({ id }) => addressIn(cluster.addressesOf(id), `${vip}/${prefix}`) !== null);
   if (near.length === 0)
@@ -263,7 +269,7 @@ export function targetsOf(
   const named = [...new Set(asked.targets.map((node) => resolveNode(node, namedMembers(cluster)).id))];
   const { count } = asked;
   if (count !== undefined && named.length > count) {
-    throw new MicrocephError("USAGE", `${named.length} members are named, and ${count} is the number in all`);
+    throw new MicrocephError("USAGE", `${named.length} members are specified, but --count is only ${count}`);
   }
   const here = named.length === 0 && count === undefined && before.count === 0 ? [cluster.self] : [];
   const all = [...new Set([...before.targets, ...named, ...here])].sort();
@@ -281,7 +287,7 @@ export function refusePort(nfs: number | undefined, ingress: readonly number[]):
   if (nfs === undefined || !ingress.includes(nfs)) return;
   throw new MicrocephError(
     "USAGE",
-    `NFS gateways and ingress cannot both listen on port ${nfs}: give the gateways another (enable nfs --bind-port 12049)`,
+    `NFS gateways and ingress cannot both listen on port ${nfs}: move the gateways to another port (enable nfs --bind-port 12049)`,
   );
 }
 
@@ -293,7 +299,7 @@ export function refuseOwnPorts(daemon: NodeContext, ...ports: readonly (number |
     [daemon.settings.meshPort, "microcephd"],
   ];
   const taken = own.find(([port]) => ports.includes(port));
-  if (taken !== undefined) throw new MicrocephError("USAGE", `port ${taken[0]} is that of ${taken[1]}`);
+  if (taken !== undefined) throw new MicrocephError("USAGE", `port ${taken[0]} is reserved for ${taken[1]}`);
 }
 
 /** Throws NOT_FOUND for a member, or this one, that was not asked for by name. */
@@ -304,7 +310,10 @@ export function disablePlaced(
 ): FollowedService {
   const cluster = runtimeOf(daemon);
   const before = specOf(cluster, service);
-  if (before === null) throw new MicrocephError("NOT_FOUND", `no ${service} is configured`);
+  if (before === null)
+    throw new MicrocephError("NOT_FOUND", `the ${service} service is not enabled`, {
+      hint: "There is nothing to disable. `microceph status` shows the services of each member.",
+    });
   if (asked.all) return putSpec(cluster, service, null);
   const named = asked.targets.map((node) => resolveNode(node, namedMembers(cluster)));
   const gone = named.length === 0 ? [{ id: cluster.self, name: daemon.settings.name }] : named;
@@ -312,9 +321,13 @@ export function disablePlaced(
   if (stranger !== undefined) {
     const hint =
       before.count > 0
-        ? `${before.count} run wherever they fit: \`microceph disable ${service} --all\`, or \`enable ${service} --count\``
-        : `it was asked for on ${namesOf(cluster, before.targets).join(", ")}`;
-    throw new MicrocephError("NOT_FOUND", `no ${service} was asked for on ${stranger.name}; ${hint}`);
+        ? `Instances are placed automatically (--count ${before.count}). Stop them with \`microceph disable ${service} --all\`, or change their number with \`microceph enable ${service} --count N\`.`
+        : `The service is enabled on ${namesOf(cluster, before.targets).join(", ")}. Choose a member with --target, or use --all.`;
+    throw new MicrocephError(
+      "NOT_FOUND",
+      `the ${service} service was not enabled on ${stranger.name} by name`,
+      { hint },
+    );
   }
   const targets = before.targets.filter((peer) => gone.every(({ id }) => id !== peer));
   const isLeft = targets.length > 0 || before.count > 0;

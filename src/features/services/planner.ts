@@ -58,7 +58,9 @@ export function servicePlanner(service: PlacedService, deps: PlannerDeps): Plann
       // With fewer its pools take nothing, and it would wait for them.
       const least = minSizeFor(await poolDefault(ceph, "osd_pool_default_size", call));
       if (liveOsds(await ceph.osdTree(call)).length < least) {
-        reasons.push(`no gateway is placed before there ${least === 1 ? "is an OSD" : `are ${least} OSDs`}`);
+        reasons.push(
+          `gateways are not placed until there ${least === 1 ? "is an OSD" : `are ${least} OSDs`}`,
+        );
         deps.later(lookMs);
         place = [];
       }

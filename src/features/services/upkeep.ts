@@ -21,7 +21,7 @@ export const serviceUpkeep: Upkeep = (member) => {
     ...services.map(
       ([service, placed]): UpkeepTask => ({
         follows: ["journal"],
-        trouble: `${service} is not cleaned up yet`,
+        trouble: `could not clean up ${service} yet`,
         run: async () => {
           const off = daemonOffBy(journal.entries(), service, handle);
           if (off === null || !(await placed.drop(off))) return;
@@ -32,7 +32,7 @@ export const serviceUpkeep: Upkeep = (member) => {
     ),
     {
       follows: ["journal", "document"],
-      trouble: "the ingress does not follow the gateways yet",
+      trouble: "could not update the ingress configuration yet",
       run: async () => {
         if (!cephNode.ingress.isHere) return;
         const front = member.front();

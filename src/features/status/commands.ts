@@ -21,7 +21,7 @@ async function showStatus(session: Session): Promise<void> {
     if (report.cluster === null) throw notInitialized();
     if (report.lease.quorum === "lost") {
       session.tell(
-        "Warning: no quorum: a majority of the voters cannot be reached, nothing can be decided.",
+        "Warning: no quorum: a majority of the voters is unreachable, so the cluster cannot make changes.",
         line,
       );
     }

@@ -12,23 +12,24 @@ export function statusConditions({ cluster, loop }: NodeContext, { lease }: Mesh
   const found: Condition[] = [];
   if (lease.quorum === "lost") {
     const since = lease.lostSince ? ` since ${lease.lostSince}` : "";
-    const text = `no majority of the voters is reachable: nothing can be decided${since}; if they are gone for good: microceph cluster recover --dry-run`;
+    const text = `a majority of the voters is unreachable${since}, so the cluster cannot make changes; if they are permanently lost, run: microceph cluster recover --dry-run`;
     found.push(fault("QUORUM_LOST", text));
   }
   const hasCeph = cluster !== null && fsidOf(cluster.journal.entries()) !== null;
   if (lease.quorum === "ok" && hasCeph && cluster.cephView.misses >= missesShown) {
     const text =
-      "Ceph's monitors do not answer, although the cluster can decide; if their stores are lost on every host: microceph cluster recover --monitors-from-osds --dry-run";
+      "the Ceph monitors do not respond, although the voters have quorum; if the monitor stores are lost on every host, run: microceph cluster recover --monitors-from-osds --dry-run";
     found.push(fault("MONITORS_SILENT", text));
   }
   const lost = cluster?.voter.lost ?? cluster?.voter.refused ?? null;
   if (lost !== null) found.push(fault("VOTER_STOPPED", lost));
   if (lost === null && cluster?.quorum.ownSilent === true) {
-    const text = "the etcd of this node does not answer: this voter counts as one that is away";
+    const text = "etcd on this node does not respond, so this voter counts as offline";
     found.push(warning("VOTER_SILENT", text));
   }
   if (loop.slow) {
-    const text = "this daemon gets too little CPU, or has too much to do: it answers and notices late";
+    const text =
+      "microcephd on this node is overloaded or short of CPU time, so it responds and detects failures late";
     found.push(warning("EVENT_LOOP_SLOW", text));
   }
   for (const { path, text } of cluster?.document.problems() ?? []) {

@@ -18,7 +18,7 @@ export const readiness = z.object({
   ready: z.boolean(),
   /** As many OSDs are up as the largest pool (or the default size) has copies. */
   storage: z.boolean(),
-  deferred: z.boolean().optional().describe("it is a member of a cluster that waits for `bootstrap-ceph`"),
+  deferred: z.boolean().optional().describe("true if the cluster is waiting for `bootstrap-ceph`"),
   waitingFor: text.nullable(),
 });
 export type Readiness = Shape<typeof readiness>;
@@ -31,8 +31,8 @@ export const readyQuery = z.strictObject({
     .min(0)
     .max(longestReadyWaitSeconds)
     .default(0)
-    .describe("seconds in which it is to become ready, or what it waits for to change"),
-  storage: z.stringbool().default(false).describe("wait for enough OSDs, too"),
+    .describe("seconds to wait until the node is ready or `waitingFor` changes"),
+  storage: z.stringbool().default(false).describe("also wait until enough OSDs are up"),
 });
 
 /** MicroCeph's row of a service. */
@@ -55,10 +55,10 @@ export const health = z.object({ conditions: z.array(condition) });
 export type Health = Shape<typeof health>;
 
 const recovery = z.object({
-  degraded: z.number().describe("copies of objects that are missing"),
-  misplaced: z.number().describe("copies that are to move"),
-  percent: z.number().describe("of all copies, those that are in their place"),
-  secondsLeft: z.number().nullable().describe("at the present pace; null while nothing moves"),
+  degraded: z.number().describe("number of missing object replicas"),
+  misplaced: z.number().describe("number of object replicas that must move"),
+  percent: z.number().describe("percentage of replicas that are correctly placed"),
+  secondsLeft: z.number().nullable().describe("estimate at the current rate; null while no data is moving"),
 });
 export type Recovery = Shape<typeof recovery>;
 
@@ -66,18 +66,20 @@ export type Recovery = Shape<typeof recovery>;
 const cephHealth = z.object({
   status: z
     .enum(["HEALTH_OK", "HEALTH_WARN", "HEALTH_ERR"])
-    .describe("Ceph's, or worse where the members know of a fault before Ceph does"),
+    .describe("Ceph's health status, or a worse one if the members detect a fault before Ceph does"),
   checks: z.array(z.object({ code: z.string(), severity: z.string(), summary: text })),
   asOf: time,
   answers: z
     .boolean()
     .optional()
-    .describe("false: the monitors do not answer this node now, and numbers are what they last said"),
+    .describe(
+      "false if the monitors do not respond to this node; the numbers are then the last known values",
+    ),
   monitors: z.object({ total: z.int(), inQuorum: z.int() }),
   osds: z.object({ total: z.int(), up: z.int(), in: z.int() }),
   pools: z.int(),
   usage: z.object({ totalBytes: z.int(), usedBytes: z.int(), availableBytes: z.int() }),
-  recovery: recovery.optional().describe("absent while every copy is in its place"),
+  recovery: recovery.optional().describe("omitted while all replicas are correctly placed"),
 });
 export type CephHealth = Shape<typeof cephHealth>;
 
@@ -98,7 +100,10 @@ export type Setting = Shape<typeof setting>;
 const settingParams = z.strictObject({
   key: z
     .string()
-    .regex(/^[a-z][a-z0-9_.-]{0,127}$/, "it takes small letters, digits, '.', '_' and '-': grace.service"),
+    .regex(
+      /^[a-z][a-z0-9_.-]{0,127}$/,
+      "use only lowercase letters, digits, '.', '_' and '-', for example grace.service",
+    ),
 });
 
 /** Total order of decisions: generation first, then revision. */
@@ -132,7 +137,7 @@ export const statusEndpoints = {
     reply: statusReport,
   },
   health: {
-    summary: "Conditions a person should know of",
+    summary: "Health conditions that need attention",
     reply: health,
   },
   services: {
@@ -155,12 +160,12 @@ export const statusEndpoints = {
     reply: setting,
   },
   resetSetting: {
-    summary: "Unset a setting: its default holds again",
+    summary: "Reset a setting to its default",
     params: settingParams,
     reply: settings,
   },
   journal: {
-    summary: "Decisions known here, newest last",
+    summary: "Journal entries stored on this node, newest last",
     query: z.strictObject({
       limit: z.coerce.number<number>().int().min(1).max(1000).default(100).describe("newest entries"),
     }),

@@ -60,7 +60,10 @@ export const feature: Feature<typeof statusEndpoints> = {
     settings: (_, { cluster }) => settingsOf(cluster),
     setting: ({ key }, { cluster }) => {
       const value = settingsOf(cluster)[key];
-      if (value === undefined) throw new MicrocephError("NOT_FOUND", `no setting ${key}`);
+      if (value === undefined)
+        throw new MicrocephError("NOT_FOUND", `the setting ${key} is not set`, {
+          hint: "Run `microceph mesh setting list` to see the settings that are set.",
+        });
       return { key, value };
     },
     setSetting: async ({ key, value }, { cluster, signal }) => {

@@ -52,7 +52,7 @@ function heading(report: StatusReport, paint: Paint): string {
     rows.push(["Data", `${bytes(usedBytes, " ")} of ${bytes(totalBytes, " ")} used`]);
     if (health.recovery) rows.push(["Recovery", recoveryText(health.recovery)]);
   } else if (cluster) {
-    rows.push(["Health", paint("yellow", "Ceph has not answered here yet")]);
+    rows.push(["Health", paint("yellow", "Ceph has not responded to this node yet")]);
   }
   if (cluster) {
     rows.push(["Decisions", decisionsText(report, paint)]);
@@ -72,7 +72,7 @@ function heading(report: StatusReport, paint: Paint): string {
 function cephText(health: CephHealth, wanted: number): string {
   const { monitors, osds } = health;
   if (health.answers === false) {
-    return `no monitor answers; ${counted(osds.total, "OSD")} and ${counted(health.pools, "pool")} when last heard`;
+    return `no monitor responds; last known state: ${counted(osds.total, "OSD")} and ${counted(health.pools, "pool")}`;
   }
   return [
     `${monitors.inQuorum} of ${counted(Math.max(monitors.total, wanted), "monitor")} in quorum`,
@@ -114,7 +114,7 @@ function members(report: StatusReport, paint: Paint): string {
 function disks(report: StatusReport, paint: Paint): string {
   if (report.disks.length === 0) {
     return report.cluster
-      ? `No disks yet: ${paint("bold", "microceph disk add loop,4G,1")} or a device's path\n`
+      ? `No disks yet. Add one with \`microceph disk add PATH\`, or try a loop file: ${paint("bold", "microceph disk add loop,4G,1")}\n`
       : "";
   }
   const troubled = report.disks.some(({ state = "running" }) => state !== "running");

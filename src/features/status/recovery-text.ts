@@ -7,6 +7,7 @@ export function recoveryText({ degraded, misplaced, secondsLeft }: Recovery): st
     ...(degraded > 0 ? [`restore ${counted(degraded, "copy", "copies")}`] : []),
     ...(misplaced > 0 ? [`move ${counted(misplaced, "copy", "copies")}`] : []),
   ];
-  const time = secondsLeft === null ? "nothing moves now" : `about ${duration(secondsLeft * 1000)} left`;
+  const time =
+    secondsLeft === null ? "no data is moving right now" : `about ${duration(secondsLeft * 1000)} left`;
   return `Ceph has yet to ${work.join(" and ")}; ${time}`;
 }

@@ -16,10 +16,10 @@ interface WaitOptions {
 
 export const waitreadyCommand = command(
   "waitready",
-  "Wait until the daemon answers, this node is a member and Ceph's monitors answer",
+  "Wait until the daemon is running, this node is a member, and the Ceph monitors respond",
 )
-  .preset("--timeout <seconds>", "give up after so many seconds; 0: never", secondsArgument, 0)
-  .option("--storage", "wait also until enough OSDs are up for the largest pool")
+  .preset("--timeout <seconds>", "fail after this many seconds; 0 waits forever", secondsArgument, 0)
+  .option("--storage", "also wait until enough OSDs are up for the pool with the most replicas")
   .run(waitUntilReady);
 
 async function waitUntilReady(session: Session, { timeout, storage }: WaitOptions): Promise<void> {
@@ -33,7 +33,7 @@ async function waitUntilReady(session: Session, { timeout, storage }: WaitOption
     // The first question only looks, so that what is waited for is said at once.
     const missing = await whatIsMissing(session, said.what === "" ? 0 : asksFor, storage ?? false);
     if (missing === undefined) return;
-    if (io.signal.aborted) throw new MicrocephError("CANCELLED", "no longer waiting");
+    if (io.signal.aborted) throw new MicrocephError("CANCELLED", "stopped waiting");
     const elapsed = io.now() - startedAt;
     if (timeout > 0 && elapsed >= timeout * 1000) {
       throw new MicrocephError("NOT_READY", `not ready after ${timeout} s: ${missing}`);
@@ -70,7 +70,7 @@ async function whatIsMissing(
 function secondsArgument(text: string): number {
   const seconds = Number(text);
   if (text.trim() === "" || !Number.isFinite(seconds) || seconds < 0) {
-    throw new InvalidArgumentError("It takes a number of seconds, 0 for no limit.");
+    throw new InvalidArgumentError("It must be a number of seconds, or 0 for no limit.");
   }
   return seconds;
 }

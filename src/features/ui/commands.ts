@@ -5,26 +5,30 @@ import { certificateOption, keyOption, pairOf } from "../services/certificate-op
 import type { PageLinks } from "./contract.ts";
 
 export const commands: CliCommand[] = [
-  command("ui", "Serve the cluster's web page, and print a link that logs in once")
-    .option("--port <port>", "where every member listens (7445, or as before)", portNumber)
+  command("ui", "Enable the cluster's web page and print a one-time sign-in link")
+    .option(
+      "--port <port>",
+      "port of the web page on every member (default: unchanged, initially 7445)",
+      portNumber,
+    )
     .option(...certificateOption)
     .option(...keyOption)
-    .option("--target <node>", "the member that the link, and the certificate, are for")
+    .option("--target <node>", "member that the link points to and that gets the certificate")
     .run(async ({ client, print }, options) => {
       const request = { port: options.port, ...(await pairOf(options)) };
       await print(client.openPage(request), linksText);
     }),
 
-  command("disable ui", "Stop serving the web page on all members, and log everybody out").run(
-    ({ client, print }) => print(client.closePage(), () => "The web page is disabled.\n"),
+  command("disable ui", "Disable the web page on all members and end all sessions").run(({ client, print }) =>
+    print(client.closePage(), () => "The web page is disabled.\n"),
   ),
 ];
 
 function linksText({ links, certificates }: PageLinks): string {
   return [
-    `Open ${links.length === 1 ? "this link" : "one of these links"} within ten minutes; it logs in once:`,
+    `Open ${links.length === 1 ? "this link" : "one of these links"} to sign in. A link works once and expires after 10 minutes:`,
     ...links.map((link) => `  ${link}`),
-    "If the browser warns of the certificate, compare its SHA-256 fingerprint:",
+    "If the browser warns about the certificate, compare its SHA-256 fingerprint:",
     ...certificates.map(({ node, sha256 }) => `  ${node}  ${sha256}`),
   ]
     .map(line)

@@ -8,7 +8,7 @@ export const pagePort = z.int().min(1024).max(65_535);
 export const openPageRequest = certificateRequest.partial().extend({
   port: pagePort
     .optional()
-    .describe("where every member listens; as before when it is left out, 7445 at first"),
+    .describe("port of the web page on every member (default: unchanged, initially 7445)"),
 });
 
 const pageCertificate = z.object({ node: name, sha256: z.string() });
@@ -16,18 +16,20 @@ const pageCertificate = z.object({ node: name, sha256: z.string() });
 const pageLinks = z.object({
   links: z
     .array(z.string())
-    .describe("at the common address, if there is one, then at this node; one login in all"),
+    .describe("links to the virtual IP, if there is one, and to this node; together they allow one sign-in"),
   until: time.describe("when the links expire"),
-  certificates: z.array(pageCertificate).describe("of the nodes that may answer at those addresses"),
+  certificates: z
+    .array(pageCertificate)
+    .describe("certificates of the nodes that may respond at those addresses"),
 });
 export type PageLinks = Shape<typeof pageLinks>;
 
 /** The PeerId of the node that made it, a dot, and the secret. */
-export const loginCode = z.string().regex(/^\w{1,64}\.[\w-]{22}$/, "it takes the code of a link");
+export const loginCode = z.string().regex(/^\w{1,64}\.[\w-]{22}$/, "must be the code from a sign-in link");
 
 export const uiEndpoints = {
   openPage: {
-    summary: "Serve the web page on all members, and make a link that logs in once",
+    summary: "Enable the web page on all members, and create a one-time sign-in link",
     body: openPageRequest,
     reply: pageLinks,
   },
@@ -41,7 +43,7 @@ export const uiEndpoints = {
     reply: pageCertificate,
   },
   redeemPageLink: {
-    summary: "Exchange the code of a link that this node made for a session",
+    summary: "Exchange the code of a sign-in link from this node for a session",
     body: z.strictObject({ code: loginCode }),
     reply: z.object({ session: z.string() }),
   },

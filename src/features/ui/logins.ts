@@ -65,5 +65,5 @@ export class Logins {
 }
 
 export function linkRefused(): MicrocephError {
-  return new MicrocephError("LOGIN_NEEDED", "this link was used already, or has expired");
+  return new MicrocephError("LOGIN_NEEDED", "this link has already been used or has expired");
 }

@@ -90,14 +90,16 @@ export async function servePage(
     }
     const { name = "", input = {}, target } = callBody.safeParse(request.body).data ?? {};
     if (!isPageCall(name, input))
-      throw new MicrocephError("PERMISSION_DENIED", "the page may not ask for that");
+      throw new MicrocephError("PERMISSION_DENIED", "this operation is not available from the web page", {
+        hint: "Use the `microceph` command on a member.",
+      });
     return syncReply(await deps.call(name, input, target));
   });
 
   await app.ready();
   await new Promise<void>((resolve, reject) => {
     app.server.on("error", (cause: NodeJS.ErrnoException) => {
-      const message = `another program listens on port ${port}: microceph ui --port PORT moves the page`;
+      const message = `another program is listening on port ${port}: choose a different port with \`microceph ui --port PORT\``;
       reject(cause.code === "EADDRINUSE" ? new MicrocephError("PORT_IN_USE", message, { cause }) : cause);
     });
     // Without a host Node takes IPv6 and IPv4, or IPv4 alone where the kernel has no IPv6.
@@ -120,7 +122,7 @@ function loginHandler({ redeem }: PageServerDeps): (request: FastifyRequest) => 
     const code = loginBody.safeParse(request.body).data?.code;
     if (code === undefined) throw linkRefused();
     if (running >= limits.loginsAtOnce) {
-      throw new MicrocephError("LOGIN_NEEDED", "too many logins are under way; open the link again");
+      throw new MicrocephError("LOGIN_NEEDED", "too many sign-ins are in progress; open the link again");
     }
     running += 1;
     try {

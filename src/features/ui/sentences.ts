@@ -63,7 +63,7 @@ function faultsOf({
     errors: [
       ...cephs("HEALTH_ERR"),
       ...ours("error"),
-      ...when(lease.quorum === "lost", "too few nodes answer for the cluster to decide anything"),
+      ...when(lease.quorum === "lost", "too few nodes are online for the cluster to make changes"),
       ...bare("HEALTH_ERR"),
     ],
     warnings: [
@@ -71,7 +71,7 @@ function faultsOf({
       ...when(health === null, "Ceph has not answered this node yet"),
       ...when(health?.osds.total === 0, "the cluster has no disks yet"),
       ...cephs("HEALTH_WARN"),
-      ...when(health !== null && health.osds.up < health.osds.total, "some disks do not run"),
+      ...when(health !== null && health.osds.up < health.osds.total, "some disks are offline"),
       ...ours("warning"),
       ...bare("HEALTH_WARN"),
     ],
@@ -82,7 +82,7 @@ const placeWords: Readonly<Record<string, string>> = { osd: "disk", host: "node"
 
 /** Where a pool's copies go, and whether there are places enough for them. */
 export function spreadOf({ size, erasure, failure_domain, places }: Capacity["pools"][number]): string {
-  if (size === 1) return "One copy only: a disk that fails loses data.";
+  if (size === 1) return "One copy only: if a disk fails, data is lost.";
   const place = placeWords[failure_domain] ?? failure_domain;
   const rule = `${size} ${erasure ? "chunks" : "copies"}, each on another ${place}`;
   if (places < size) return `${rule}, but only ${counted(places, place)} can take one now.`;

@@ -6,13 +6,16 @@ import type { ClusterPlan, Decision, Explanation } from "./contract.ts";
 import { shownSubject } from "./shown-subject.ts";
 
 export const commands: CliCommand[] = [
-  command("plan", "Say what the cluster does now, what it plans, and what that waits for")
+  command("plan", "Show the changes in progress, the planned changes, and what they are waiting for")
     .option(...watchOption)
     .run(({ client, print, show }, { watch }) => show(watch, () => print(client.plan(), planText))),
 
-  command("history", "List what was decided, when, why and by whom")
-    .argument("[name]", "only about a member, osd.3, mon.n1 or rgw")
-    .option("--limit <n>", "number of decisions, the newest (50)", numberFromOne)
+  command("history", "List the cluster's decisions, with their time, reason and leader")
+    .argument(
+      "[name]",
+      "show only decisions about this member, daemon or service, such as n1, osd.3, mon.n1 or rgw",
+    )
+    .option("--limit <n>", "number of most recent decisions to show (default: 50)", numberFromOne)
     .with(shortFormat)
     .list(({ client, print }, name, options) =>
       print(client.history({ of: name, limit: options.limit }), historyTable),
@@ -20,21 +23,21 @@ export const commands: CliCommand[] = [
 
   // The second is its first name.
   ...["explain", "mesh explain"].map((path) =>
-    command(path, "Say why something is where and as it is, or is not there yet")
+    command(path, "Explain the state and placement of a member, daemon, pool or service")
       .argument(
         "<name>",
-        "a member, osd.3, mon.n1, a pool or its rule, or what is planned: mon, rgw, departures …",
+        "a member, a daemon (osd.3, mon.n1), a pool, a CRUSH rule, or a subject from `microceph plan` (mon, rgw …)",
       )
       .run(({ client, print }, subject) => print(client.explain({ subject }), explanationText)),
   ),
 ];
 
 function explanationText({ reasons }: Explanation): string {
-  return reasons.length === 0 ? "There is nothing to say of it.\n" : reasons.map(line).join("");
+  return reasons.length === 0 ? "No explanation is available.\n" : reasons.map(line).join("");
 }
 
 function planText({ holder, open, planned }: ClusterPlan): string {
-  if (holder === null) return "Nobody decides now: microceph mesh status says why.\n";
+  if (holder === null) return "The cluster has no leader. Run `microceph mesh status` to see why.\n";
   const doing = open.map(({ reason, node, trouble }) =>
     line(
       `  ${reason}${node === null ? "" : ` (on ${node})`}${trouble === null ? "" : `; not done yet: ${trouble}`}`,
@@ -44,8 +47,8 @@ function planText({ holder, open, planned }: ClusterPlan): string {
     reasons.map((reason) => line(`  ${shownSubject(subject)}: ${reason}`)),
   );
   return [
-    line(`${holder} decides.`),
-    doing.length === 0 ? "Nothing is being done.\n" : `Being done:\n${doing.join("")}`,
+    line(`Leader: ${holder}`),
+    doing.length === 0 ? "No changes are in progress.\n" : `In progress:\n${doing.join("")}`,
     plans.length === 0 ? "" : `Planned:\n${plans.join("")}`,
   ].join("");
 }

@@ -10,19 +10,19 @@ export type Explanation = Shape<typeof explanation>;
 
 /** What the holder of the lease does now, and why it does no more. */
 export const clusterPlan = z.object({
-  holder: z.string().nullable().describe("name of the member that decides; null while nobody does"),
+  holder: z.string().nullable().describe("name of the leader; null if there is none"),
   open: z
     .array(
       z.object({
         id: z.string(),
         reason: text,
-        node: z.string().nullable().describe("who carries it out; null: the holder itself"),
+        node: z.string().nullable().describe("member that executes the decision; null: the leader"),
         openedAt: time,
-        trouble: text.nullable().describe("why its last try came to nothing"),
+        trouble: text.nullable().describe("why the last attempt failed"),
       }),
     )
     .describe("decisions that are being carried out, oldest first"),
-  planned: z.array(explanation).describe("what is planned of each subject, and what that waits for"),
+  planned: z.array(explanation).describe("the plan for each subject, and what it is waiting for"),
 });
 export type ClusterPlan = Shape<typeof clusterPlan>;
 
@@ -38,22 +38,26 @@ export type Decision = Shape<typeof decision>;
 
 export const whyEndpoints = {
   explain: {
-    summary: "Why something is where and as it is, or is not there",
+    summary: "Explain the state and placement of a member, daemon, pool or service",
     params: z.strictObject({
       subject: subject.describe(
-        "a member, osd.3, mon.n1, a pool or its rule, or what the holder of the lease plans: rgw",
+        "a member, a daemon (osd.3, mon.n1), a pool, a CRUSH rule, or a subject from `microceph plan` (mon, rgw …)",
       ),
     }),
     reply: explanation,
   },
   plan: {
-    summary: "What the cluster does now, what it plans, and what that waits for",
+    summary: "Show the changes in progress, the planned changes, and what they are waiting for",
     reply: clusterPlan,
   },
   history: {
-    summary: "What was decided, when, why and by whom; newest last",
+    summary: "Past decisions with their time, reason and leader; newest last",
     query: z.strictObject({
-      of: subject.optional().describe("a member, osd.3 or mon.n1; everything when it is left out"),
+      of: subject
+        .optional()
+        .describe(
+          "show only decisions about this member, daemon or service, such as n1, osd.3, mon.n1 or rgw",
+        ),
       limit: z.coerce.number<number>().int().min(1).max(10_000).default(50).describe("newest decisions"),
     }),
     reply: z.array(decision),

@@ -65,7 +65,9 @@ function memberReasons(cluster: MemberContext, subject: string): string[] | null
   const disks = configuredDisks(cluster).filter(({ location }) => location === name);
   return [
     `${name} ${presence === "alive" ? "answers" : presence === "suspect" ? "may not answer" : "does not answer"}`,
-    ...(handle === name ? [] : [`Ceph calls it ${handle}: that name was given at its admission, and stays`]),
+    ...(handle === name
+      ? []
+      : [`its name in Ceph is ${handle}, which was assigned at admission and does not change`]),
     ...lastDecisions(entries, { id, handle }).map(told),
     ...disks.map((disk) => `osd.${disk.osd} ${diskText(disk)}`),
   ];
@@ -86,7 +88,7 @@ function osdReasons(cluster: MemberContext, subject: string): string[] | null {
   const disk = configuredDisks(cluster).find((one) => one.osd === osd);
   const decisions = cluster.journal.entries().filter((entry) => isOfOsd(entry, osd));
   if (disk === undefined && decisions.length === 0) {
-    throw new MicrocephError("NOT_FOUND", `there is no ${subject}, and none was removed here`);
+    throw new MicrocephError("NOT_FOUND", `${subject} does not exist, and there is no record of its removal`);
   }
   const now =
     disk === undefined ? `no member has ${subject}` : `${subject} is on ${disk.location}, ${diskText(disk)}`;
@@ -146,12 +148,12 @@ export function reasonsOfPool(
   const rule = rules.find(({ id, name }) => (pool === undefined ? name === subject : id === pool.crushRule));
   const spread = ({ name, failureDomain }: CrushRule): string =>
     failureDomain === null
-      ? `the rule ${name} does not say what keeps copies apart`
-      : `by the rule ${name} each copy is on another ${failureDomain}`;
+      ? `the CRUSH rule ${name} has no failure domain`
+      : `the CRUSH rule ${name} places each copy on a different ${failureDomain}`;
   if (pool !== undefined) {
     const parts = pool.erasure ? "parts" : "copies";
     return [
-      `${pool.name} keeps ${pool.size} ${parts}, and takes data while ${pool.minSize} of them are there`,
+      `${pool.name} keeps ${pool.size} ${parts} and accepts writes while at least ${pool.minSize} are available`,
       ...(rule === undefined ? [] : [spread(rule)]),
     ];
   }
@@ -166,7 +168,8 @@ async function plannedReasons(
   subject: string,
   signal: AbortSignal,
 ): Promise<Explanation> {
-  if (holder === null) throw new MicrocephError("NO_QUORUM", "nobody holds the lease, so nothing is planned");
+  if (holder === null)
+    throw new MicrocephError("NO_QUORUM", "the cluster has no leader, so no plan is available");
   if (holder !== cluster.self) {
     const path = `/1.0/mesh/explain/${encodeURIComponent(subject)}`;
     return explanation.parse(await readFrom(cluster, holder, path, { deadlineMs: askMs, signal }));
@@ -177,7 +180,7 @@ async function plannedReasons(
     const subjects = [...known.keys()].map(shownSubject).sort().join(", ") || "nothing yet";
     const text = isPlanned(subject)
       ? `nothing is planned for ${shownSubject(subject)}; there are plans for: ${subjects}`
-      : `nothing is called ${subject}: it takes a member, osd.3, mon.n1, a pool or its rule, or what is planned (${subjects})${suggestion(cluster, subject)}`;
+      : `nothing is called ${subject}: specify a member, a daemon (osd.3, mon.n1), a pool, a CRUSH rule, or a planned subject (${subjects})${suggestion(cluster, subject)}`;
     throw new MicrocephError("NOT_FOUND", text);
   }
   return { subject, reasons: [...reasons, ...(subject === "seats" ? monitorsNow(cluster) : [])] };
@@ -187,7 +190,7 @@ async function plannedReasons(
 function monitorsNow({ cephView: { health }, handle }: MemberContext): string[] {
   if (health === null) return [];
   if (health.answers === false)
-    return [`the monitors do not answer ${handle} now: they elect, or too few run`];
+    return [`the monitors do not respond to ${handle}: an election is in progress, or too few are running`];
   const { inQuorum, total } = health.monitors;
   return inQuorum < total ? [`${inQuorum} of ${total} monitors are in quorum now`] : [];
 }
@@ -214,7 +217,7 @@ export function decisionsOf(cluster: MemberContext, subject: string | undefined)
   if (hosts.length === 0 || ![...daemonTypes, "voter", "member"].includes(type)) {
     throw new MicrocephError(
       "NOT_FOUND",
-      `nothing was decided about ${subject}: it takes a member, osd.3, mon.n1 or rgw${suggestion(cluster, subject)}`,
+      `there are no decisions about ${subject}: specify a member, a daemon (osd.3, mon.n1) or a service (rgw)${suggestion(cluster, subject)}`,
     );
   }
   return entries.filter((entry) => hosts.some((host) => partOf(entry, host) === type));

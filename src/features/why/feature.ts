@@ -20,7 +20,9 @@ export const feature: Feature<typeof whyEndpoints> = {
         if (!isPending || !isMicrocephError(error, "NOT_FOUND")) throw error;
         return {
           subject,
-          reasons: [`${subject} is no member yet and waits to be admitted: microceph mesh status`],
+          reasons: [
+            `${subject} is not a member yet and is waiting to be admitted: see \`microceph mesh status\``,
+          ],
         };
       }),
     plan: (_, { cluster, daemon, signal }) => planOf(cluster, holderOf(daemon), signal),

@@ -22,7 +22,8 @@ export async function planOf(
     const name = nameOf(cluster, holder);
     throw new MicrocephError(
       "NOT_READY",
-      `${name} decides, and has to be upgraded before it can tell its plan`,
+      `the leader ${name} runs an older version that cannot report its plan`,
+      { hint: "Upgrade microcephd on that member. `microceph explain NAME` works in the meantime." },
     );
   }
 }

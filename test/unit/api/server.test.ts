@@ -198,7 +198,10 @@ describe("faults of operations", () => {
     const patient = api.client.withTarget("n2").addDisks({ path: "/dev/vdb" });
     await asked.promise;
     const hasty = await raw(api.socketPath, "POST", "/1.0/disks?target=n2", "{}");
-    expect([hasty.status, hasty.body.error]).toEqual([504, expect.stringContaining("may have begun it")]);
+    expect([hasty.status, hasty.body.error]).toEqual([
+      504,
+      expect.stringContaining("may have started the operation"),
+    ]);
     answered.resolve();
     expect(await patient).toEqual(job.body.metadata);
   });

@@ -477,7 +477,7 @@ export class StubOperations implements Partial<Handlers> {
   async removePool(input: { readonly pool: string; readonly confirmed: boolean }) {
     this.#note("removePool", input);
     if (!input.confirmed)
-      throw new MicrocephError("DATA_LOSS_UNCONFIRMED", "with the pool data 7 bytes would be lost");
+      throw new MicrocephError("DATA_LOSS_UNCONFIRMED", "removing pool data would delete 7 bytes");
     this.jobResult = { pool: input.pool };
     return this.#newJob("pool.remove");
   }
@@ -494,7 +494,7 @@ export class StubOperations implements Partial<Handlers> {
   async removeFileSystem(input: { readonly name: string; readonly confirmed: boolean }) {
     this.#note("removeFileSystem", input);
     if (!input.confirmed)
-      throw new MicrocephError("DATA_LOSS_UNCONFIRMED", "with the file system home 7 bytes would be lost");
+      throw new MicrocephError("DATA_LOSS_UNCONFIRMED", "removing file system home would delete 7 bytes");
     this.jobResult = { name: input.name };
     return this.#newJob("fs.remove");
   }

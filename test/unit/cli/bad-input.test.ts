@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import { parseDuration } from "../../../src/cli/duration.ts";
 import { runCli } from "../../../src/cli/program.ts";
 import { errorCodes } from "../../../src/errors/codes.ts";
+import { MicrocephError } from "../../../src/errors/microceph-error.ts";
 import { runServer } from "../api/running-server.ts";
 import { microceph, TestIo } from "./run-in-process.ts";
 
@@ -15,7 +16,7 @@ describe("usage errors exit 2, with code and hint, and ask the daemon nothing", 
     ["status --frmat json", "an unknown flag", "unknown option '--frmat'"],
     ["status extra", "an argument too many", "too many arguments"],
     ["status --format xml", "an unknown format", "xml"],
-    ["status --format csv", "csv of what is no list", "csv is for plain lists"],
+    ["status --format csv", "csv of what is no list", "csv works only for lists"],
     ["mesh deny", "an argument too few", "missing required argument 'node'"],
     ["mesh deny a b", "two nodes to deny", "too many arguments"],
     ["mesh approve", "nobody to approve", "--all"],
@@ -23,15 +24,15 @@ describe("usage errors exit 2, with code and hint, and ask the daemon nothing", 
     ["mesh admission open", "an unknown mode", "open"],
     ["mesh admission closed --for 1h", "a time for a mode without", "admission auto"],
     ["mesh admission --forever", "for ever of nothing", "admission auto"],
-    ["mesh admission auto --for 1h --forever", "for a time and for ever", "exclude"],
-    ["mesh admission auto --for soon", "no length of time", "no length of time"],
-    ["mesh admission auto --for 0", "no time at all", "no length of time"],
+    ["mesh admission auto --for 1h --forever", "for a time and for ever", "cannot be used together"],
+    ["mesh admission auto --for soon", "no length of time", "is not a valid duration"],
+    ["mesh admission auto --for 0", "no time at all", "is not a valid duration"],
     ["events --since x", "no number", "whole number"],
-    ["disk add", "no disk", "no disk was named"],
+    ["disk add", "no disk", "no disk was specified"],
     ["disk add loop,1X,3", "a unit that is none", "loop,SIZE,COUNT"],
     ["disk add loop,1M,3", "a size too small", "from 1G"],
-    ["disk add loop,1G,0", "a count of none", "no count"],
-    ["disk add loop,1G,3 /dev/vdb", "a loop spec with company", "stands alone"],
+    ["disk add loop,1G,0", "a count of none", "not a valid number of loop files"],
+    ["disk add loop,1G,3 /dev/vdb", "a loop spec with company", "cannot be combined with other disks"],
     ["disk add vdb", "a relative path", "absolute path"],
     ["disk add /dev/vdb /dev/vdb", "a disk twice", "twice"],
     ["cluster bootstrap now", "an argument where none goes", "too many arguments"],
@@ -53,11 +54,28 @@ describe("usage errors exit 2, with code and hint, and ask the daemon nothing", 
     expect(stderr).toContain("Hint: See `microceph cluster failure-domain set --help`.\n");
   });
 
-  test("what the daemon refuses reads the same", async () => {
+  test.each([
+    ["cluster bootstrap --mon-ip 10.0.0", "--mon-ip"],
+    ["enable nfs --cluster-id x", "--cluster-id"],
+    ["nfs export create /a --fs a --client nonsense/99", "--client"],
+    ["nfs export create / --fs a", "<pseudo-path>"],
+    ["pool create a --size 11", "--size"],
+    ["pool create a/b", "<name>"],
+    ["history --limit 99999", "--limit"],
+  ])("the daemon's rejection of `%s` names %s", async (line, typed) => {
     await using api = await runServer();
-    const { code, stderr } = await microceph(api.stateDir, "cluster bootstrap --mon-ip 10.0.0");
+    const { code, stderr } = await microceph(api.stateDir, line);
     expect(code).toBe(2);
-    expect(stderr).toMatch(/^Error: body monIp: .* \[USAGE\]\n/);
+    expect(stderr).toMatch(new RegExp(`^Error: invalid value for ${typed}: .* \\[USAGE\\]\n`));
+  });
+
+  test("an error's own hint replaces the remedy of its code, without control characters", async () => {
+    await using api = await runServer();
+    api.operations.mesh = async () => {
+      throw new MicrocephError("NOT_FOUND", "missing", { hint: "Try this.\u001b[2J" });
+    };
+    const { stderr } = await microceph(api.stateDir, "mesh status");
+    expect(stderr).toBe("Error: missing [NOT_FOUND]\nHint: Try this.\ufffd[2J\n");
   });
 
   test("a bad disk is refused before a daemon is looked for", async () => {

@@ -127,7 +127,7 @@ describe("the program as it is packed", () => {
     await using api = await runServer();
     api.operations.report = freshStatus();
     const { stderr } = await run(["--state-dir", api.stateDir, "init"]);
-    expect(stderr).toContain("What shall this node do");
+    expect(stderr).toContain("Choose an option");
     expect(stderr).not.toContain("Warning");
   });
 

@@ -82,8 +82,8 @@ describe("why, what next, what happened", () => {
     expect((await run(api, "explain n2")).stdout).toBe("2 are configured in all: n1, n2\n");
     expect((await run(api, "plan")).stdout).toBe(
       [
-        "n1 decides.",
-        "Being done:",
+        "Leader: n1",
+        "In progress:",
         "  3 members need 3 monitors, there are 2 (on n3); not done yet: n3 does not answer",
         "Planned:",
         "  rgw: 2 are configured in all: n1, n2\n",
@@ -145,7 +145,7 @@ describe("mesh", () => {
     expect((await run(api, "mesh approve --all")).code).toBe(0);
     expect(api.operations.inputOf("approve")).toEqual({ nodes: [], all: true });
     api.operations.report = { ...healthyStatus(), pending: [] };
-    expect((await run(api, "mesh approve --all")).stdout).toBe("Nothing is pending.\n");
+    expect((await run(api, "mesh approve --all")).stdout).toBe("No nodes are pending.\n");
   });
 
   test("deny of an ambiguous name lists the candidates", async () => {
@@ -154,7 +154,7 @@ describe("mesh", () => {
     const { code, stderr } = await run(api, "mesh deny n");
     expect(code).toBe(2);
     expect(stderr).toBe(
-      `Error: "n" fits n1 and n2 [AMBIGUOUS_NODE]\n  n1 ${ids.n1}\n  n2 ${ids.n2}\nHint: Use one of the listed PeerIds, or a longer prefix of it.\n`,
+      `Error: "n" fits n1 and n2 [AMBIGUOUS_NODE]\n  n1 ${ids.n1}\n  n2 ${ids.n2}\nHint: Use one of the listed PeerIds, or a longer prefix.\n`,
     );
   });
 
@@ -185,7 +185,7 @@ describe("mesh", () => {
     );
     expect((await run(api, "mesh join other")).code).toBe(0);
     expect(api.operations.inputOf("join")).toEqual({ cluster: "other" });
-    expect((await run(api, "mesh join")).stdout).toBe("n1 may be claimed now.\n");
+    expect((await run(api, "mesh join")).stdout).toBe("A cluster can now claim n1.\n");
     expect((await run(api, "mesh release")).stdout).toBe("n1 is member.\n");
   });
 
@@ -298,7 +298,7 @@ describe("cluster failure-domain and zone", () => {
     expect(code).toBe(0);
     expect(stdout).toMatch(/^Failure domain {2}osd$/m);
     expect(stdout).toContain("osd to host: 3 hosts have OSDs");
-    expect(stdout).toContain("About 64.00 GiB in 12 copies of placement groups move. That needs --yes.");
+    expect(stdout).toContain("About 64.00 GiB in 12 copies of placement groups move. This requires --yes.");
     expect(api.operations.inputOf("planFailureDomain")).toEqual({ level: "host" });
   });
 
@@ -395,7 +395,7 @@ describe("disk", () => {
   });
 
   test.each([
-    ["disk add", "no disk was named"],
+    ["disk add", "no disk was specified"],
     ["disk add /dev/vdb --all-available", "--all-available cannot be used with positional"],
     ["disk add /dev/vdb --dry-run", "--dry-run requires --osd-match"],
     ["disk add --all-available --osd-match true", "cannot be used with --all-available"],
@@ -409,11 +409,11 @@ describe("disk", () => {
     ["disk add /dev/vdb /dev/vdc --wal-device /dev/vdd", "only supported with one disk"],
     ["disk add loop,1G,1 --db-device /dev/vdd", "only supported with one disk"],
     ["disk add loop,1G,1 --encrypt", "does not support encryption"],
-    ["disk add loop,1G,1 --wipe", "nothing to wipe"],
+    ["disk add loop,1G,1 --wipe", "--wipe cannot be used with a loop spec"],
     ["disk add /dev/vdb --wal-device /dev/vdb", "cannot be both"],
     ["disk add /dev/vdb --wal-device vdc", "neither the absolute path"],
     ["disk add /dev/vdb --json", "--json requires --dry-run"],
-    ["disk restart three", "It is osd.N or N"],
+    ["disk restart three", "Use osd.N or N"],
   ])("%s is refused before anything is asked for", async (line, text) => {
     await using api = await runServer();
     const { code, stderr } = await run(api, line);
@@ -526,7 +526,7 @@ describe("a job's progress", () => {
     };
     const { code, stderr } = await run(api, "disk add loop,1G,1", io);
     expect(code).toBe(1);
-    expect(stderr).toContain("the daemon goes on with job job-1 [CANCELLED]");
+    expect(stderr).toContain("job job-1 continues in the background [CANCELLED]");
   });
 });
 
@@ -589,7 +589,7 @@ describe("disks that go and come back", () => {
     expect(both.code).toBe(2);
     expect((await run(api, "disk remove three")).code).toBe(2);
     expect((await run(api, "disk remove 3 --timeout soon")).code).toBe(2);
-    expect((await run(api, "disk remove 3 --cancel")).stdout).toBe("osd.3 stays.\n");
+    expect((await run(api, "disk remove 3 --cancel")).stdout).toBe("Cancelled the removal of osd.3.\n");
   });
 
   test("disk remove stops waiting in time, says that the removal goes on, and leaves nothing running", async () => {
@@ -598,7 +598,7 @@ describe("disks that go and come back", () => {
     api.operations.waitForJob = () => new Promise(() => undefined);
     const { code, stderr } = await run(api, "disk remove 3 --timeout 1", io);
     expect(code).toBe(1);
-    expect(stderr).toContain("the removal goes on");
+    expect(stderr).toContain("continues in the background");
     expect(stderr).toContain("microceph disk remove 3 --cancel");
     expect(io.tickers.size).toBe(0);
   });
@@ -608,7 +608,7 @@ describe("disks that go and come back", () => {
     const { code, stdout } = await run(api, "disk replace osd.3 /dev/sdz --wipe");
     expect({ code, stdout }).toEqual({
       code: 0,
-      stdout: "Replaced the disk of osd.3 by /dev/sdz; its data is copied back\n",
+      stdout: "Replaced the disk of osd.3 with /dev/sdz; Ceph is copying its data back\n",
     });
     expect(words(api)).toContain('"path":"/dev/sdz","wipe":true');
     expect((await run(api, "disk adopt")).stdout).toMatch(/osd|OSD.*PATH/);
@@ -631,7 +631,7 @@ describe("services", () => {
     api.operations.placedReport = { ...api.operations.placedReport, waits_for: missing };
     const early = await run(api, "enable rgw");
     expect(early.stdout.split("\n").at(-2)).toBe(
-      "It starts once there is an OSD that is up: microceph disk add",
+      "The service will start when the cluster has an OSD that is up: microceph disk add",
     );
     api.operations.placedReport = { wanted: null, nodes: [], waits_for: null };
     expect((await run(api, "disable rgw")).stdout).toBe("No S3 gateway configured.\n");
@@ -662,7 +662,7 @@ describe("services", () => {
       });
     }
     const missing = await run(api, "certificate set rgw --ssl-certificate s3.crt --ssl-private-key LS0t");
-    expect(missing.stderr).toContain("s3.crt cannot be read");
+    expect(missing.stderr).toContain("cannot read the file s3.crt");
     expect((await run(api, "certificate set rgw --ssl-certificate LS0t")).code).toBe(2);
     expect((await run(api, "certificate set rgw --ssl-certificate /no --ssl-private-key /no")).code).toBe(2);
   });
@@ -740,7 +740,7 @@ describe("services", () => {
         active,
       }));
       const { stderr } = await run(api, "nfs export create /d --fs home --path /nowhere");
-      expect(stderr.includes("/nowhere was not looked up"), `active: ${active}`).toBe(active.length === 0);
+      expect(stderr.includes("/nowhere could not be checked"), `active: ${active}`).toBe(active.length === 0);
     }
   });
 
@@ -777,7 +777,7 @@ describe("services", () => {
     });
     for (const [path, client, says] of [
       ["home", "10.0.0.1", "it takes a path from the root: /home"],
-      ["/", "10.0.0.1", "it takes a path below /"],
+      ["/", "10.0.0.1", "must be a path below /"],
       ["/a/../b", "10.0.0.1", "no folders that are called . or .."],
       ['/a"b', "10.0.0.1", "no quotation marks"],
       ["/home", "n1.example", "names would be looked up"],
@@ -899,7 +899,7 @@ describe("services", () => {
     expect(promoted.stdout).toBe("images/one: promoted.\n");
     expect(api.operations.inputOf("promoteSite")).toEqual({ remote: "simple", force: true });
     const demoted = await run(api, "replication demote rbd --remote simple");
-    expect(demoted.stdout).toBe("Nothing was to be done.\n");
+    expect(demoted.stdout).toBe("Nothing to do.\n");
     const asInMicroCeph = await run(api, "replication promote --remote simple");
     expect([asInMicroCeph.code, asInMicroCeph.stdout]).toEqual([0, "images/one: promoted.\n"]);
     for (const line of [
@@ -955,7 +955,7 @@ describe("services", () => {
       expect(api.operations.inputOf("s3User")).toEqual({ user: name });
     }
     const { stderr } = await run(api, ["s3", "user", "create", "a\nb"]);
-    expect(stderr).toContain("it takes characters that can be seen");
+    expect(stderr).toContain("must consist of printable characters");
     const { s3UserReply } = api.operations;
     api.operations.s3UserReply = {
       ...{ ...s3UserReply, name: "acme$Jörg O'Neill" },
@@ -997,7 +997,7 @@ describe("services", () => {
     await using api = await runServer();
     expect((await run(api, "s3 user list --format csv")).stdout).toBe("alice\n");
     expect((await run(api, "s3 bucket list --format csv")).stdout).toBe("photos,alice,2,2.00KiB\n");
-    expect((await run(api, "s3 user remove alice --purge-data")).stdout).toBe("alice is removed.\n");
+    expect((await run(api, "s3 user remove alice --purge-data")).stdout).toBe("Removed S3 user alice.\n");
     expect(api.operations.inputOf("removeS3User")).toMatchObject({ user: "alice", purge_data: true });
   });
 });
@@ -1060,11 +1060,11 @@ describe("what the managers have to show", () => {
     await using api = await runServer();
     const made = await run(api, "enable dashboard --ssl-port 8445");
     expect(made.stdout).toBe(
-      "https://10.77.0.11:8443/\nUser: admin\nPassword: once\nIt is shown only now.\n",
+      "https://10.77.0.11:8443/\nUser: admin\nPassword: once\nSave the password now. It is not shown again.\n",
     );
     expect(api.operations.inputOf("enableDashboard")).toEqual({ ssl_port: 8445, new_password: false });
     api.operations.dashboardPassword = null;
-    expect((await run(api, "enable dashboard")).stdout).toContain("--new-password makes another");
+    expect((await run(api, "enable dashboard")).stdout).toContain("--new-password generates a new one");
     expect((await run(api, "enable prometheus --port 80")).code).toBe(2);
     expect((await run(api, "enable prometheus")).code).toBe(0);
     expect((await run(api, "disable prometheus")).stdout).toBe("prometheus is disabled.\n");
@@ -1076,7 +1076,7 @@ describe("pools", () => {
     await using api = await runServer();
     expect((await run(api, "pool list --format csv")).stdout).toBe("data,3,microceph_auto_host,2,8,rbd,7B\n");
     expect((await run(api, "pool create images --size 2 --pg-num 16")).stdout).toBe(
-      "images is made, with 3 copies.\n",
+      "Created pool images with 3 copies.\n",
     );
     expect(api.operations.inputOf("createPool")).toEqual({
       ...{ name: "images", size: 2, pg_num: 16, application: "rbd", confirmed: false },
@@ -1090,7 +1090,7 @@ describe("pools", () => {
     expect((await run(api, "pool set-rf data")).code).toBe(2);
     const refused = await run(api, "pool remove data");
     expect([refused.code, refused.stderr]).toEqual([4, expect.stringContaining("[DATA_LOSS_UNCONFIRMED]")]);
-    expect((await run(api, "pool remove data --yes-i-really-mean-it")).stdout).toBe("data is removed.\n");
+    expect((await run(api, "pool remove data --yes-i-really-mean-it")).stdout).toBe("Removed pool data.\n");
   });
 });
 
@@ -1101,7 +1101,7 @@ describe("file systems", () => {
       "home,cephfs.home.meta,cephfs.home.data,n1,2,7B\n",
     );
     expect((await run(api, "fs create work --size 2")).stdout).toBe(
-      "work is made. Mount it with:\n  ceph-fuse --client_fs work /mnt    # apt-get install ceph-fuse\n",
+      "Created file system work. Mount it with:\n  ceph-fuse --client_fs work /mnt    # apt-get install ceph-fuse\n",
     );
     expect(api.operations.inputOf("createFileSystem")).toEqual({ name: "work", size: 2, confirmed: false });
     const inSnap = await run(api, "fs create work", new TestIo({ env: { SNAP_NAME: "microceph" } }));
@@ -1109,7 +1109,9 @@ describe("file systems", () => {
     expect((await run(api, "fs create a/b")).code).toBe(2);
     const refused = await run(api, "fs remove home");
     expect([refused.code, refused.stderr]).toEqual([4, expect.stringContaining("[DATA_LOSS_UNCONFIRMED]")]);
-    expect((await run(api, "fs remove home --yes-i-really-mean-it")).stdout).toBe("home is removed.\n");
+    expect((await run(api, "fs remove home --yes-i-really-mean-it")).stdout).toBe(
+      "Removed file system home.\n",
+    );
   });
 });
 
@@ -1189,7 +1191,7 @@ describe("nodes that no multicast reaches", () => {
     await using api = await runServer();
     expect((await run(api, "mesh add 10.0.0.7")).stdout).toBe("10.0.0.7:7443\n");
     expect((await run(api, "mesh peers --format json")).stdout).toContain('"address": "10.0.0.7"');
-    expect((await run(api, "mesh add 10.0.0.7 --remove")).stdout).toContain("No node is greeted");
+    expect((await run(api, "mesh add 10.0.0.7 --remove")).stdout).toContain("No addresses have been added");
   });
 });
 
@@ -1219,7 +1221,7 @@ describe("Ceph's networks", () => {
 describe("names and settings", () => {
   test("a member gets another name; settings are listed, changed and reset", async () => {
     await using api = await runServer();
-    expect((await run(api, "cluster rename n2 attic")).stdout).toBe("n2 is called attic now.\n");
+    expect((await run(api, "cluster rename n2 attic")).stdout).toBe("Renamed n2 to attic.\n");
     expect(api.operations.inputOf("renameMember")).toEqual({ node: "n2", name: "attic" });
     expect((await run(api, "cluster migrate n1 n2")).stdout).toBe("voter, mon moved from n1 to n2.\n");
     expect(api.operations.inputOf("migrate")).toEqual({ source: "n1", destination: "n2" });
@@ -1234,8 +1236,8 @@ describe("names and settings", () => {
 describe("a node that no cluster counts on", () => {
   test("is reset, and waited for", async () => {
     await using api = await runServer();
-    const shut = "No cluster takes it before `microceph mesh join` here.";
-    expect((await run(api, "cluster reset --keep-disks")).stdout).toBe(`n1 is a fresh node now. ${shut}\n`);
+    const shut = "To let a cluster admit it, run `microceph mesh join` on this node.";
+    expect((await run(api, "cluster reset --keep-disks")).stdout).toBe(`n1 is now a fresh node. ${shut}\n`);
     expect(api.operations.inputOf("reset")).toEqual({ keep_disks: true });
   });
 });
@@ -1250,7 +1252,7 @@ describe("a cluster without a majority", () => {
     expect(unnamed.stderr).toMatch(/cluster recover --lost n2 \[RECOVERY_UNCONFIRMED\]/);
     expect(JSON.stringify(api.operations.calls)).not.toContain('"recover"');
     const done = await run(api, "cluster recover --lost n2");
-    expect(done.stdout).toMatch(/^n1 decides alone now\. Ceph's monitors answer\./);
+    expect(done.stdout).toMatch(/^n1 is now the only voter\. Ceph's monitors answer\./);
     expect(api.operations.inputOf("recover")).toEqual({ lost: ["n2"] });
   });
 
@@ -1282,7 +1284,7 @@ describe("a cluster without monitors", () => {
     expect(JSON.stringify(api.operations.calls)).not.toContain("rebuildMonitors");
     const done = await run(api, "cluster recover --monitors-from-osds --lost n2 --yes-i-really-mean-it");
     expect(done.stdout).toBe(
-      "The monitor n1 was made anew.\nn1: osd.0, osd.2 gave maps\nn1: not osd.3: broken\nFile systems known again: files.\n",
+      "Rebuilt the monitor n1.\nn1: read cluster maps from osd.0, osd.2\nn1: skipped osd.3: broken\nRecovered file systems: files.\n",
     );
     expect(api.operations.inputOf("rebuildMonitors")).toEqual({ lost: ["n2"] });
     api.operations.rebuild = { ...api.operations.rebuild, refused: "the monitors answer" };
@@ -1298,7 +1300,7 @@ describe("a backup", () => {
     await using api = await runServer();
     const env = { MICROCEPH_PASSPHRASE: "correct horse\n" };
     const made = await run(api, "cluster backup some.file", new TestIo({ env }));
-    expect(made.stdout).toMatch(/^The cluster lab is in .* \(5000 bytes\)/);
+    expect(made.stdout).toMatch(/^Backed up cluster lab to .* \(5000 bytes\)/);
     const path = resolve("some.file");
     expect(api.operations.inputOf("backup")).toEqual({ path, passphrase: "correct horse" });
     const restored = await run(api, "cluster restore some.file", new TestIo({ env }));
@@ -1325,18 +1327,18 @@ describe("members that leave", () => {
       api.operations.refused = { code: "OSD_NEEDED", message: "n2 is needed" };
       const { code, stdout, stderr } = await run(api, `${line} --dry-run`);
       expect([code, stderr]).toEqual([4, expect.stringMatching(/^Error: n2 is needed \[OSD_NEEDED\]\n/)]);
-      expect(stdout).toMatch(/n2 leaves|POOL/);
+      expect(stdout).toMatch(/Steps to remove n2|POOL/);
     },
   );
 
   test("the plan is said before it is done, and alone with --dry-run", async () => {
     await using api = await runServer();
     const dry = await run(api, "cluster remove n2 --dry-run");
-    expect(dry.stdout).toMatch(/^n2 leaves:\n {2}- its vote is taken away\nAfterwards 2 members/);
+    expect(dry.stdout).toMatch(/^Steps to remove n2:\n {2}- its vote is taken away\nAfterwards, 2 members/);
     expect(JSON.stringify(api.operations.calls)).not.toContain("removeMember");
     const done = await run(api, "cluster remove n2 --dead");
     expect(done.stdout).toBe("Removed n2 from the cluster.\n");
-    expect(done.stderr).toContain("n2 is removed as dead");
+    expect(done.stderr).toContain("Steps to remove the dead member n2");
     expect(api.operations.inputOf("removeMember")).toMatchObject({ dead: true, revoke: false });
     api.operations.notReplaced = ["3 of n4: it is away"];
     const stolen = await run(api, "cluster remove n2 --dead --revoke");
@@ -1345,7 +1347,7 @@ describe("members that leave", () => {
     expect([done, stolen].map(({ stderr }) => stderr.includes("cluster rotate-keys"))).toEqual([false, true]);
     expect((await run(api, "cluster rotate-keys --force")).stdout).toContain("Not replaced: client.vm.");
     expect(api.operations.inputOf("rotateKeys")).toEqual({ force: true });
-    expect((await run(api, "cluster remove n2 --cancel")).stdout).toBe("n2 stays a member.\n");
+    expect((await run(api, "cluster remove n2 --cancel")).stdout).toBe("Cancelled the removal of n2.\n");
     expect((await run(api, "cluster remove n2 --cancel --dead")).code).toBe(2);
     expect((await run(api, "cluster leave")).code).toBe(0);
   });

@@ -37,7 +37,7 @@ describe("the guide through the first set-up", () => {
     fresh(api);
     const done = await guide(api, "0", "many", "2", "", "/dev/sdb", "perhaps", "yes", "no", "");
     expect(done.code, done.stderr).toBe(0);
-    expect(done.stderr).toContain("A number from 1 to");
+    expect(done.stderr).toContain("Enter a number from 1 to");
     expect(api.operations.inputOf("join")).toMatchObject({ cluster: expect.any(String) });
     expect(api.operations.inputOf("addDisks")).toMatchObject({
       path: ["/dev/sdb"],

@@ -142,7 +142,7 @@ test("what matters fits into 80 columns", async () => {
 
 test("what is piped says how Ceph is, who is away, and no name that a charm could take for a member", () => {
   expect(healthSummary(healthy)).toBe("Health: HEALTH_OK\n");
-  const info = { code: "OSD_STOPPED", severity: "info" as const, text: "osd.1 on n4 does not run" };
+  const info = { code: "OSD_STOPPED", severity: "info" as const, text: "osd.1 on n4 is not running" };
   expect(healthSummary({ ...lost, conditions: [...lost.conditions, info] })).toBe(
     "Health: HEALTH_WARN (MON_DOWN, no-quorum)\nAway: n2 (failed), n3 (failed)\n",
   );
@@ -168,7 +168,7 @@ describe("mesh status says what to do", () => {
     ["auto", true, "nothing to do"],
     ["approve", true, "microceph mesh approve n4, if `microceph mesh fingerprint` on n4"],
     ["closed", true, "admission is closed: microceph mesh admission approve, then microceph mesh approve n4"],
-    ["approve", false, "its window is shut: run microceph mesh join on n4"],
+    ["approve", false, "its join window is closed: run microceph mesh join on n4"],
   ] as const)("under %s, window open %s", (mode, open, says) => {
     expect(meshStatusText(withAdmission(mode, open), plain)).toContain(says);
   });
@@ -184,9 +184,9 @@ describe("mesh status says what to do", () => {
     [[true], "1: none may fail"],
     [[true, true], "2: none may fail"],
     [[true, true, true], "3: 1 may fail"],
-    [[true, true, false], "3 (1 away): none more may fail"],
-    [[true, true, true, true, false], "5 (1 away): 1 more may fail"],
-    [[true, false, false], "3 (2 away): 1 short of a majority"],
+    [[true, true, false], "3 (1 offline): none more may fail"],
+    [[true, true, true, true, false], "5 (1 offline): 1 more may fail"],
+    [[true, false, false], "3 (2 offline): 1 short of a majority"],
   ])("about voters that are there: %j", (voters, says) => {
     const [first] = healthy.members;
     if (!first) throw new Error("no member");
@@ -403,11 +403,11 @@ describe("words", () => {
     ]);
   });
   test.each([
-    [{ mode: "auto", until: null }, "with no end"],
-    [{ mode: "auto", until: "2026-11-22T10:30:00.000Z" }, "turns to approve in 30 min"],
+    [{ mode: "auto", until: null }, "does not expire"],
+    [{ mode: "auto", until: "2026-11-22T10:30:00.000Z" }, "changes to approve in 30 min"],
     [{ mode: "auto", until: "2026-11-22T09:30:00.000Z" }, "in a moment"],
     [{ mode: "approve", until: null }, "wait until you approve"],
-    [{ mode: "closed", until: null }, "no fresh node"],
+    [{ mode: "closed", until: null }, "no new nodes"],
   ] as const)("admission %j", (admission, says) => expect(admissionText(admission, at)).toContain(says));
   test("events", () => {
     const job = { id: "j", kind: "disk.add", state: "running", step: "a b", progress: 1 } as const;

@@ -435,7 +435,7 @@ describe("gateways", () => {
     nodes = 3;
     services = { rgw: { port: 8080, targets: [peer(2)], count: 2 } };
     expect(await plan("gateways")).toEqual([]);
-    expect(reasons.get("rgw")?.at(-1)).toBe("no gateway is placed before there are 2 OSDs");
+    expect(reasons.get("rgw")?.at(-1)).toBe("gateways are not placed until there are 2 OSDs");
     expect(again).toHaveLength(1);
     hosts = ["n0"];
     expect(await plan("gateways")).toEqual([]);
@@ -578,11 +578,13 @@ describe("NFS gateways", () => {
     expect(reasons.get("nfs")).toEqual(["2 are configured in all: n0, n1"]);
     dead = ["n1", "n2"];
     expect(await shown()).toEqual([]);
-    expect(reasons.get("nfs")?.at(-1)).toMatch(/^no member stands by/);
+    expect(reasons.get("nfs")?.at(-1)).toMatch(/^no spare member is available/);
     dead = [];
     services = { ...services, nfs: { ...told, targets: [peer(1)], count: 2 } };
     await shown();
-    expect(reasons.get("nfs")?.at(-1)).toBe("n1 was asked for by name: when it dies, its clients wait");
+    expect(reasons.get("nfs")?.at(-1)).toBe(
+      "the gateway on n1 is pinned with --target: if its host fails, its clients wait until the host returns",
+    );
   });
 });
 
@@ -788,7 +790,9 @@ describe("failure domain and pool profile", () => {
       entries.push(...decided);
       hosts = ["n0", "n0"];
       expect(await settled()).toEqual([]);
-      expect(reasons.get("pool-profile")).toEqual([`the default of ${size} copies is not ours`]);
+      expect(reasons.get("pool-profile")).toEqual([
+        `the default of ${size} copies was set by an operator and is left unchanged`,
+      ]);
     });
 
     it("raises Ceph's own single copies to a user's default, which stays the user's", async () => {

@@ -23,13 +23,13 @@ it("a job says when nothing can be decided and what helps, and ends when that la
     [false, patienceMs - 1],
   ] as const) {
     ok = has;
-    wait.report(20, "its monitor is moved");
+    wait.report(20, "moving its monitor");
     await wait.next();
     now += ms;
   }
   const lost =
     "no majority of the voters is there, so nothing can be decided; if they are gone for good: microceph cluster recover --dry-run";
-  expect(steps).toEqual(["its monitor is moved", lost, "its monitor is moved", lost]);
+  expect(steps).toEqual(["moving its monitor", lost, "moving its monitor", lost]);
   await wait.next();
   now += 1;
   await expect(wait.next()).rejects.toMatchObject({

@@ -24,18 +24,18 @@ describe("what it refuses, with USAGE and the reason", () => {
   test.each([
     ["loop", "loop,SIZE,COUNT"],
     ["loop,4G,", "loop,SIZE,COUNT"],
-    ["loop,3", "3M is no size"],
+    ["loop,3", "3M is not a valid loop file size"],
     ["loop,4G,3,", "loop,SIZE,COUNT"],
     ["loop,-4G,3", "loop,SIZE,COUNT"],
     ["loop,4X,3", "loop,SIZE,COUNT"],
     ["loop,4,5G,3", "loop,SIZE,COUNT"],
-    ["loop,4K,3", "4K is no size"],
-    ["loop,4B,3", "4B is no size"],
-    ["loop,511M,3", "no size"],
-    ["loop,65T,1", "no size"],
-    ["loop,99999999999999999999T,1", "no size"],
-    ["loop,4G,0", "no count"],
-    ["loop,4G,101", "no count"],
+    ["loop,4K,3", "4K is not a valid loop file size"],
+    ["loop,4B,3", "4B is not a valid loop file size"],
+    ["loop,511M,3", "not a valid loop file size"],
+    ["loop,65T,1", "not a valid loop file size"],
+    ["loop,99999999999999999999T,1", "not a valid loop file size"],
+    ["loop,4G,0", "not a valid number of loop files"],
+    ["loop,4G,101", "not a valid number of loop files"],
     ["vdb", "absolute path"],
     ["", "absolute path"],
     ["/", "absolute path"],
@@ -48,7 +48,7 @@ describe("what it refuses, with USAGE and the reason", () => {
 
   test.each([
     ["nothing", [], "no disk"],
-    ["a loop spec with company", ["loop,4G,3", "/dev/vdb"], "stands alone"],
+    ["a loop spec with company", ["loop,4G,3", "/dev/vdb"], "cannot be combined with other disks"],
     ["the same disk twice", ["/dev/vdb", "/dev/vdb"], "twice"],
   ])("%s", (_name, specs, reason) => expect(() => parseDiskSpecs(specs)).toThrow(reason));
 });

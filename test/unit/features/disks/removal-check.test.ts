@@ -32,5 +32,5 @@ function remove(osd: number, level: "host" | "rack"): ReturnType<typeof planSpar
 it("the confirming flag removes a host's last OSD, but not a zone's", async () => {
   expect(await remove(3, "host")).toEqual({ mode: "drain", giveWayTo: ["uuid-3"] });
   expect(await remove(1, "rack")).toEqual({ mode: "drain", giveWayTo: null });
-  await expect(remove(3, "rack")).rejects.toThrow(/only 2 racks have OSDs.*failure-domain set host/);
+  await expect(remove(3, "rack")).rejects.toThrow(/only 2 racks would have OSDs.*failure-domain set host/);
 });

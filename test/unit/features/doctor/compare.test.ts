@@ -27,7 +27,7 @@ it.each<[string, Examined[], RegExp]>([
   [
     "a full disk",
     [node("n1", { room: { path: "/x", freeBytes: 2 ** 30, totalBytes: 10 * 2 ** 30 } })],
-    /^LITTLE_ROOM: n1 has 1\.0 GiB left below \/x/,
+    /^LITTLE_ROOM: n1 has only 1\.0 GiB free in \/x/,
   ],
   [
     "a large disk that is nearly full",
@@ -37,7 +37,7 @@ it.each<[string, Examined[], RegExp]>([
   [
     "a blocked port",
     [node("n1", { unreached: [{ what: "mon.n2", address: "10.0.0.2:3300" }] })],
-    /^PORT_BLOCKED: n1 does not reach mon\.n2 at 10\.0\.0\.2:3300/,
+    /^PORT_BLOCKED: n1 cannot connect to mon\.n2 at 10\.0\.0\.2:3300/,
   ],
   ["packets of different sizes", [node("n1", { mtu: 9000 }), node("n2")], /^MTU_DIFFERS: .*n1 9000, n2 1500/],
   [
@@ -48,12 +48,12 @@ it.each<[string, Examined[], RegExp]>([
   [
     "multicast that does not arrive",
     [node("n1", { unheard: ["p2"] })],
-    /^MULTICAST_LOST: n1 does not hear <p2> by/,
+    /^MULTICAST_LOST: n1 receives no multicast from <p2>, so/,
   ],
   [
     "multicast that goes nowhere, once for each node",
     [node("n1", { unheard: ["p2", "p3", "p4", "p5", "p6"] })],
-    /^MULTICAST_LOST: n1 does not hear <p2>, <p3>, <p4> and 2 more by/,
+    /^MULTICAST_LOST: n1 receives no multicast from <p2>, <p3>, <p4> and 2 more, so/,
   ],
 ])("finds %s", (_what, nodes, expected) => {
   expect(found(...nodes)).toEqual([expect.stringMatching(expected)]);

@@ -251,21 +251,23 @@ describe("join tokens", () => {
     expect(listTokens(one.document)).toEqual([]);
     expect(honour(one, peer(7), secretOf(token))).toBe(false);
     presence = "failed";
-    expect(() => make("n2")).toThrow(/away is called n2: microceph cluster remove n2 --dead/);
+    expect(() => make("n2")).toThrow(
+      /offline member is already named n2: .*microceph cluster remove n2 --dead/,
+    );
     expect(make("n1").name).toBe("n1");
   });
 
   it.each(["", "x", "{}", Buffer.from("{}").toString("base64url"), "A".repeat(5000)])(
     'cannot be read from "%s"',
     (text) => {
-      expect(() => readToken(text)).toThrow(/no token/);
+      expect(() => readToken(text)).toThrow(/token is invalid/);
     },
   );
 
   it("cannot be read from a part of one", () => {
     const token = writeToken({ v: 1, cluster, name: "a", at: ["10.0.0.1:1"], secret: "s".repeat(32) });
     expect(readToken(token).name).toBe("a");
-    expect(() => readToken(token.slice(0, -6))).toThrow(/only a part/);
+    expect(() => readToken(token.slice(0, -6))).toThrow(/incomplete/);
   });
 });
 

@@ -10,7 +10,7 @@ it("names each member of which something is left out, and how much", () => {
     {
       code: "FACTS_LEFT_OUT",
       severity: "warning",
-      text: "n2 has more than members can tell each other: 12 addresses, 1 disks are left out of lists",
+      text: "n2 has more items than it can publish to other members, so lists omit 12 addresses, 1 disks",
     },
   ]);
 });

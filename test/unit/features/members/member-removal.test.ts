@@ -122,13 +122,13 @@ describe("the plan of a removal", () => {
   it("says first that nothing can be decided, where that is so", async () => {
     expect((await plan()).steps[0]).not.toContain("voters");
     decides = false;
-    expect((await plan()).steps[0]).toContain("before most voters are there again");
+    expect((await plan()).steps[0]).toContain("wait until a majority of the voters is back");
   });
 
   it("says so where Ceph cannot be asked", async () => {
     answers = false;
     const { steps, refused } = await plan();
-    expect([steps[0], refused]).toEqual([expect.stringContaining("once Ceph answers"), undefined]);
+    expect([steps[0], refused]).toEqual([expect.stringContaining("as soon as Ceph responds"), undefined]);
   });
 });
 
@@ -155,7 +155,7 @@ describe("a confirmed downgrade for a dead member, whose OSD Ceph shows as empty
   });
 
   it.each<[string, () => void]>([
-    ["holds 9216 MiB and the others have room for 7680 MiB", () => (usedKiB = 6 * gib)],
+    ["holds 9216 MiB, but the other OSDs can take only 7680 MiB", () => (usedKiB = 6 * gib)],
     ["need at least 3 OSDs", () => (hosts = peers)],
     ["no monitor answers", () => (answers = false)],
   ])("is skipped with a warning: %s", async (why, arrange) => {
@@ -164,15 +164,17 @@ describe("a confirmed downgrade for a dead member, whose OSD Ceph shows as empty
   });
 
   it("is not made while the room is unknown", async () => {
-    expect(await giveWay({ osdDf: async () => [] })).toEqual(skipped("how full"));
-    expect(await giveWay({ mgrStat: async () => ({ available: false }) })).toEqual(skipped("how full"));
+    expect(await giveWay({ osdDf: async () => [] })).toEqual(skipped("has reported the usage"));
+    expect(await giveWay({ mgrStat: async () => ({ available: false }) })).toEqual(
+      skipped("has reported the usage"),
+    );
   });
 });
 
 it.each([
-  [1, 0, "the last S3 gateway goes with it"],
-  [2, 0, "its S3 gateway goes with it and is not replaced"],
-  [1, 2, "its S3 gateway moves to another member"],
+  [1, 0, "the last S3 gateway is removed with it"],
+  [2, 0, "remove its S3 gateway without a replacement"],
+  [1, 2, "move its S3 gateway to another member"],
 ])("with %i gateways by name and a count of %i, the plan says: %s", async (named, count, step) => {
   const ids = ["a", "b", "c"].map((letter) => `12D3KooW${letter.repeat(44)}`);
   const { journal, document } = daemon.cluster as ClusterRuntime;
@@ -221,7 +223,7 @@ it("a removal whose member dies meanwhile says so, and what helps", async () => 
   });
   await expect(removal).rejects.toBe(end);
   expect(steps).toEqual([
-    "the data of osd.2 moves to other disks",
-    "n3 does not answer; if it does not come back: microceph cluster remove n3 --dead",
+    "moving the data of osd.2 to other disks",
+    "n3 is unreachable; if it is permanently lost, run: microceph cluster remove n3 --dead",
   ]);
 });

@@ -41,7 +41,7 @@ describe("conditions of seats", () => {
     expect(quorumConditions(status, monitorStartMs)).toEqual([
       {
         ...{ code: "MONITORS_FEW", severity: "warning" },
-        text: "1 of 3 monitors are in quorum (n1 missing), none may fail; why, and what is tried: microceph explain mon",
+        text: "1 of 3 monitors are in quorum (n1 missing), none may fail; for details, run: microceph explain mon",
       },
     ]);
     expect(codes(mesh({ ...one, total: 3, inQuorum: 3 }, member("n1")), monitorStartMs)).toEqual([]);
@@ -51,7 +51,7 @@ describe("conditions of seats", () => {
     const four = { wanted: 5, total: 5, inQuorum: 4, missing: ["n5"] };
     const [condition] = quorumConditions(mesh(four, member("n5", { presence: "failed" })), monitorStartMs);
     expect(condition?.text).toBe(
-      "4 of 5 monitors are in quorum (n5 missing), 1 may fail; if n5 is gone for good: microceph cluster remove n5 --dead",
+      "4 of 5 monitors are in quorum (n5 missing), 1 may fail; if n5 is permanently lost, run: microceph cluster remove n5 --dead",
     );
   });
 
@@ -60,7 +60,7 @@ describe("conditions of seats", () => {
     expect(quorumConditions(status, 0)).toEqual([
       {
         ...{ code: "IN_MAINTENANCE", severity: "info" },
-        text: "n2 is in maintenance; at its end: microceph cluster maintenance exit n2",
+        text: "n2 is in maintenance; when you are done, run: microceph cluster maintenance exit n2",
       },
     ]);
   });

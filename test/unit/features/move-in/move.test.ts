@@ -65,7 +65,7 @@ it.each(["another", "the same"])("leaves a new OSD with an old number running, o
   const ours = folder(paths.dataDir("osd", "1"), { ready: "", fsid: "new", keyring: "", own: "" });
   symlinkSync(disk === "another" ? "own" : join(theirs, "block"), join(ours, "block"));
   await expect(moveJob.run(tools.daemon, { from, daemon: "osd.1", back: true }, tools)).rejects.toThrow(
-    "no longer leads",
+    "no longer points",
   );
   expect(stop).not.toHaveBeenCalled();
   expect(existsSync(join(ours, "ready"))).toBe(true);
@@ -76,7 +76,7 @@ it("shows the plan while the monitors are stopped", async () => {
     run: () => Promise.reject(new MicrocephError("DEADLINE_EXCEEDED", "late")),
   });
   expect(await planMoves(tools.cluster, from, tools.signal)).toEqual([
-    { daemon: "osd.1", owner: "microceph", obstacle: expect.stringContaining("do not answer") },
+    { daemon: "osd.1", owner: "microceph", obstacle: expect.stringContaining("do not respond") },
   ]);
 });
 
@@ -132,7 +132,7 @@ describe("a monitor that is to stop while a daemon of another host moves", () =>
   it("stays where Ceph was taken over meanwhile", async () => {
     const { stopAfter, entries } = await waiting();
     await expect(stopAfter(() => entries.push({ kind: kinds.takeOver, state: "done" }))).rejects.toThrow(
-      "only between",
+      "only after `cluster adopt` and before",
     );
   });
 });

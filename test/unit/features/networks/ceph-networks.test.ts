@@ -94,12 +94,14 @@ describe("Ceph's networks", () => {
     expect(check({ publicNetwork: wide })).toEqual({ publicNetwork: wide, clusterNetwork: null });
     expect(check({ clusterNetwork: "10.9.0.0/24" })).toMatchObject({ clusterNetwork: "10.9.0.0/24" });
     osds = ["n1", "n2"];
-    expect(() => check({ clusterNetwork: "10.9.0.0/24" })).toThrow(/n2 has OSDs and no address in/);
+    expect(() => check({ clusterNetwork: "10.9.0.0/24" })).toThrow(/n2 has OSDs but no address in/);
   });
 
   it("move no daemon", () => {
-    expect(() => check({ publicNetwork: "10.5.0.0/24" })).toThrow(/n1 is at 10.0.0.1 .* in none of these/);
-    expect(() => check({ publicNetwork: "10.9.0.0/24,10.0.0.0/24" })).toThrow(/would be at 10.9.0.1/);
+    expect(() => check({ publicNetwork: "10.5.0.0/24" })).toThrow(
+      /n1 uses 10.0.0.1 .* no address in the new subnets/,
+    );
+    expect(() => check({ publicNetwork: "10.9.0.0/24,10.0.0.0/24" })).toThrow(/would use 10.9.0.1/);
     // Who stands outside is no reason not to take it in.
     addresses = { n1: ["10.0.0.1"], n2: ["10.5.0.2"] };
     expect(check({ publicNetwork: "10.0.0.0/24,10.5.0.0/24" })).toBeDefined();

@@ -83,7 +83,7 @@ describe("exports", () => {
     expect(exportConditions(services)).toEqual([
       {
         ...{ code: "NFS_EXPORT_HIDDEN", severity: "warning" },
-        text: expect.stringMatching(/^no NFS gateway shows \/c: it was given the number of \/b,/),
+        text: expect.stringMatching(/^no NFS gateway serves \/c: it has the same export ID as \/b,/),
       },
     ]);
     // As the text says.
@@ -106,7 +106,7 @@ describe("exports", () => {
     expect(exportConditions(services)).toEqual([
       {
         ...{ code: "NFS_EXPORT_HIDDEN", severity: "warning" },
-        text: expect.stringMatching(/^no NFS gateway shows \/few: it is for some clients only,/),
+        text: expect.stringMatching(/^no NFS gateway serves \/few: it is restricted to certain clients,/),
       },
     ]);
   });
@@ -114,8 +114,8 @@ describe("exports", () => {
   it("are of folders that are there", async () => {
     const of = (path: string) =>
       createExport(cluster, { ...asked, path, clients: ["10.0.0.1", "*"] }, signal);
-    await expect(of("/nowhere")).rejects.toThrow("has no folder /nowhere: make it first");
-    await expect(of("/on-20")).rejects.toThrow("has no folder /on-20");
+    await expect(of("/nowhere")).rejects.toThrow("has no directory /nowhere");
+    await expect(of("/on-20")).rejects.toThrow("has no directory /on-20");
     expect(services).toEqual({});
     expect(await of("/my photos")).toMatchObject({ path: "/my photos", clients: [] });
     removeExport(cluster, "/home");
@@ -144,7 +144,7 @@ describe("exports", () => {
     expect(() => refuseExported(cluster, "home")).toThrow("home is exported by NFS as /home");
     expect(removeExport(cluster, "/home")).toEqual(asked);
     refuseExported(cluster, "home");
-    expect(() => removeExport(cluster, "/home")).toThrow("nothing is exported as /home");
+    expect(() => removeExport(cluster, "/home")).toThrow("there is no NFS export /home");
   });
 });
 
@@ -161,18 +161,20 @@ describe("NFS gateways", () => {
     expect(services.nfs).toEqual({ ...first, count: 2 });
     expect(woken).toEqual(["nfs", "nfs", "nfs"]);
     expect(() => configureNfsGateways(daemon, { ...nothing, cluster_id: "second" })).toThrow(
-      "there is one only",
+      "there can be only one",
     );
   });
 
   it("are wanted no more by their name only", () => {
     configureNfsGateways(daemon, nothing);
     const all = { targets: [], all: true };
-    expect(() => disableNfsGateways(daemon, { ...all, cluster_id: "second" })).toThrow("there is one only");
+    expect(() => disableNfsGateways(daemon, { ...all, cluster_id: "second" })).toThrow(
+      "there can be only one",
+    );
     expect(services.nfs).toBeDefined();
     disableNfsGateways(daemon, { ...all, cluster_id: "share" });
     expect(services.nfs).toBeUndefined();
-    expect(() => disableNfsGateways(daemon, all)).toThrow("no nfs is configured");
+    expect(() => disableNfsGateways(daemon, all)).toThrow("the nfs service is not enabled");
   });
 });
 
@@ -219,13 +221,13 @@ describe("two NFS clusters", () => {
 
   it("take no host from each other", () => {
     expect(() => configureNfsGateways(daemon, { cluster_id: "one", targets: ["n2"] })).toThrow(
-      "one only on n2",
+      "only one on n2",
     );
     expect(() => configureNfsGateways(daemon, { cluster_id: "one", targets: [], count: 1 })).toThrow(
       "--count",
     );
     expect(() => disableNfsGateways(daemon, { cluster_id: "one", targets: ["n2"], all: false })).toThrow(
-      /one has no gateway on n2; --target takes n1$/,
+      /one has no gateway on n2; its gateways are on n1$/,
     );
     expect(() => disableNfsGateways(daemon, { cluster_id: "six", targets: [], all: true })).toThrow(
       "no NFS cluster six",

@@ -19,12 +19,10 @@ const host = (peer: typeof one, alive: boolean, osds: number): OsdHost => ({
 describe("hosts of OSDs", () => {
   it("must all be asked, or declared lost, and one must be there", () => {
     expect(rebuildRefusal([host(one, true, 1), host(two, true, 2)], [])).toBeNull();
-    expect(rebuildRefusal([host(one, true, 1), host(two, false, 2)], [])).toMatch(/does not answer.*--lost/);
+    expect(rebuildRefusal([host(one, true, 1), host(two, false, 2)], [])).toMatch(/is unreachable.*--lost/);
     expect(rebuildRefusal([host(one, true, 1), host(two, false, 2)], [two])).toBeNull();
     expect(rebuildRefusal([host(one, true, 1), host(two, false, 0)], [])).toBeNull();
-    expect(rebuildRefusal([host(one, true, 0), host(two, false, 1)], [two])).toMatch(
-      /no member within reach/,
-    );
+    expect(rebuildRefusal([host(one, true, 0), host(two, false, 1)], [two])).toMatch(/no reachable member/);
   });
 });
 

@@ -88,11 +88,11 @@ describe("a user who is removed", () => {
       name: "alice",
     });
     expect(told).toEqual([
-      [0, "bucket photos is removed (1 of 2)"],
+      [0, "removing bucket photos (1 of 2)"],
       [0, "3 objects are left in bucket photos"],
       [0, "1 objects are left in bucket photos"],
-      [45, "bucket films is removed (2 of 2)"],
-      [90, "alice is removed"],
+      [45, "removing bucket films (2 of 2)"],
+      [90, "removing alice"],
     ]);
     expect([...fake.users.keys()]).toEqual(["bob"]);
   });

@@ -27,9 +27,9 @@ describe("the common address", () => {
   });
 
   it.each([
-    ["198.51.101.7", "give the bits of its network, too, as in 198.51.101.7/24"],
-    ["fd01::7", "as in fd01::7/64"],
-    ["192.0.2.0/24", "is a network: choose an address in it"],
+    ["198.51.101.7", "add the prefix length, for example 198.51.101.7/24"],
+    ["fd01::7", "for example fd01::7/64"],
+    ["192.0.2.0/24", "is a network address: choose an unused host address"],
     ["192.0.2.0", "is a network"],
     ["192.0.2.63", "is the broadcast address of 192.0.2.0/26"],
     ["192.0.2.255/24", "is the broadcast address"],

@@ -88,9 +88,9 @@ describe("managers and metadata servers by name", () => {
 
   it("are not taken from where there is none, nor the last one that is there", () => {
     expect(() => disableCounted(cluster, "mgr", ["n3"])).toThrow("n3 has no manager");
-    expect(() => disableCounted(cluster, "mgr", ["n1", "n2"])).toThrow("that of n1, n2");
+    expect(() => disableCounted(cluster, "mgr", ["n1", "n2"])).toThrow("manager on n1, n2 would leave");
     dead = [two ?? ""];
-    expect(() => disableCounted(cluster, "mgr", ["n1"])).toThrow("would be left");
+    expect(() => disableCounted(cluster, "mgr", ["n1"])).toThrow("would leave the cluster without one");
     expect(services).toEqual({});
   });
 

@@ -1,6 +1,10 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { exportKey } from "../../../../src/control/nfs-exports.ts";
-import { configureIngress, targetsOf } from "../../../../src/features/services/placed-services.ts";
+import {
+  configureIngress,
+  disablePlaced,
+  targetsOf,
+} from "../../../../src/features/services/placed-services.ts";
 import type { PeerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { Daemon } from "../../../../src/node/daemon.ts";
@@ -69,10 +73,14 @@ describe("the common address", () => {
   });
 
   it("has a port for each of its services, and none that a gateway beside it has", async () => {
-    await expect(want({ services: ["nfs"], nfs_port: 80 })).rejects.toThrow("cannot be for S3 and for NFS");
-    await expect(want({ services: ["nfs"], nfs_port: 443 })).rejects.toThrow("cannot be for S3 and for NFS");
-    await expect(want({ port: 443 })).rejects.toThrow("with and without TLS");
-    await expect(want({ port: 3300 })).rejects.toThrow("port 3300 is that of Ceph's monitors");
+    await expect(want({ services: ["nfs"], nfs_port: 80 })).rejects.toThrow(
+      "cannot be used for both S3 and NFS",
+    );
+    await expect(want({ services: ["nfs"], nfs_port: 443 })).rejects.toThrow(
+      "cannot be used for both S3 and NFS",
+    );
+    await expect(want({ port: 443 })).rejects.toThrow("for both HTTP and HTTPS");
+    await expect(want({ port: 3300 })).rejects.toThrow("port 3300 is reserved for Ceph's monitors");
     services = {
       ...services,
       nfs: { cluster: "share", port: 2049, bind: null, minVersion: 1, targets: [], count: 2 },
@@ -100,7 +108,9 @@ describe("the common address", () => {
     addresses = ["198.51.100.1"];
     await expect(want()).rejects.toThrow("no member has an address in the network of 192.0.2.10/24");
     addresses = ["127.0.0.1"];
-    await expect(want({ vip: "127.0.0.9/8" })).rejects.toThrow("something answers at 127.0.0.9 already");
+    await expect(want({ vip: "127.0.0.9/8" })).rejects.toThrow(
+      "the address 127.0.0.9 is already in use on the network",
+    );
     expect(services.ingress).toEqual(before);
   });
 });
@@ -129,6 +139,14 @@ describe("where a service is wanted by name", () => {
   });
 
   it("refuses more names than the number in all", () => {
-    expect(() => targetsOf(cluster, { targets: ["a", "b"], count: 1 }, one)).toThrow("2 members are named");
+    expect(() => targetsOf(cluster, { targets: ["a", "b"], count: 1 }, one)).toThrow(
+      "2 members are specified",
+    );
   });
+});
+
+it("does not suggest listing disks when a service that is not enabled is disabled", () => {
+  expect(() => disablePlaced(daemon, "nfs", { all: false, targets: [] })).toThrow(
+    expect.objectContaining({ code: "NOT_FOUND", remedy: expect.stringContaining("nothing to disable") }),
+  );
 });

@@ -9,5 +9,5 @@ it("tells the time that Ceph needs at its present pace, and none while it stands
     "Ceph has yet to restore 500 copies and move 100 copies; about 2 min left",
   );
   const stuck = recoveryOf({ degraded: 1, misplaced: 0, total: 3, perSecond: 0 });
-  expect(recoveryText(stuck)).toBe("Ceph has yet to restore 1 copy; nothing moves now");
+  expect(recoveryText(stuck)).toBe("Ceph has yet to restore 1 copy; no data is moving right now");
 });

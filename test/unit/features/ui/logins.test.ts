@@ -30,9 +30,9 @@ beforeEach(async () => {
 
 it("gives one session for a link, on the node that made it, and every member accepts that", () => {
   const { code } = maker.issue();
-  expect(() => other.redeem(code)).toThrow("used already");
+  expect(() => other.redeem(code)).toThrow("already been used");
   expect(other.accepts(maker.redeem(code))).toBe(true);
-  expect(() => maker.redeem(code)).toThrow("used already");
+  expect(() => maker.redeem(code)).toThrow("already been used");
 });
 
 it.each([

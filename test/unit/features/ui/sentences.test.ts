@@ -18,7 +18,7 @@ it.each<[string, string, Partial<StatusReport>]>([
   ["ok", "The cluster is healthy: 3 nodes", {}],
   ["warning", "Ceph has not answered", { health: null }],
   ["warning", "The cluster has no disks", ceph({ osds: { total: 0, up: 0, in: 0 } })],
-  ["warning", "Some disks do not run", ceph({ osds: { total: 4, up: 3, in: 3 } })],
+  ["warning", "Some disks are offline", ceph({ osds: { total: 4, up: 3, in: 3 } })],
   ["warning", "Ceph says HEALTH_WARN", ceph({ status: "HEALTH_WARN" })],
   [
     "warning",
@@ -40,7 +40,7 @@ it.each([
   [3, "host", 3, "3 copies, each on another node."],
   [3, "rack", 2, "3 copies, each on another rack, but only 2 racks can take one now."],
   [2, "osd", 4, "2 copies, each on another disk; one node may hold them all."],
-  [1, "host", 3, "One copy only: a disk that fails loses data."],
+  [1, "host", 3, "One copy only: if a disk fails, data is lost."],
 ])("tells how %i copies spread over %s", (size, failure_domain, places, words) => {
   expect(spreadOf({ pool: "a", erasure: false, size, failure_domain, places })).toBe(words);
 });

@@ -78,7 +78,7 @@ describe("why something is as it is", () => {
     decided(kinds.daemonOut, { type: "mds", handle: "n2" }, "mds.n2 is taken off");
     const reasons = [
       "attic answers",
-      "Ceph calls it n2: that name was given at its admission, and stays",
+      "its name in Ceph is n2, which was assigned at admission and does not change",
       "2026-12-23 08:11 UTC: n2 is a voter: 3 members need 3 voters, there are 1",
       "2026-12-23 08:15 UTC: mds.n2 is taken off",
       "osd.3 on /dev/vdb: running",
@@ -91,7 +91,7 @@ describe("why something is as it is", () => {
     [{ monitors: { total: 3, inQuorum: 2 } }, ["2 of 3 monitors are in quorum now"]],
     [
       { monitors: { total: 3, inQuorum: 0 }, answers: false },
-      ["the monitors do not answer n1 now: they elect, or too few run"],
+      ["the monitors do not respond to n1: an election is in progress, or too few are running"],
     ],
   ] as const)("the monitors: beside their plan, those that are missed (%j)", async (said, more) => {
     planned.set("seats", ["3 voters and monitors are in place"]);
@@ -125,7 +125,7 @@ describe("why something is as it is", () => {
     expect(await why("rgw", n2)).toEqual(["as n2 says"]);
     expect(asked).toEqual(["n2 /1.0/mesh/explain/rgw"]);
     await expect(why("rgw", null)).rejects.toMatchObject({ code: "NO_QUORUM" });
-    await expect(why("nothing")).rejects.toThrow(/nothing is called nothing: .*what is planned \(rgw\)/);
+    await expect(why("nothing")).rejects.toThrow(/nothing is called nothing: .*a planned subject \(rgw\)/);
   });
 
   it("the monitors: under the subject that older holders know, too", async () => {
@@ -157,8 +157,8 @@ describe("why something is as it is", () => {
     const pool = { name: "data", size: 3, minSize: 2, crushRule: 4, erasure: false } as Pool;
     const rule: CrushRule = { id: 4, name: "by-host", failureDomain: "host" };
     expect(reasonsOfPool("data", [pool], [rule])).toEqual([
-      "data keeps 3 copies, and takes data while 2 of them are there",
-      "by the rule by-host each copy is on another host",
+      "data keeps 3 copies and accepts writes while at least 2 are available",
+      "the CRUSH rule by-host places each copy on a different host",
     ]);
     expect(reasonsOfPool("by-host", [pool], [rule])?.at(-1)).toBe("used by data");
     expect(reasonsOfPool("other", [pool], [rule])).toBeNull();

@@ -1,0 +1,43 @@
+import type { Command } from "commander";
+import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
+
+/** How the API introduces each invalid field of a request: `body cluster_id: ` or `body clients.0: `. */
+const fieldPrefix = /(?<=^|; )(body|query|params)(?: (\w+)[\w.]*)?: /g;
+
+/** API fields whose option or argument has a different name. */
+const renamed: Readonly<Record<string, string>> = {
+  forSeconds: "for",
+  waldev: "wal-device",
+  dbdev: "db-device",
+  node: "target",
+  of: "name",
+  path: "spec",
+};
+
+/**
+ * Rewrite a validation error of the API so that it names the option or argument that the user typed. Any other
+ * error is returned unchanged.
+ */
+export function withOptionNames(error: unknown, command: Command): unknown {
+  if (!isMicrocephError(error, "USAGE") || error.message.search(fieldPrefix) !== 0) return error;
+  const message = error.message.replace(fieldPrefix, (_prefix, place: string, field: string | undefined) =>
+    field === undefined ? "" : `invalid value for ${typedName(command, place, field)}: `,
+  );
+  return new MicrocephError("USAGE", message, { data: error.data, cause: error });
+}
+
+function typedName(command: Command, place: string, field: string): string {
+  const positional = command.registeredArguments.map((argument) => `<${argument.name()}>`);
+  const names = [...positional, ...command.options.flatMap(({ long }) => long ?? [])];
+  for (const candidate of [field, renamed[field] ?? field]) {
+    const found = names.find((name) => normalized(name) === normalized(candidate));
+    if (found !== undefined) return found;
+  }
+  // A parameter in the URL path is the object that the command acts on.
+  return (place === "params" && positional.length === 1 ? positional[0] : undefined) ?? field;
+}
+
+/** Makes `--cluster-id`, `cluster_id` and `clusterId` equal, and also `--target` and `targets`. */
+function normalized(name: string): string {
+  return name.toLowerCase().replace(/[^a-z0-9]|s$/g, "");
+}
