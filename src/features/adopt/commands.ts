@@ -38,7 +38,9 @@ export const commands: CliCommand[] = [
       if (!yes && plan.obstacles.length > 0)
         throw new MicrocephError("CEPH_NOT_OURS", plan.obstacles.join("; "));
       if (!yes)
-        throw new MicrocephError("CONSENT_NEEDED", "the take-over cannot be undone: confirm it with --yes");
+        throw new MicrocephError("CONSENT_NEEDED", "the take-over cannot be undone: confirm it with --yes", {
+          hint: "Review the steps above, then run the command again with --yes.",
+        });
       await finish(await client.takeOver());
     }),
 ];

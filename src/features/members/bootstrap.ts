@@ -40,10 +40,16 @@ export function checkFresh(daemon: NodeContext): void {
   // Not "Database is online", which the charm takes for success.
   if (state === "removed") {
     const text = "this node was removed from its cluster: run `microceph cluster reset` first";
-    throw new MicrocephError("ALREADY_INITIALIZED", text, { data: { state } });
+    throw new MicrocephError("ALREADY_INITIALIZED", text, {
+      data: { state },
+      hint: "After the reset, run this command again.",
+    });
   }
   if (state !== "fresh") {
-    const text = state === "claimed" || state === "founding" ? "is claimed already" : "Database is online";
+    const text =
+      state === "claimed" || state === "founding"
+        ? "this node is already joining or creating a cluster"
+        : "Database is online";
     throw new MicrocephError("ALREADY_INITIALIZED", `Unable to initialize cluster: ${text}`);
   }
 }
@@ -129,7 +135,10 @@ function found(daemon: NodeContext, request: BootstrapRequest, ofCeph: Record<st
   const { store, membership } = daemon;
   // Another bootstrap, or a claim, came first: that one's request is not touched.
   if (membership.lifecycle.state !== "fresh") {
-    throw new MicrocephError("ALREADY_INITIALIZED", "Unable to initialize cluster: is claimed already");
+    throw new MicrocephError(
+      "ALREADY_INITIALIZED",
+      "Unable to initialize cluster: this node is already joining or creating a cluster",
+    );
   }
   const named = request.monIp ?? request.microcephIp;
   const publicNetwork = request.publicNetwork ?? networkOf(daemon, named);

@@ -29,6 +29,7 @@ class Guide {
       throw new MicrocephError(
         "ALREADY_INITIALIZED",
         "this node was a member and was removed from its cluster",
+        { hint: "Run `microceph cluster reset` first, then run `microceph init` again." },
       );
     }
     if (state === "fresh") await this.#enter(status);

@@ -101,7 +101,7 @@ function selfText(mesh: MeshStatus, paint: Paint): string {
 
 function windowText(mesh: MeshStatus): string {
   const { open, until } = mesh.self.window;
-  if (!open) return "closed: no cluster may claim this node; `microceph mesh join` opens the window";
+  if (!open) return "shut: no cluster may claim this node; `microceph mesh join` opens the window";
   const rest = until === null ? undefined : left(until, mesh.asOf);
   return `open: a cluster may claim this node${rest ? ` for another ${rest}` : ""}`;
 }
@@ -187,7 +187,7 @@ function pendingBlock(mesh: MeshStatus, node: PendingNode, paint: Paint): string
 function nextStep(mesh: MeshStatus, node: PendingNode, paint: Paint): string {
   const mode = mesh.cluster?.admission.mode;
   if (!node.windowOpen)
-    return `its join window is closed: run ${paint("bold", "microceph mesh join")} on ${node.name}`;
+    return `its join window is shut: run ${paint("bold", "microceph mesh join")} on ${node.name}`;
   if (mode === "auto") return "nothing to do: the node is admitted automatically";
   const command = `microceph mesh approve ${referenceOf(mesh, node)}`;
   if (mode === "closed")

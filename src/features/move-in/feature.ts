@@ -11,6 +11,9 @@ function requireMember(_: unknown, { daemon }: Call): void {
   throw new MicrocephError(
     "NOT_INITIALIZED",
     "Daemon not yet initialized: to move in, do not bootstrap; run `microceph cluster adopt` on one host",
+    {
+      hint: "After `microceph cluster adopt`, the other hosts join that cluster, and you can move their daemons in.",
+    },
   );
 }
 

@@ -31,7 +31,9 @@ function refuseRival({ journal, self }: MemberContext): void {
   const agent = bootstrapOf(journal.entries())?.agent ?? self;
   if (agent === self) return;
   const other = journal.members().get(agent)?.handle ?? "another member";
-  throw new MicrocephError("WISH_CONFLICT", `Ceph bootstrap already in progress on ${other}`);
+  throw new MicrocephError("WISH_CONFLICT", `Ceph bootstrap already in progress on ${other}`, {
+    hint: "Wait for that bootstrap to finish: `microceph waitready`.",
+  });
 }
 
 function firstMonitorHere(daemon: NodeContext, request: CephBootstrapRequest): FirstMonitor {

@@ -78,7 +78,10 @@ async function peersOf(ceph: CephCommands, volume: string, call: CallOptions): P
 async function volumeOf(ceph: CephCommands, volume: string, call: CallOptions): Promise<FileSystem> {
   const one = (await fileSystemsOf(ceph, call)).find(({ name }) => name === volume);
   if (one !== undefined) return one;
-  throw new MicrocephError("NOT_FOUND", `there is no file system ${volume}`, { data: { name: volume } });
+  throw new MicrocephError("NOT_FOUND", `there is no file system ${volume}`, {
+    hint: "Run `microceph fs list` to see the file systems.",
+    data: { name: volume },
+  });
 }
 
 /** Folders of a file system that are mirrored, as the manager keeps them. */
@@ -153,6 +156,7 @@ export const enableFileReplication: Handler<"enableFileReplication"> = async (
   const stranger = others.find((name) => name !== site);
   if (stranger !== undefined) {
     throw new MicrocephError("REPLICATION_CONFLICT", `${volume} is already mirrored to ${stranger}`, {
+      hint: "A file system can be mirrored to only one site. Run `microceph replication list cephfs` to see its directories.",
       data: { volume, remote: stranger },
     });
   }
@@ -188,9 +192,7 @@ export async function disableFileReplication(
     throw new MicrocephError(
       "REPLICATION_CONFLICT",
       `${paths.join(", ")} of ${volume} would no longer be mirrored`,
-      {
-        data: { volume, paths },
-      },
+      { hint: "To accept this, run the command again with --force.", data: { volume, paths } },
     );
   }
   for (const one of paths) await release(cluster, volume, one, call);

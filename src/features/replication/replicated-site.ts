@@ -72,7 +72,10 @@ async function turnSite(
 /** Throws NOT_FOUND, REMOTE_IN_USE. */
 export const removeRemote: Handler<"removeRemote"> = async ({ name }, { cluster, signal }) => {
   const row = (await listRemotes(cluster, signal)).find((one) => one.name === name);
-  if (row === undefined) throw new MicrocephError("NOT_FOUND", `there is no site ${name}`);
+  if (row === undefined)
+    throw new MicrocephError("NOT_FOUND", `there is no site ${name}`, {
+      hint: "Run `microceph remote list` to see the sites.",
+    });
   const pools = (await mirroredWith({ cluster, signal }, name)).map(({ pool }) => pool);
   const files = await listFileReplication(cluster, signal);
   const volumes = files.filter(({ remotes }) => remotes.includes(name)).map(({ volume }) => volume);

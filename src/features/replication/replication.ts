@@ -247,7 +247,9 @@ export const disableReplication: Handler<"disableReplication"> = async (
     if (!report.images.some((one) => one.image === image))
       throw new MicrocephError("NOT_FOUND", `${spec} is not mirrored`);
     if (!confirmed)
-      throw new MicrocephError("DATA_LOSS_UNCONFIRMED", `the remote copy of ${spec} would be deleted`);
+      throw new MicrocephError("DATA_LOSS_UNCONFIRMED", `the remote copy of ${spec} would be deleted`, {
+        hint: "To accept this, run the command again with --force.",
+      });
     await rbd.run("mirror", "image", "disable", spec, "--force");
     return { pool };
   }
@@ -264,6 +266,7 @@ export const disableReplication: Handler<"disableReplication"> = async (
     throw new MicrocephError(
       "DATA_LOSS_UNCONFIRMED",
       `the copies of ${report.images.map(specOf).join(", ")} at ${report.remotes.join(", ")} would be deleted, unless they were promoted there`,
+      { hint: "To accept this, run the command again with --force." },
     );
   }
   for (const one of report.mode === "image" ? report.images : []) {

@@ -34,7 +34,9 @@ export async function createBucket(
   for (const endpoint of endpoints) {
     const said = await put(`${endpoint}/${name}`, key, signal).catch(messageOf);
     if (said === "BucketAlreadyExists")
-      throw new MicrocephError("NAME_TAKEN", `the bucket ${name} belongs to another user`);
+      throw new MicrocephError("NAME_TAKEN", `the bucket ${name} belongs to another user`, {
+        hint: "Bucket names are shared by all users. Choose a different name.",
+      });
     const made = await owned();
     if (made !== undefined) return made;
     refusals.push(`${endpoint}: ${said}`);
@@ -42,6 +44,7 @@ export async function createBucket(
   throw new MicrocephError(
     "SERVICE_REFUSED",
     `no gateway could create the bucket ${name} (${refusals.join("; ")})`,
+    { hint: "Check the gateways with `microceph explain rgw`, then try again." },
   );
 }
 

@@ -100,7 +100,14 @@ export async function servePage(
   await new Promise<void>((resolve, reject) => {
     app.server.on("error", (cause: NodeJS.ErrnoException) => {
       const message = `another program is listening on port ${port}: choose a different port with \`microceph ui --port PORT\``;
-      reject(cause.code === "EADDRINUSE" ? new MicrocephError("PORT_IN_USE", message, { cause }) : cause);
+      reject(
+        cause.code === "EADDRINUSE"
+          ? new MicrocephError("PORT_IN_USE", message, {
+              cause,
+              hint: "`ss -ltnp` shows which process uses the port.",
+            })
+          : cause,
+      );
     });
     // Without a host Node takes IPv6 and IPv4, or IPv4 alone where the kernel has no IPv6.
     app.server.listen(port, resolve);

@@ -64,7 +64,7 @@ function memberReasons(cluster: MemberContext, subject: string): string[] | null
   const entries = cluster.journal.entries();
   const disks = configuredDisks(cluster).filter(({ location }) => location === name);
   return [
-    `${name} ${presence === "alive" ? "answers" : presence === "suspect" ? "may not answer" : "does not answer"}`,
+    `${name} ${presence === "alive" ? "answers" : presence === "suspect" ? "is suspected to be offline" : "does not answer"}`,
     ...(handle === name
       ? []
       : [`its name in Ceph is ${handle}, which was assigned at admission and does not change`]),
