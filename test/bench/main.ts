@@ -19,7 +19,9 @@ const benches: Readonly<Record<string, () => Promise<{ readonly bench: Bench }>>
   growth: () => import("./growth.ts"),
   join: () => import("./join.ts"),
   lease: () => import("./lease.ts"),
+  package: () => import("./package.ts"),
   rest: () => import("./rest.ts"),
+  runtime: () => import("./runtime.ts"),
   spread: () => import("./spread.ts"),
   throughput: () => import("./throughput.ts"),
 };

@@ -1,11 +1,14 @@
 // Three stock machines and one package file: a Ceph 20 cluster with Ceph's defaults that serves S3 and NFS.
 // MICROCEPH_TRIAL_SUITES names the Debian release of each machine.
+
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { Clients, isHealthy } from "./support/clients.ts";
+import { rebuiltPackage } from "./support/rebuilt-package.ts";
 import { type StockMachine, StockNetwork } from "./support/stock-machines.ts";
 import { builtPackage, stockTree } from "./support/stock-tree.ts";
 
 const suites = (process.env.MICROCEPH_TRIAL_SUITES ?? "trixie trixie trixie").split(" ");
+const daemons = "pgrep -x 'ceph-(mon|mgr|osd|mds)|radosgw|ganesha.nfsd|haproxy|keepalived'";
 const runningServices =
   "systemctl list-units --plain --no-legend --type=service --state=running | cut -d ' ' -f 1";
 
@@ -99,6 +102,30 @@ it("runs no daemon with a library of the host", async () => {
     const foreign = mapped.split("\n").filter((path) => !/^$|^\/opt\/microceph\/20-|\/libnss_/.test(path));
     expect(foreign, machine.name).toEqual([]);
   }
+});
+
+it("changes no file under a running daemon when a newer package is installed", async () => {
+  const rebuilt = await rebuiltPackage(builtPackage(), network.directory);
+  for (const machine of machines) {
+    const before = await machine.ok(daemons);
+    machine.put(rebuilt, "/root/rebuilt.deb");
+    await machine.ok("apt-get install -y ./rebuilt.deb");
+    await machine.until("microceph status --format json | grep -q UPGRADE_PENDING");
+    expect(await machine.ok(daemons), machine.name).toBe(before);
+    const maps = await machine.ok(
+      `for pid in $(${daemons}); do cat /proc/$pid/maps; done | grep -o '/opt/.*' | sort -u`,
+    );
+    expect(maps, machine.name).not.toMatch(/\(deleted\)|-0000000/);
+  }
+});
+
+it("restarts every daemon from the newer package in an upgrade, and then deletes the earlier runtime", async () => {
+  await n1.ok("microceph cluster upgrade run");
+  for (const machine of machines) {
+    await machine.until("[ \"$(ls /opt/microceph | xargs)\" = '20-0000000 packaged' ]");
+    expect(await machine.ok("microceph status --format json")).not.toContain("UPGRADE_PENDING");
+  }
+  await clients.check();
 });
 
 it("serves everything again after a power cut of all machines", async () => {
