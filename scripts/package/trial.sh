@@ -3,7 +3,8 @@
 # as machines with systemd: installed, with three OSDs to HEALTH_OK, rebooted, removed, purged, and the manual's pages
 # typed (a package that a release does not have today is named); the pages again after npm's package. Then in a virtual
 # machine, confined by AppArmor, with a power cut and a shutdown, unless releases are named. Last line: N passed, N failed, 0 skipped
-# MICROCEPH_TRIAL_DEB: a package that is there already. Needs root, debootstrap and Debian's archive; the trees are below $MICROCEPH_TRIAL (/var/tmp) and removed at the end.
+# After that, three stock machines form a cluster, and a cluster on the released package moves over.
+# MICROCEPH_TRIAL_DEB: a package that is there already, such as the one built with --distro-ceph. Needs root, debootstrap and Debian's archive; the trees are below $MICROCEPH_TRIAL (/var/tmp) and removed at the end.
 set -u
 root=$(cd "$(dirname "$0")/../.." && pwd)
 . "$root/scripts/package/machine.sh"
@@ -13,6 +14,8 @@ if [ -z "$deb" ]; then
   sh "$root/scripts/package.sh" || exit 1
   deb=$(ls "$root"/dist/packages/microceph-mesh_*.deb)
 fi
+
+case "$(dpkg-deb -f "$deb" Depends)" in *ceph-mon*) deb_way=distro-ceph ;; *) deb_way=deb ;; esac
 
 eventually() { # SECONDS COMMAND…
   tries=$(($1 * 2))
@@ -78,9 +81,9 @@ profile_parses() {
   dpkg-deb --fsys-tarfile "$deb" | tar -xO ./etc/apparmor.d/microcephd >"$tree/root/profile" || return 1
   inside apparmor_parser --skip-kernel-load --skip-cache /root/profile
 }
-# What the package recommends and suggests, so that the machine can install it later.
+# The packages that the manual's reader adds to the distribution's Ceph.
 fetch_wanted() {
-  for name in $(dpkg-deb -f "$deb" Recommends Suggests | sed 's/^[A-Z][a-z]*: //; s/,//g'); do
+  for name in radosgw haproxy keepalived ceph-fuse ceph-mgr-dashboard cryptsetup-bin nfs-ganesha nfs-ganesha-ceph; do
     inside apt-get install -y --download-only "$name" >/dev/null 2>&1 || say "Debian $release has no $name that can be installed"
   done
 }
@@ -96,7 +99,7 @@ for release in ${*:-bookworm trixie forky}; do
   state=$tree/var/lib/microceph
   # The machine has no way to the archive: what it will install is there before.
   check "$release: finds all it depends on" inside apt-get install -y --no-install-recommends --download-only /root/microceph.deb
-  fetch_wanted
+  [ "$deb_way" = deb ] || fetch_wanted
   check "$release: boots" boot
   [ -n "$machine" ] || continue
   check "$release: installs in one step" on apt-get install -y --no-install-recommends /root/microceph.deb
@@ -120,6 +123,7 @@ for release in ${*:-bookworm trixie forky}; do
   check "$release: leaves no link behind" absent "$tree/etc/ceph/ceph.conf"
   check "$release: leaves no link to the key behind" absent "$tree/etc/ceph/ceph.client.admin.keyring"
   check "$release: leaves no program behind" absent "$tree/usr/lib/microceph-mesh"
+  check "$release: leaves no runtime behind" absent "$tree/opt/microceph"
   check "$release: keeps its state when it is removed" test -s "$state/state.db"
   check "$release: is purged" on apt-get purge -y microceph-mesh
   check "$release: keeps its state when it is purged" test -s "$state/state.db"
@@ -128,7 +132,7 @@ for release in ${*:-bookworm trixie forky}; do
   check "$release: installs again" on apt-get install -y --no-install-recommends /root/microceph.deb
   check "$release: is purged with its data when asked" on env MICROCEPH_PURGE_DATA=yes apt-get purge -y microceph-mesh
   check "$release: leaves nothing behind then" absent "$state"
-  check "$release: does what the manual's pages say" pages_typed deb "$deb"
+  check "$release: does what the manual's pages say" pages_typed "$deb_way" "$deb"
   halt
   check "$release: has an AppArmor profile that parses" profile_parses
 done
@@ -169,8 +173,8 @@ npm_way "a git URL in a folder" node_modules/.bin "git+file://$root"
 # A kernel of its own, which is started and cut off: as this release of Debian, in a virtual machine.
 if [ $# = 0 ]; then
   sh "$root/scripts/setup.sh" --quiet --with-vm
-  say "a virtual machine"
-  if MICROCEPH_TRIAL_DEB=$deb sh "$root/scripts/run.sh" "$root/node_modules/vitest/vitest.mjs" run --root "$root" --project package test/package/machine.test.ts; then
+  say "a virtual machine, and three stock machines"
+  if MICROCEPH_TRIAL_DEB=$deb sh "$root/scripts/run.sh" "$root/node_modules/vitest/vitest.mjs" run --root "$root" --project package --exclude '**/pages.test.ts'; then
     passed=$((passed + 1))
   else
     failed=$((failed + 1))

@@ -184,7 +184,6 @@ labSuite("a cluster of four: the pages on storage, gateways and operation", () =
       [first]: here(first),
       [second]: here(second),
       [third]: here(third),
-      "systemctl disable --now nfs-ganesha": { left: "the lab's hosts have no systemd" },
       "mount -t nfs4 n1.example:/home /mnt": { left: client },
       "microceph nfs export create /pub --fs home --path /public --read-only --squash all": {
         first: () =>

@@ -27,6 +27,7 @@ const reader = {
     expect(await ofCeph(), line).toBe(before);
     named.push(install);
     await ok(`${install} --yes`);
+    if (install.includes("nfs-ganesha")) await ok("systemctl disable --now nfs-ganesha");
     return type(line);
   },
 };
@@ -87,7 +88,7 @@ it("types docs/storage.md, as far as it is about one site", async () => {
     "storage.md",
     {
       "rbd create images/disk1 --size 10G": { first: () => ok("microceph pool create images") },
-      [fuse]: { first: () => ok("apt-get install --yes ceph-fuse"), as: makeFolder },
+      [fuse]: { first: () => ok("command -v ceph-fuse || apt-get install --yes ceph-fuse"), as: makeFolder },
     },
     site,
   );
@@ -112,17 +113,6 @@ it("types docs/gateways.md, and is told each package that is missing", async () 
     "ceph orch host maintenance enter n3": others,
     "ceph orch host maintenance exit n3": others,
     "microceph enable ingress --vip 192.0.2.10": { as: `microceph enable ingress --vip ${vip}` },
-    "systemctl disable --now nfs-ganesha": {
-      ...(way.bringsServices ? { left: "not for the snap, as the page says" } : {}),
-      first: async () => {
-        const { exitCode, stderr } = await type("microceph enable nfs --cluster-id share");
-        expect([exitCode, stderr]).toEqual([
-          3,
-          expect.stringMatching(/apt-get install nfs-ganesha nfs-ganesha-ceph \[/),
-        ]);
-        await ok("apt-get install --yes nfs-ganesha nfs-ganesha-ceph");
-      },
-    },
     "microceph enable nfs --cluster-id share --target n1 --target n2": {
       as: "microceph enable nfs --cluster-id share --target $(hostname)",
     },
@@ -136,7 +126,9 @@ it("types docs/gateways.md, and is told each package that is missing", async () 
     "mount -t nfs4 192.0.2.60:/home /mnt": client,
   });
   expect(faults).toEqual([]);
-  const missing = way.bringsServices ? [] : ["radosgw", "haproxy keepalived", "ceph-mgr-dashboard"];
+  const missing = way.bringsServices
+    ? []
+    : ["radosgw", "haproxy keepalived", "nfs-ganesha nfs-ganesha-ceph", "ceph-mgr-dashboard"];
   expect(named).toEqual(missing.map((packages) => `apt-get install ${packages}`));
 });
 

@@ -66,9 +66,9 @@ it("serves S3 at a virtual IP, NFS, CephFS, RBD and the dashboard", async () => 
   clients = await Clients.setUp(n1, n3);
   await clients.check();
   await n1.ok("microceph enable dashboard && microceph enable prometheus");
-  const { dashboard, prometheus } = JSON.parse(await n1.ok("ceph mgr services"));
-  await n3.until(`curl -kfsSL ${dashboard} | grep -q '<cd-root'`);
-  await n3.until(`curl -fsS ${prometheus}metrics | grep -q ^ceph_health_status`);
+  const url = (service: string) => `$(ceph mgr services | grep -o '"${service}": "[^"]*' | cut -d '"' -f 4)`;
+  await n3.until(`curl -kfsSL ${url("dashboard")} | grep -q '<cd-root'`);
+  await n3.until(`curl -fsS ${url("prometheus")}metrics | grep -q ^ceph_health_status`);
   expect(await n1.ok("ceph orch status")).toContain("Available: Yes");
   await n1.ok("mkdir /mnt/files && mount -t fuse.ceph -o ceph.id=admin none /mnt/files && umount /mnt/files");
 });

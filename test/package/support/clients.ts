@@ -22,11 +22,12 @@ export class Clients {
   /** Enable the gateways through `member`, and store a sample through each of them from `client`. */
   static async setUp(member: StockMachine, client: StockMachine): Promise<Clients> {
     await client.ok(`apt-get install -y --no-install-recommends ${Clients.packages.join(" ")}`);
+    // libnfs speaks only NFS 4.0.
     await member.ok(`set -e
       microceph enable rgw --target n1 --target n2 --port 8080
       microceph enable ingress --vip ${virtualIp}
       microceph fs create files
-      microceph enable nfs --cluster-id share --target ${member.name}
+      microceph enable nfs --cluster-id share --v4-min-version 0 --target ${member.name}
       microceph nfs export create /files --fs files
       microceph pool create images`);
     const user = JSON.parse(await member.ok("microceph s3 user create alice --format json"));

@@ -75,13 +75,16 @@ export class StockMachine {
   }
 
   /** Repeat a command line until it succeeds. */
-  async until(line: string, seconds = 240): Promise<void> {
-    await this.#poll(line, seconds, async () => (await this.type(line)).exitCode === 0).catch(
-      async (error) => {
-        const { stdout } = await this.type("microceph status; timeout 10 ceph health detail");
-        throw new Error(`${error.message}\n${stdout}`);
-      },
-    );
+  async until(line: string, seconds = 150): Promise<void> {
+    let last: RunResult | undefined;
+    const succeeds = async (): Promise<boolean> => {
+      last = await this.type(line);
+      return last.exitCode === 0;
+    };
+    await this.#poll(line, seconds, succeeds).catch(async (error) => {
+      const { stdout } = await this.type("microceph status; timeout 10 ceph health detail");
+      throw new Error(`${error.message}\n${last?.stdout.slice(-2000)}${last?.stderr}\n${stdout}`);
+    });
   }
 
   async #poll(what: string, seconds: number, check: () => Promise<boolean>): Promise<void> {

@@ -42,12 +42,18 @@ const withDebiansCeph = {
 export const ways: Readonly<Record<string, Way>> = {
   deb: {
     ...withDebiansCeph,
+    bringsServices: true,
+    install: { ...settings, "Debian package": { "npm run package": built } },
+    uninstall: "apt-get remove microceph-mesh",
+  },
+  "distro-ceph": {
+    ...withDebiansCeph,
     install: {
       ...settings,
-      "Debian package": {
-        "npm run package": built,
-        // The other two are only recommended.
-        "systemctl disable --now etcd haproxy keepalived": { as: "systemctl disable --now etcd" },
+      "Debian package": { "npm run package": built },
+      "The distribution's Ceph": {
+        // The others are not installed yet.
+        "systemctl disable --now etcd haproxy keepalived nfs-ganesha": { as: "systemctl disable --now etcd" },
       },
     },
     uninstall: "apt-get remove microceph-mesh",
