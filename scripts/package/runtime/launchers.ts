@@ -21,13 +21,22 @@ export function writeLaunchers(tree: string, prefix: string): void {
   const manager = [...python, `PATH="${prefix}/python:$PATH"`];
   mkdirSync(join(tree, "python"));
   symlinkSync("../usr/bin/python3", join(tree, "python/python3"));
+  // OSDs and monitors read SMART data with `sudo smartctl`. They run as root, and the host may have neither program.
+  const diskOwner = [`PATH="${prefix}/as-root:$PATH"`];
+  mkdirSync(join(tree, "as-root"));
+  writeFileSync(join(tree, "as-root/sudo"), '#!/bin/sh\nexec "$@"\n', { mode: 0o755 });
+  const specific: Readonly<Record<string, readonly string[]>> = {
+    "ceph-mgr": manager,
+    "ceph-mon": diskOwner,
+    "ceph-osd": diskOwner,
+  };
 
   for (const [directory, names] of Object.entries({ bin: runtimePrograms, "host-tools": hostTools })) {
     mkdirSync(join(tree, directory));
     for (const name of names) {
       const program = programPath(tree, name);
       const isPython = /^#!.*python/.test(readFileSync(join(tree, program)).toString("latin1", 0, 80));
-      const variables = [...common, ...(name === "ceph-mgr" ? manager : isPython ? python : [])];
+      const variables = [...common, ...(specific[name] ?? (isPython ? python : []))];
       const interpreter = isPython ? `${prefix}/usr/bin/python3 ` : "";
       const lines = [
         "#!/bin/sh",
