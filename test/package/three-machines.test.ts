@@ -1,10 +1,12 @@
 // Three stock machines and one package file: a Ceph 20 cluster with Ceph's defaults that serves S3 and NFS.
 // MICROCEPH_TRIAL_SUITES names the Debian release of each machine.
 
+import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { DebianMachine } from "../../scripts/vm/debian-machine.ts";
 import { Clients, isHealthy } from "./support/clients.ts";
 import { rebuiltPackage } from "./support/rebuilt-package.ts";
-import { type StockMachine, StockNetwork } from "./support/stock-machines.ts";
+import { type StockMachine, StockNetwork, stockSubnet } from "./support/stock-machines.ts";
 import { builtPackage, stockTree } from "./support/stock-tree.ts";
 
 const suites = (process.env.MICROCEPH_TRIAL_SUITES ?? "trixie trixie trixie").split(" ");
@@ -71,6 +73,33 @@ it("serves S3 at a virtual IP, NFS, CephFS, RBD and the dashboard", async () => 
   await n3.until(`curl -fsS ${url("prometheus")}metrics | grep -q ^ceph_health_status`);
   expect(await n1.ok("ceph orch status")).toContain("Available: Yes");
   await n1.ok("mkdir /mnt/files && mount -t fuse.ceph -o ceph.id=admin none /mnt/files && umount /mnt/files");
+});
+
+it("lets a fourth stock machine mount a file system and map an image with one pasted block", async () => {
+  const laptop = new DebianMachine(join(network.directory, "laptop"));
+  try {
+    await laptop.up({
+      name: "laptop",
+      // The machine has no route to Debian's archive, so apt finds ceph-common in its cache.
+      image: {
+        name: "stock",
+        packages: [],
+        setup: "apt-get update && apt-get install -y --download-only ceph-common",
+      },
+      network: { namespace: network.namespace, bridge: "br0", address: `${stockSubnet}.4/24` },
+    });
+    expect(await laptop.ok("uname -r; command -v rbd || true")).toMatch(/^6\.12\.\S+\n$/);
+    await laptop.ok(await n1.ok("microceph connect linux laptop"), 12 * 60_000);
+    await laptop.ok(
+      "echo written | dd of=/dev/rbd/images/laptop conv=fsync && echo written >/mnt/files/note && sync",
+    );
+    expect(await n2.ok("rbd export --no-progress images/laptop - | head -c 8")).toBe("written\n");
+    expect(await n3.ok(clients.readCommand("nfs", "note"))).toBe("written\n");
+    await n1.until(isHealthy);
+    await laptop.shutDown();
+  } finally {
+    await laptop.remove();
+  }
 });
 
 it("loads Ceph's plugins for erasure coding and compression", async () => {

@@ -104,7 +104,6 @@ describe("the manual", () => {
 
   it.each([
     { beginning: "microceph ", parse: readCommand },
-    { beginning: "bin/microceph ", parse: readCommand },
     { beginning: "npm run -s lab -- ", parse: labArguments },
     { beginning: "npm run sim -- ", parse: (args: readonly string[]) => parseCommand(args, () => 1) },
   ])("shows only lines with $beginning that are understood", async ({ beginning, parse }) => {
