@@ -1,3 +1,4 @@
+import { z } from "zod";
 import type { CallOptions, CephCommands, OsdTree } from "../ceph/command/commands.ts";
 import type { SpreadPool } from "../ceph/plan/choose-tries.ts";
 import type { CrushFacts } from "../ceph/plan/failure-domain.ts";
@@ -93,7 +94,11 @@ export async function poolDefault(
   key: keyof typeof cephDefaults,
   call: CallOptions,
 ): Promise<number> {
-  return (await poolChoice(ceph, key, call)) ?? cephDefaults[key];
+  const chosen = await poolChoice(ceph, key, call);
+  if (chosen !== undefined || key !== "mon_max_pg_per_osd") return chosen ?? cephDefaults[key];
+  // This default depends on the release.
+  const help = await ceph.run(["config", "help", key], call);
+  return z.object({ default: z.int().positive() }).safeParse(help).data?.default ?? cephDefaults[key];
 }
 
 /** What somebody has set; undefined while Ceph's own default is in force. */

@@ -16,7 +16,7 @@ async function saidBy(program: Program, runtime?: string): Promise<string> {
 }
 
 async function versionOf(program: Program, runtime?: string): Promise<string> {
-  return /\b\d+\.\d+\.\d+\b/.exec(await saidBy(program, runtime))?.[0] ?? "";
+  return /\b\d+\.\d+\.\d+/.exec(await saidBy(program, runtime))?.[0] ?? "";
 }
 
 /** The version of the Ceph in a runtime that need not be the active one; empty if it has none. */

@@ -1,6 +1,6 @@
 import { execFile } from "node:child_process";
 import { packagedRuntime } from "../process/runtime.ts";
-import { supportProblem } from "./program-support.ts";
+import { supportProblem, untestedNote } from "./program-support.ts";
 import { meshProtocol } from "./protocol.ts";
 import { productVersion } from "./version.ts";
 
@@ -10,7 +10,7 @@ const deadlineMs = 10_000;
 function versionOf(program: string): Promise<string | undefined> {
   return new Promise((resolve) => {
     execFile(program, ["--version"], { timeout: deadlineMs }, (_error, stdout) => {
-      resolve(/\b\d+\.\d+\.\d+\b/.exec(stdout)?.[0]);
+      resolve(/\b\d+\.\d+\.\d+/.exec(stdout)?.[0]);
     });
   });
 }
@@ -32,6 +32,7 @@ export async function installedVersions(): Promise<string> {
   for (const problem of [
     supportProblem("ceph", ceph ?? "", today),
     supportProblem("etcd", etcd ?? "", today),
+    untestedNote(ceph ?? ""),
   ]) {
     if (problem !== undefined) lines.push(`warning: ${problem}`);
   }

@@ -1,14 +1,14 @@
 /** The programs whose versions matter to whoever keeps data with them. */
 export type SupportedProgram = "ceph" | "etcd";
 
-/** Last day with fixes, by release (docs.ceph.com, "Ceph Releases"). */
+/** The last day of upstream support, by release (docs.ceph.com, "Ceph Releases"). Future dates are estimates. */
 const cephEnds: Readonly<Record<number, string>> = {
   16: "2024-03-04",
   17: "2025-01-13",
   18: "2026-03-20",
-  19: "2026-10-31",
+  19: "2026-12-02",
   20: "2027-06-01",
-  21: "2028-10-28",
+  21: "2028-06-01",
 };
 /** etcd 3.4 had its last fixes when 3.6 came (etcd.io, "Versioning"). */
 const etcdEnds: Readonly<Record<string, string>> = { "3.4": "2025-05-15" };
@@ -18,8 +18,8 @@ const etcdFaults = [
   // etcd-io/etcd#13766
   { from: [3, 5, 0], to: [3, 5, 3], what: "may lose writes when it is killed" },
   // The etcd-dev announcement of 3.4.22 and 3.5.6.
-  { from: [3, 4, 21], to: [3, 4, 22], what: "may hold other data than the other voters after a restart" },
-  { from: [3, 5, 5], to: [3, 5, 6], what: "may hold other data than the other voters after a restart" },
+  { from: [3, 4, 21], to: [3, 4, 22], what: "may diverge from the other voters after a restart" },
+  { from: [3, 5, 5], to: [3, 5, 6], what: "may diverge from the other voters after a restart" },
 ] as const;
 
 /**
@@ -36,10 +36,35 @@ export function supportProblem(
     const fault = etcdFaults.find(
       ({ from, to }) => major === from[0] && minor === from[1] && patch >= from[2] && patch < to[2],
     );
-    if (fault !== undefined) return `etcd ${version} ${fault.what}: install ${fault.to.join(".")} or later`;
+    if (fault !== undefined) return `etcd ${version} ${fault.what}. Install ${fault.to.join(".")} or later.`;
+  }
+  // Ceph issue 73997.
+  if (program === "ceph" && major === 20 && minor === 2 && patch === 0) {
+    return `Ceph ${version} may lose CephFS data when clients use read affinity (read_from_replica). Turn that off, or install 20.2.1 or later.`;
   }
   const ended = program === "ceph" ? cephEnds[major] : etcdEnds[`${major}.${minor}`];
   if (ended === undefined || today <= ended) return undefined;
   const name = program === "ceph" ? "Ceph" : "etcd";
-  return `${name} ${version} has had no fixes since ${ended}: install a newer release`;
+  return `${name} ${version} has had no fixes since ${ended}. Install a newer release.`;
+}
+
+/** The newest Ceph release that the test suite runs on. */
+const newestTestedCeph = 20;
+
+/** A note for a Ceph release that is newer than all tested ones; otherwise undefined. */
+export function untestedNote(version: string): string | undefined {
+  const major = Number.parseInt(version, 10);
+  return major > newestTestedCeph
+    ? `MicroCeph Mesh has not been tested with Ceph ${major}. The newest tested release is Ceph ${newestTestedCeph}.`
+    : undefined;
+}
+
+/** These versions reject a SigV4 request whose Content-Type is not signed. The value is the version with the fix. */
+const unsignedContentTypeFixes: Readonly<Record<string, string>> = { "19.2.6": "19.2.7", "20.2.4": "20.2.5" };
+
+/** A known fault of the S3 gateway in this Ceph version; otherwise undefined. */
+export function gatewayFault(version: string): string | undefined {
+  const fixed = unsignedContentTypeFixes[version];
+  if (fixed === undefined) return undefined;
+  return `The S3 gateway of Ceph ${version} rejects an upload with 403 if its Content-Type header is not signed, which is common with presigned URLs. Sign that header or omit it. Ceph ${fixed} fixes this.`;
 }

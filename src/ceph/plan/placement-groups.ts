@@ -1,4 +1,4 @@
-/** Copies of placement groups for each OSD from which on Ceph refuses pools (mon_max_pg_per_osd). */
+/** The default of mon_max_pg_per_osd up to Ceph 20; Ceph 21 has 500. It is used only if Ceph does not report its own. */
 export const cephPerOsd = 250;
 /** Placement groups of a new pool: with Ceph's 32, S3 and one file system do not fit on three disks. */
 export const newPoolPgs = 16;

@@ -74,33 +74,56 @@ export function nextRelease(facts: RollingFacts): string | null {
   return name > facts.requiredRelease ? name : null;
 }
 
-/** Releases that Ceph's daemons can go forward at once. */
+/** Ceph upgrades by at most this many releases at a time. */
 const longestLeap = 2;
 
+/** The versions that support keys of the newer type, for use in messages. */
+export const newerKeyVersions = "Ceph 19.2.6 or a later 19.x, or 20.2.4 or later";
+
+/** Ceph names its releases alphabetically: Pacific is 16, Umbrella is 21. */
+const releaseNumber = (name: string): number => name.charCodeAt(0) - "a".charCodeAt(0) + 1;
+
 /**
- * Why what is installed must not run: Ceph goes two releases at most at once, and never back (its "Before upgrading"
- * notes); null when nothing is against it.
+ * Explains why the installed version must not be started; null if it may be. Ceph upgrades by at most two releases at a
+ * time, and never downgrades (its "Before upgrading" notes).
  */
 export function refusedLeap({ daemons, installed, requiredRelease }: RollingFacts): string | null {
   for (const { type, id, host, running, ...own } of daemons) {
     const program = own.installed ?? installed.get(host) ?? running;
     if (knowsNewerKeys(running) && releaseOf(program) !== null && !knowsNewerKeys(program)) {
-      return `${type}.${id} runs ${shortVersion(running)}, ${host} has ${shortVersion(program)} installed, which cannot read the newer keys: install 20.2.4 or later`;
+      return `${type}.${id} runs ${shortVersion(running)}, but ${host} has ${shortVersion(program)} installed, which cannot read the newer keys. Install ${newerKeyVersions}.`;
     }
     const [from, to] = [releaseOf(running), releaseOf(program)];
     if (from === null || to === null) continue;
-    const leap = to.charCodeAt(0) - from.charCodeAt(0);
-    if (leap < 0) return `${type}.${id} runs ${from}, ${host} has ${to} installed: Ceph cannot go back`;
-    const required = requiredRelease === "" ? from : requiredRelease;
-    const oldest = required < from ? required : from;
-    if (to.charCodeAt(0) - oldest.charCodeAt(0) > longestLeap) {
-      return `${host} has ${to} installed, and the cluster is at ${oldest}: Ceph goes two releases at most at once`;
+    if (releaseNumber(to) < releaseNumber(from)) {
+      return `${type}.${id} runs ${from}, but ${host} has ${to} installed. Ceph cannot be downgraded. Install ${from} or later there.`;
+    }
+    const oldest = requiredRelease !== "" && requiredRelease < from ? requiredRelease : from;
+    const [start, target] = [releaseNumber(oldest), releaseNumber(to)];
+    if (target - start > longestLeap) {
+      const between =
+        target - start === longestLeap + 1 ? `${start + 1} or ${start + 2}` : start + longestLeap;
+      return `${host} has ${to} installed, but the cluster is at ${oldest}. Ceph upgrades by at most two releases at a time. Upgrade to Ceph ${between} first.`;
     }
   }
   return null;
 }
 
-/** Whether a version of Ceph knows keys of the newer kind: since 19.2.6 and 20.2.4 (CVE-2025-30156). */
+/** What the operator should know before the daemons move to the installed release. */
+export function releaseWarnings({ daemons, installed }: RollingFacts): string[] {
+  const major = (version: string): number => Number.parseInt(shortVersion(version), 10);
+  const reaches21 = daemons.some(
+    ({ type, host, running }) =>
+      type === "mon" && major(running) < 21 && major(installed.get(host) ?? "") >= 21,
+  );
+  if (!reaches21) return [];
+  return [
+    "MicroCeph Mesh has not been tested with Ceph 21 or later.",
+    "Ceph 21 doubles the default number of placement groups per OSD, so pools may split and move data after the upgrade. If your OSDs have less than 4 GiB of memory each, first run: microceph cluster config set mon_target_pg_per_osd 100",
+  ];
+}
+
+/** Whether a Ceph version supports keys of the newer type (CVE-2025-30156). */
 export function knowsNewerKeys(version: string): boolean {
   const [major = 0, minor = 0, patch = 0] = shortVersion(version)
     .split(/[^0-9]/)
@@ -123,7 +146,7 @@ export function withoutNewerKeys({ daemons, installed }: RollingFacts): string[]
 export function keysHeldBack({ installed }: RollingFacts, behind: readonly string[]): string[] {
   if (behind.length === 0 || ![...installed.values()].some(knowsNewerKeys)) return [];
   return [
-    `no key is replaced by one of the newer kind while that would lock out ${behind.join(", ")}: install 20.2.4 or later there, and run this again`,
+    `No keys are changed to the newer type, because that would lock out ${behind.join(", ")}. Install ${newerKeyVersions} there, and run this command again.`,
   ];
 }
 
@@ -136,9 +159,22 @@ export function afterRolling(facts: RollingFacts): RollingFacts {
   return { ...facts, daemons };
 }
 
-/** `reef` of `ceph version 18.2.7 (…) reef (stable)`; null where there is none. */
+const releaseNames: Readonly<Record<string, string>> = {
+  16: "pacific",
+  17: "quincy",
+  18: "reef",
+  19: "squid",
+  20: "tentacle",
+  21: "umbrella",
+};
+
+/**
+ * The release name of a version line: `reef` for `ceph version 18.2.7 (…) reef (stable)`; null for any other text.
+ * The number decides where it can, because Ceph 21.2.0 describes itself as `dev`.
+ */
 export function releaseOf(version: string): string | null {
-  return /\)\s+([a-z]+)\s+\(/.exec(version)?.[1] ?? null;
+  const known = releaseNames[/^ceph version (\d+)\./.exec(version)?.[1] ?? ""];
+  return known ?? /\)\s+(?!dev\b)([a-z]+)\s+\(/.exec(version)?.[1] ?? null;
 }
 
 /** For people: `18.2.7`. */

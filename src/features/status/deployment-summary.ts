@@ -25,10 +25,12 @@ export function healthSummary({ health, conditions, members }: StatusReport): st
   ];
   const trouble = codes.length === 0 ? "" : ` (${[...new Set(codes)].join(", ")})`;
   const away = members.filter(({ presence }) => presence !== "alive");
+  const isUnsupported = conditions.some(({ code }) => code === "VERSION_UNSUPPORTED");
   return [
     `Health: ${health?.status ?? "not known yet"}${trouble}\n`,
     ...(away.length === 0
       ? []
       : [`Away: ${away.map(({ name, presence }) => `${name} (${presence})`).join(", ")}\n`]),
+    ...(isUnsupported ? ["Notice: VERSION_UNSUPPORTED\n"] : []),
   ].join("");
 }

@@ -1,5 +1,5 @@
-import { knowsNewerKeys } from "../../ceph/plan/rolling.ts";
-import { supportProblem } from "../../version/program-support.ts";
+import { knowsNewerKeys, newerKeyVersions } from "../../ceph/plan/rolling.ts";
+import { gatewayFault, supportProblem, untestedNote } from "../../version/program-support.ts";
 import { info, warning } from "../status/condition.ts";
 import type { Condition } from "../status/contract.ts";
 
@@ -10,18 +10,36 @@ export interface MemberPrograms {
   readonly etcd: string;
 }
 
-/** Installed versions that are past their support, or that are known to lose data; each once, with who has it. */
+/** Reports installed versions that are past their support, are known to lose data, or are untested. */
 export function versionConditions(members: readonly MemberPrograms[], nowMs: number): Condition[] {
   const today = new Date(nowMs).toISOString().slice(0, 10);
-  const found = new Map<string, string[]>();
-  for (const { name, ceph, etcd } of members) {
-    for (const problem of [supportProblem("ceph", ceph, today), supportProblem("etcd", etcd, today)]) {
-      if (problem !== undefined) found.set(problem, [...(found.get(problem) ?? []), name]);
-    }
-  }
-  return [...found].map(([problem, names]): Condition => {
-    const who = names.length === members.length ? "" : ` (on ${names.sort().join(", ")})`;
-    return info("VERSION_UNSUPPORTED", `${problem}${who}`);
+  return [
+    ...grouped("VERSION_UNSUPPORTED", members, ({ ceph }) => supportProblem("ceph", ceph, today)),
+    ...grouped("VERSION_UNSUPPORTED", members, ({ etcd }) => supportProblem("etcd", etcd, today)),
+    ...grouped("VERSION_UNTESTED", members, ({ ceph }) => untestedNote(ceph)),
+  ];
+}
+
+/** Reports known faults of the Ceph version on the members that run an S3 gateway. */
+export function gatewayFaultConditions(gatewayHosts: readonly MemberPrograms[]): Condition[] {
+  return grouped("VERSION_FAULT", gatewayHosts, ({ ceph }) => gatewayFault(ceph));
+}
+
+/** Returns one notice for each distinct problem, and names the members unless all have it. */
+function grouped(
+  code: string,
+  members: readonly MemberPrograms[],
+  problemOf: (member: MemberPrograms) => string | undefined,
+): Condition[] {
+  return [...Map.groupBy(members, problemOf)].flatMap(([problem, affected]) => {
+    if (problem === undefined) return [];
+    const names = affected.map(({ name }) => name).sort();
+    return [
+      info(
+        code,
+        affected.length === members.length ? problem : `${problem} This affects ${names.join(", ")}.`,
+      ),
+    ];
   });
 }
 
@@ -32,7 +50,7 @@ export function tooOldConditions(members: readonly MemberPrograms[]): Condition[
     .map(({ name, ceph }) =>
       warning(
         "CEPH_TOO_OLD",
-        `${name} has Ceph ${ceph}, which cannot read this cluster's keys: the monitors seem silent there, and no daemon starts. Install 20.2.4 or later`,
+        `${name} has Ceph ${ceph}, which cannot read this cluster's keys. The monitors appear unreachable from that member, and its daemons cannot start. Install ${newerKeyVersions} there.`,
       ),
     );
 }

@@ -146,6 +146,10 @@ test("what is piped says how Ceph is, who is away, and no name that a charm coul
   expect(healthSummary({ ...lost, conditions: [...lost.conditions, info] })).toBe(
     "Health: HEALTH_WARN (MON_DOWN, no-quorum)\nAway: n2 (failed), n3 (failed)\n",
   );
+  const unsupported = { code: "VERSION_UNSUPPORTED", severity: "info", text: "" } as const;
+  expect(healthSummary({ ...healthy, conditions: [unsupported] })).toBe(
+    "Health: HEALTH_OK\nNotice: VERSION_UNSUPPORTED\n",
+  );
   expect(healthSummary({ ...healthy, health: null })).toBe("Health: not known yet\n");
 });
 

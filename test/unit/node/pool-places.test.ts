@@ -9,9 +9,11 @@ interface Facts {
   readonly rule?: "osd" | "host";
   /** Placement groups that are there. */
   readonly pgNum?: number;
+  /** The default of mon_max_pg_per_osd. */
+  readonly perOsd?: number;
 }
 
-function ceph({ osds, settings = {}, rule = "host", pgNum = 1 }: Facts): CephCommands {
+function ceph({ osds, settings = {}, rule = "host", pgNum = 1, perOsd = 250 }: Facts): CephCommands {
   const set: Record<string, string> = { osd_pool_default_crush_rule: "1", ...settings };
   return {
     osdTree: async () => ({
@@ -21,6 +23,7 @@ function ceph({ osds, settings = {}, rule = "host", pgNum = 1 }: Facts): CephCom
     }),
     crushRules: async () => [{ id: 1, name: `microceph_auto_${rule}`, failureDomain: rule }],
     pools: async () => [{ name: ".mgr", size: 3, pgNumSoon: pgNum }],
+    run: async () => ({ default: perOsd }),
     configGet: async (who: string, key: string) => (who === "global" ? set[key] : undefined),
   } as unknown as CephCommands;
 }
@@ -32,6 +35,7 @@ it.each<[string, Facts, WantedPools, number]>([
   ["three hosts", { osds: three }, one(), 16],
   ["as many placement groups as are asked for", { osds: three }, one({ pgNum: 8 }), 8],
   ["as many as somebody has set", { osds: three, settings: { osd_pool_default_pg_num: "64" } }, one(), 64],
+  ["the higher limit of Ceph 21", { osds: three, pgNum: 256, perOsd: 500 }, one(), 16],
   ["a host is away", { osds: ["n1", "n2", "n3!"] }, one({ size: 3 }), 16],
   ["one host with disks enough", { osds: ["n1", "n1", "n1"], rule: "osd" }, one(), 16],
   ["fourteen pools, as S3 and two sites make them", { osds: three }, one({ count: 14 }), 16],

@@ -8,6 +8,8 @@ import {
   type RollingFacts,
   type RunningDaemon,
   refusedLeap,
+  releaseOf,
+  releaseWarnings,
   shortVersion,
   withoutNewerKeys,
 } from "../../../../src/ceph/plan/rolling.ts";
@@ -146,7 +148,7 @@ describe("keys of the newer kind", () => {
     const daemons = [daemon("mon", "n1"), daemon("osd", "1", { host: "n2" })];
     const now = facts({ daemons, installed: new Map([["n1", version("20.2.4", "tentacle")]]) });
     const behind = withoutNewerKeys(afterRolling(now));
-    expect(keysHeldBack(now, behind)).toEqual([expect.stringContaining("would lock out osd.1: install")]);
+    expect(keysHeldBack(now, behind)).toEqual([expect.stringContaining("would lock out osd.1. Install")]);
     expect(keysHeldBack(now, [])).toEqual([]);
     // Nobody has asked for them.
     expect(keysHeldBack(facts(), withoutNewerKeys(facts()))).toEqual([]);
@@ -162,7 +164,9 @@ describe("keys of the newer kind", () => {
           requiredRelease: "squid",
         }),
       );
-    expect(to("20.2.3")).toContain("cannot read the newer keys: install 20.2.4 or later");
+    expect(to("20.2.3")).toContain(
+      "cannot read the newer keys. Install Ceph 19.2.6 or a later 19.x, or 20.2.4 or later",
+    );
     expect(to("20.2.4")).toBeNull();
   });
 });
@@ -183,7 +187,7 @@ describe("what must not run", () => {
       "two releases",
     );
     expect(refusedLeap(installedEverywhere("ceph version 15.2.17 (8a8282) octopus (stable)"))).toContain(
-      "cannot go back",
+      "cannot be downgraded",
     );
   });
 
@@ -192,6 +196,38 @@ describe("what must not run", () => {
     expect(refusedLeap({ ...later, requiredRelease: "octopus" })).toContain("the cluster is at octopus");
     expect(refusedLeap({ ...later, requiredRelease: "" })).toBeNull();
     expect(refusedLeap(installedEverywhere("garbage"))).toBeNull();
+  });
+});
+
+describe("Ceph 21", () => {
+  const tentacle = "ceph version 20.2.4 (7f7937) tentacle (stable - RelWithDebInfo)";
+  const umbrella = "ceph version 21.2.0 (0a1b2c) umbrella (dev - RelWithDebInfo)";
+  const upgrade = (running: string, installed: string): RollingFacts => ({
+    daemons: [daemon("mon", "n1", { running }), daemon("osd", "0", { host: "n1", running })],
+    installed: new Map([["n1", installed]]),
+    requiredRelease: releaseOf(running) ?? "",
+  });
+
+  it.each([umbrella, "ceph version 21.2.0 (0a1b2c) dev (dev)", "ceph version 21.2.0-dev (0a1b2c)"])(
+    "is recognized in %s",
+    (version) => {
+      expect(refusedLeap(upgrade(tentacle, version))).toBeNull();
+      expect(nextRelease(upgrade(tentacle, version))).toBe("umbrella");
+    },
+  );
+
+  it("is reached from Ceph 18 only by way of 19 or 20", () => {
+    expect(refusedLeap(upgrade(fresh, umbrella))).toContain("Upgrade to Ceph 19 or 20 first.");
+    expect(refusedLeap(upgrade(old, umbrella))).toContain("Upgrade to Ceph 18 first.");
+    expect(refusedLeap(upgrade("ceph version 19.2.3 (c92aeb) squid (stable)", umbrella))).toBeNull();
+  });
+
+  it("is announced as untested and as changing the placement groups", () => {
+    expect(releaseWarnings(upgrade(tentacle, umbrella)).join(" ")).toMatch(
+      /not been tested.*mon_target_pg_per_osd 100/,
+    );
+    expect(releaseWarnings(upgrade(umbrella, umbrella))).toEqual([]);
+    expect(releaseWarnings(upgrade(fresh, tentacle))).toEqual([]);
   });
 });
 
