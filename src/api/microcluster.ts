@@ -142,7 +142,12 @@ export function addMicrocluster(app: FastifyInstance, handlers: Handlers, succes
   route("DELETE", "/core/1.0/cluster/:name", async (request, context) => {
     const { name } = request.params as { readonly name: string };
     const { force } = request.query as { readonly force?: string };
-    const consent = { confirm_crush_downgrade: false, prohibit_crush_scaledown: false, revoke: false };
+    const consent = {
+      confirm_crush_downgrade: false,
+      prohibit_crush_scaledown: false,
+      revoke: false,
+      disconnect_clients: false,
+    };
     const asked = { node: name, dead: false, force: force === "1", ...consent };
     await ended(await handlers.removeMember(asked, context), context);
     return {};

@@ -37,3 +37,9 @@ export function portNumber(text: string): number {
 }
 
 export const nodeHelp = "node name, or a PeerId prefix of at least six characters";
+
+/** For every command that replaces or removes a key that clients may be using. */
+export const disconnectOption = [
+  "--disconnect-clients",
+  "go ahead even if this disconnects clients that are using a key",
+] as const;

@@ -5,6 +5,7 @@ import { z } from "zod";
 import type { CephCommands, MonMap } from "../ceph/command/commands.ts";
 import { isUnanswered } from "../ceph/command/words.ts";
 import { renderCephConf } from "../ceph/config/ceph-conf.ts";
+import { kernelKeyring, kernelUses } from "../ceph/config/kernel-keyring.ts";
 import { addressVector, speakV2Only } from "../ceph/config/monitor-address.ts";
 import { removeRemoteConfs } from "../ceph/config/remote-conf.ts";
 import { removeAdminKeyring, writeAdminKeyring, writeCephConf } from "../ceph/config/write-conf.ts";
@@ -366,6 +367,7 @@ export class CephNode {
     await removeAsideMons(deps, handle);
     await rm(deps.paths.rebuild, { recursive: true, force: true });
     await removeAdminKeyring(deps.paths);
+    for (const use of kernelUses) await rm(kernelKeyring(deps.paths, use, handle), { force: true });
     await removeRemoteConfs(deps.paths);
     const placed = [this.gateway, this.ingress, this.nfs, this.mgr, this.mds, this.mirror, this.fileMirror];
     for (const one of placed) one.forget();

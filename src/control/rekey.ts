@@ -55,9 +55,9 @@ export function rekeyExecutor(deps: RekeyDeps): Executor {
     if (failed?.status === "rejected") throw failed.reason;
     const { quorum } = await deps.ceph().quorumStatus({ deadlineMs: electionMs, signal });
     if (quorum.length * 2 <= monMap.monitors.length) {
-      throw new MicrocephError("NO_QUORUM", "the monitors have not met with their new key yet");
+      throw new MicrocephError("NO_QUORUM", "The monitors have not formed a quorum with their new key yet.");
     }
-    return done(because(`client.admin and mon. have other keys than ${handle} knew`, entry));
+    return done(because(`replaced the keys of client.admin and mon. that ${handle} knew`, entry));
   };
 }
 

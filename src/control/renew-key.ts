@@ -72,7 +72,7 @@ export async function renewKey(
   const { deps, handle } = node;
   const entity = await entityHere(node, daemon);
   const key = await waitUntil(
-    `another key for ${entity}`,
+    `a new key for ${entity}`,
     async () => {
       try {
         if (node.commands === null) return undefined;
@@ -96,7 +96,7 @@ async function entityHere({ deps, handle }: CephNode, daemon: KeyedDaemon | "nfs
   if (typeof daemon === "number") return `osd.${daemon}`;
   if (daemon !== "nfs") return entityOf(daemon, handle);
   const kept = await nfsKey(deps, handle);
-  if (kept === undefined) throw new MicrocephError("NOT_FOUND", `no NFS gateway is on ${handle}`);
+  if (kept === undefined) throw new MicrocephError("NOT_FOUND", `${handle} has no NFS gateway.`);
   return kept.entity;
 }
 

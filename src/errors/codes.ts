@@ -446,9 +446,10 @@ export const errorCodes = {
   CLIENT_CONNECTED: {
     http: 409,
     exit: 4,
-    meaning: "The client is connected to Ceph, and could lose unwritten data if its key were revoked.",
+    meaning:
+      "The command would replace or remove a key that a connected client, or a member's kernel, is using. That client could hang or lose unwritten data.",
     remedy:
-      "Paste the output of `microceph connect remove NAME --dry-run` on the client first, or add `--force`.",
+      "Stop, unmap or unmount the clients that the message names, and run the command again. To go ahead regardless, add `--disconnect-clients` (`--force` for `connect remove`).",
   },
   MOVE_REFUSED: {
     http: 409,

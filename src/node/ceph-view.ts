@@ -1,6 +1,6 @@
 import type { Logger } from "pino";
-import { olderKeyChecks, olderKeyHolders } from "../ceph/command/ciphers.ts";
 import type { CallOptions, CephCommands, CephStatus, OsdTree, Pool } from "../ceph/command/commands.ts";
+import { type OlderKeyHealth, olderKeyChecks, olderKeyHealth } from "../ceph/command/key-health.ts";
 import { type SharedHosts, sharedHosts } from "../ceph/plan/shared-hosts.ts";
 import { liveOsds, poolDefault } from "../control/crush-facts.ts";
 import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
@@ -57,7 +57,7 @@ export class CephView {
   #sharing: readonly SharedHosts[] = [];
   /** Whether each pool has disks in as many places as must have what is written. */
   #takesData = true;
-  #olderKeys: readonly string[] | null = null;
+  #olderKeys: OlderKeyHealth | null = null;
   /** Epoch of the map that pools and tree are of; null: not known. */
   #mapOf: number | null = null;
   #defaultSize = 3;
@@ -132,8 +132,8 @@ export class CephView {
     return this.#sharing;
   }
 
-  /** Who has a key of the older kind, where Ceph complains of such keys; null where it does not. */
-  get olderKeys(): readonly string[] | null {
+  /** What Ceph reports about older keys; null if it raises no such check, muted or not. */
+  get olderKeys(): OlderKeyHealth | null {
     return this.#olderKeys;
   }
 
@@ -237,8 +237,8 @@ export class CephView {
       if (this.#pools.length === 0) {
         this.#defaultSize = await poolDefault(ceph, "osd_pool_default_size", call);
       }
-      const complains = status.health.checks.some(({ code, muted }) => !muted && olderKeyChecks.test(code));
-      this.#olderKeys = complains ? await olderKeyHolders(ceph, call) : null;
+      const complains = status.health.checks.some(({ code }) => olderKeyChecks.test(code));
+      this.#olderKeys = complains ? await olderKeyHealth(ceph, call) : null;
       this.#health = healthOf(status, this.#deps.now());
       this.#quorum = status.quorum;
       this.#missesMonitor = status.health.checks.some(({ code }) => code === "MON_DOWN");

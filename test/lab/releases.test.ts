@@ -31,6 +31,16 @@ fs.close(file)
 fs.unmount()
 `;
 
+/** Stays mounted as client.admin until /tmp/unmount exists. */
+const heldMount = `
+import cephfs, os, time
+fs = cephfs.LibCephFS(conffile=os.environ["CEPH_CONF"])
+fs.mount(filesystem_name=b"files")
+while not os.path.exists("/tmp/unmount"): time.sleep(0.2)
+fs.stat("/note")
+fs.unmount()
+`;
+
 /** The daemon as it was first released (scripts/lab/first-release.sh); missing where the checkout has no history. */
 const first = join(checkout, "dist/first-release/bin/microcephd");
 const hasFirst = existsSync(first);
@@ -149,8 +159,15 @@ labSuite("a cluster on an older release of Ceph", () => {
       await cluster.ceph("n1", "fs", "set", "files", "allow_standby_replay", "false");
       // The one that followed the journal starts anew.
       await expect.poll(servers, { timeout: minutes(2).deadlineMs, interval: 500 }).toEqual(before);
+      const adminKey = await cluster.ceph("n1", "auth", "get-key", "client.admin");
+      const mount = lab.exec("n2", ["python3", "-c", heldMount], minutes(10));
       const reply = await upgrade();
-      expect(reply).toMatchObject({ release, warnings: [] });
+      const kept = expect.stringContaining("client.admin is in use by a client on n2.");
+      expect(reply).toMatchObject({ release, warnings: to === "20" ? [kept] : [] });
+      expect(await cluster.ceph("n1", "auth", "get-key", "client.admin")).toBe(adminKey);
+      await lab.run("n2", ["touch", "/tmp/unmount"]);
+      expect((await mount).exitCode).toBe(0);
+      expect((await upgrade()).renewed.includes("client.admin")).toBe(to === "20");
       expect(await servers()).toContain("up:active");
       // Ceph forgets a gateway that was taken off a minute ago.
       await lab.waitFor(

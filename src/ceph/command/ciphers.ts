@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { Json } from "../../ids/json.ts";
 import { type CephKeyKind, cephKeyKind } from "../config/keyring.ts";
+import { olderKind } from "../plan/key-renewal.ts";
 import type { CallOptions, CephCommands } from "./commands.ts";
 import { parseAnswer } from "./schemas.ts";
 
@@ -50,22 +51,7 @@ export async function keyHolders(ceph: CephCommands, call: CallOptions): Promise
   return auth_dump.map(({ entity, key }) => ({ entity, kind: cephKeyKind(key) }));
 }
 
-/** Ceph's checks about keys and tickets of the older kind. */
-export const olderKeyChecks = /^AUTH_INSECURE_(?:.*KEY_TYPE|KEYS_ALLOWED|KEYS_CREATABLE|SERVICE_TICKETS)$/;
-
-const detailSchema = z.object({
-  checks: z.record(
-    z.string(),
-    z.object({ detail: z.array(z.object({ message: z.string().max(1000) })).default([]) }),
-  ),
-});
-
-/** Who has a key of the older kind, as Ceph's health says: no key leaves the monitors for it. */
+/** The entities that have a key of the older type. */
 export async function olderKeyHolders(ceph: CephCommands, call: CallOptions): Promise<string[]> {
-  const said = parseAnswer("health detail", detailSchema, await ceph.run(["health", "detail"], call));
-  return Object.entries(said.checks).flatMap(([code, { detail }]) =>
-    olderKeyChecks.test(code)
-      ? detail.flatMap(({ message }) => /^entity (\S+) using /.exec(message)?.[1] ?? [])
-      : [],
-  );
+  return (await keyHolders(ceph, call)).flatMap(({ entity, kind }) => (kind === olderKind ? [entity] : []));
 }

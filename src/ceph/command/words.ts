@@ -9,6 +9,7 @@ const flags = new Set([
   "--force",
   "--recover",
   "--key-type=aes",
+  "--sticky",
   "--autoscale_mode=off",
   "--mode=777",
 ]);

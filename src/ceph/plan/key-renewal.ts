@@ -22,8 +22,12 @@ export interface KeyFacts {
   readonly daemons: readonly KeyedMember[];
   /** Tickets are sealed with keys of the older kind still. */
   readonly olderTickets: boolean;
-  /** Clients that are not ours lose what they have. */
+  /** Also replace the older keys of clients outside the cluster. */
   readonly shutOut: boolean;
+  /** Entities whose key must not be replaced, because a client is using it or the operator chose it. */
+  readonly kept: readonly string[];
+  /** Connected clients hold tickets, so the ticket keys must expire by themselves. */
+  readonly keepTickets: boolean;
 }
 
 export type KeyStep =
@@ -62,7 +66,8 @@ export function olderClients({
  * What is to be done next so that every key is of the newer kind, in the order that locks nobody out (Ceph doc:
  * "Upgrading and rotating CephX keys"). It follows from what is the case alone: after any interruption it goes on.
  */
-export function nextKeyStep({ ciphers, older, daemons, olderTickets, shutOut }: KeyFacts): KeyStep {
+export function nextKeyStep(facts: KeyFacts): KeyStep {
+  const { ciphers, older, daemons, olderTickets, shutOut, kept, keepTickets } = facts;
   const nothing: KeyStep = { act: "stop", away: [], clients: [] };
   if (ciphers === null) return nothing;
   if (!ciphers.allowed.includes(newerKind)) {
@@ -80,13 +85,13 @@ export function nextKeyStep({ ciphers, older, daemons, olderTickets, shutOut }: 
   if (ciphers.service !== newerKind) return { act: "set", name: "auth_service_cipher", value: newerKind };
   const free = older.find(isBootstrapKey);
   if (free !== undefined) return { act: "entity", entity: free };
-  if (sharedKeys.some((entity) => has.has(entity))) return { act: "own" };
-  const [client] = clients;
-  if (client !== undefined) {
-    return shutOut ? { act: "entity", entity: client } : { act: "stop", away, clients };
-  }
-  // Not sooner: running clients of older releases do not fetch other tickets, and hang. Ceph's expire in some hours.
-  if (olderTickets) return { act: "tickets" };
+  const hasOlderShared = sharedKeys.some((entity) => has.has(entity));
+  if (hasOlderShared && !kept.includes("client.admin")) return { act: "own" };
+  const client = clients.find((entity) => !kept.includes(entity));
+  if (client !== undefined && shutOut) return { act: "entity", entity: client };
+  if (hasOlderShared || clients.length > 0) return { act: "stop", away, clients };
+  // This comes late, because running clients of older releases do not fetch new tickets, and hang.
+  if (olderTickets) return keepTickets ? nothing : { act: "tickets" };
   if (ciphers.allowed.includes(olderKind)) {
     return { act: "set", name: "auth_allowed_ciphers", value: newerKind };
   }

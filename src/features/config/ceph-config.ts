@@ -100,10 +100,10 @@ export async function checkConfig(
     return;
   }
   if (optionsOfCephConf.has(key)) {
-    const hint = key === "public_network" ? ": microceph cluster network set" : "";
+    const hint = key === "public_network" ? " Use: microceph cluster network set" : "";
     throw new MicrocephError(
       "SETTING_REFUSED",
-      `${key} is written into every ceph.conf by microceph itself, which wins over what is set here${hint}`,
+      `${key} cannot be set here, because microcephd writes it into every ceph.conf, and that file takes precedence.${hint}`,
       { data: { key } },
     );
   }
@@ -113,7 +113,7 @@ export async function checkConfig(
   if (!isTakenBack(section, await listConfig(cluster, signal), queue.default)) return;
   throw new MicrocephError(
     "SETTING_REFUSED",
-    `OSDs that schedule with mClock would take ${key} back: first set ${overriding} to true, or choose osd_mclock_profile high_recovery_ops instead`,
+    `OSDs that use the mClock scheduler would reset ${key}. Set ${overriding} to true first, or set osd_mclock_profile to high_recovery_ops instead.`,
     { data: { key } },
   );
 }
@@ -159,7 +159,7 @@ export const changeConfigJob = defineJob({
     if (!isSame) {
       // Cut off after the change, the next run finds it made, and has to restart all the same.
       tools.remember({ begun: true });
-      tools.report(10, `${key} is ${value === null ? "reset" : "set"} for ${section}`);
+      tools.report(10, `${value === null ? "resetting" : "setting"} ${key} for ${section}`);
       if (value === null) await ceph.configRemove(section, key, call);
       else {
         await ceph.configSet(section, key, value, call).catch((error: unknown) => {

@@ -1,6 +1,9 @@
 import type { Job } from "../../api/contract/jobs.ts";
+import type { KernelUse } from "../../ceph/config/kernel-keyring.ts";
 import { type CliCommand, command } from "../../cli/command.ts";
+import { disconnectOption } from "../../cli/option-values.ts";
 import type { Table } from "../../cli/render/table.ts";
+import { warningLines } from "../../cli/render/words.ts";
 import type { Session } from "../../cli/session.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type {
@@ -10,35 +13,42 @@ import type {
   ConfigOption,
   ConfigReply,
   ConfigRow,
+  KernelKeyReply,
 } from "./contract.ts";
 
-const sectionOption = ["--section <who>", "section: global, osd, osd.3, client.rgw, … (global)"] as const;
+const sectionOption = [
+  "--section <who>",
+  "the section, such as osd, osd.3 or client.rgw (default: global)",
+] as const;
 const waitOption = ["--wait", "wait until the restarts have finished"] as const;
 const skipOption = [
   "--skip-restart",
-  "restart nothing; what is read only at the start waits for it",
+  "do not restart daemons. Those that read the option only at startup apply it at their next start",
 ] as const;
 
-const hostOption = ["--target <node>", "only on this member's host (all)"] as const;
+const hostOption = ["--target <node>", "apply to this member only (default: all members)"] as const;
 /** The daemon refuses other keys. */
 const clientOption = (text: string) => text as ClientOption;
 
+/** The daemon refuses other values. */
+const kernelUse = (text: string) => text as KernelUse;
+
 export const commands: CliCommand[] = [
-  command("cluster config", "Get and set any Ceph option"),
+  command("cluster config", "Read and change Ceph options"),
 
   command("cluster config list", "List the options that are set").list(({ client, print }) =>
     print(client.config(), configTable),
   ),
 
-  command("cluster config get", "Show what an option is set to, and what it may be")
-    .argument("<key>", "such as osd_memory_target")
+  command("cluster config get", "Show an option's current and allowed values")
+    .argument("<key>", "the option's name, such as osd_memory_target")
     .run(({ client, print }, key) => print(client.configOption({ key }), optionText)),
 
   command(
     "cluster config set",
-    "Set an option; daemons that read it only at their start are restarted in turn",
+    "Set an option. Daemons that read it only at startup are restarted one at a time",
   )
-    .argument("<key>", "such as osd_memory_target")
+    .argument("<key>", "the option's name, such as osd_memory_target")
     .argument("<value>")
     .option(...sectionOption)
     .option(...waitOption)
@@ -47,8 +57,8 @@ export const commands: CliCommand[] = [
       follow(session, wait, await session.client.changeConfig({ key, value, section, skip_restart })),
     ),
 
-  command("cluster config reset", "Unset an option: Ceph's default holds again")
-    .argument("<key>", "such as osd_memory_target")
+  command("cluster config reset", "Reset an option to Ceph's default")
+    .argument("<key>", "the option's name, such as osd_memory_target")
     .option(...sectionOption)
     .option(...waitOption)
     .option(...skipOption)
@@ -56,19 +66,43 @@ export const commands: CliCommand[] = [
       follow(session, wait, await session.client.resetConfig({ key, section, skip_restart })),
     ),
 
-  command("client", "Keys of Ceph's clients, and options of those on the members' hosts"),
+  command("client", "Manage client keys, and the options of clients that run on members"),
 
-  command("client rekey", "Give a client outside the cluster another key; its former one stops working")
-    .argument("<name>", "such as client.laptop")
+  command("client rekey", "Replace a client's key. The previous key stops working")
+    .argument("<name>", "the client's name, such as client.laptop")
     .option(
       "--older",
-      "a key that kernels before Linux 7.0 and Ceph 18 can use; Ceph accepts such keys while one is there",
+      "create an older (aes) key, which Linux before 7.0 and Ceph before 19.2.6 or 20.2.4 need",
     )
-    .run(({ client, print }, name, { older = false }) =>
-      print(client.rekeyClient({ client: name, older }), keyringText),
+    .option(...disconnectOption)
+    .run(async ({ client, print, tell }, name, { older = false, disconnectClients }) => {
+      const reply = await client.rekeyClient({ client: name, older, disconnect_clients: disconnectClients });
+      // A member of an earlier version sends no warnings.
+      tell(reply.warnings ?? [], warningLines);
+      await print(reply, keyringText);
+    }),
+
+  command("client keep-older", "Keep a client's older key, and stop the health warning about it")
+    .argument("<name>", "the client's name, such as client.laptop")
+    .run(({ client, print }, name) =>
+      print(client.keepOlderKey({ client: name }), ({ entity }) => `${entity} keeps its older key.\n`),
     ),
 
-  command("client config", "The client's part of ceph.conf: rbd_cache and its sizes"),
+  command("client kernel-key", "Create a key that this member's kernel accepts, and print its id")
+    .argument("<use>", "rbd to map images, or cephfs to mount file systems", kernelUse)
+    .option("--remove", "remove the key instead")
+    .option(...disconnectOption)
+    .run(async ({ client, print, tell }, use, { remove, disconnectClients }) => {
+      if (remove) {
+        const removed = client.removeKernelKey({ use, disconnect_clients: disconnectClients });
+        return print(removed, ({ entity }) => `Removed ${entity}.\n`);
+      }
+      const reply = await client.createKernelKey({ use });
+      if (reply.changed) tell(reply, (clean) => kernelKeyText(clean, use));
+      await print(reply, ({ entity }) => `${idOf(entity)}\n`);
+    }),
+
+  command("client config", "Manage the rbd_cache options in the members' ceph.conf"),
 
   command("client config list", "List the options that are set")
     .option(...hostOption)
@@ -83,24 +117,24 @@ export const commands: CliCommand[] = [
       await session.print(rows, clientTable);
     }),
 
-  command("client config set", "Set an option, on all hosts or on one")
+  command("client config set", "Set an option on all members or on one member")
     .argument("<key>", "", clientOption)
     .argument("<value>")
     .option(...hostOption)
-    .option("--wait [bool]", "as in MicroCeph; it is written at once")
+    .option("--wait [bool]", "accepted for compatibility with MicroCeph. The change applies at once")
     .run(async (session, key, value, { target }) => {
       const client = session.client.withoutTarget();
       await session.print(client.setClientConfig({ key, value, host: target ?? "*" }), () => "");
     }),
 
-  command("client config reset", "Unset an option")
+  command("client config reset", "Reset an option to its default")
     .argument("<key>", "", clientOption)
     .option(...hostOption)
-    .option("--wait [bool]", "as in MicroCeph; it is written at once")
-    .option("--yes-i-really-mean-it", "confirm it")
+    .option("--wait [bool]", "accepted for compatibility with MicroCeph. The change applies at once")
+    .option("--yes-i-really-mean-it", "confirm the reset")
     .run(async (session, key, options) => {
       if (!options.yesIReallyMeanIt) {
-        throw new MicrocephError("USAGE", "to reset a client's option give --yes-i-really-mean-it");
+        throw new MicrocephError("USAGE", "To reset a client option, add --yes-i-really-mean-it.");
       }
       const client = session.client.withoutTarget();
       await session.print(client.resetClientConfig({ key, host: options.target ?? "*" }), () => "");
@@ -114,7 +148,7 @@ async function follow(session: Session, wait: true | undefined, job: Job): Promi
   if (!wait) {
     const seen = await session.client.waitForJob({ id: job.id, timeout: settingSeconds });
     if (seen.state === "running") {
-      session.tell(seen, ({ step, id }) => `It goes on: ${step} (job ${id})\n`);
+      session.tell(seen, ({ step, id }) => `The change continues in the background: ${step} (job ${id})\n`);
       return session.print(seen, () => "");
     }
   }
@@ -122,7 +156,8 @@ async function follow(session: Session, wait: true | undefined, job: Job): Promi
 }
 
 function replyText({ restarted, pending }: ConfigReply): string {
-  if (pending) return "Daemons heed it after their next start: microceph cluster upgrade run --all\n";
+  if (pending)
+    return "Daemons apply the option at their next start. To restart them now, run: microceph cluster upgrade run --all\n";
   return restarted.length === 0 ? "" : `Restarted: ${restarted.join(", ")}.\n`;
 }
 
@@ -141,12 +176,22 @@ function optionText(option: ConfigOption): string {
     `default: ${option.default === "" ? "(none)" : option.default}`,
     `type: ${type}${range}${choices.length === 0 ? "" : `: ${choices.join(", ")}`}`,
     ...(description === "" ? [] : [description]),
-    ...(runtime ? [] : ["Daemons read it only at their start."]),
+    ...(runtime ? [] : ["Daemons read this option only at startup."]),
   ];
   return `${lines.join("\n")}\n`;
 }
 
-/** As it stands in the client's keyring file. */
+const idOf = (entity: string): string => entity.replace(/^client\./, "");
+
+function kernelKeyText({ entity, older }: KernelKeyReply, use: KernelUse): string {
+  const option = use === "rbd" ? `rbd map --id ${idOf(entity)}` : `mount -t ceph -o name=${idOf(entity)}`;
+  const reason = older
+    ? ` The key has the older type, which Linux before 7.0 needs. To remove it: microceph client kernel-key ${use} --remove`
+    : "";
+  return `This member's kernel now has the key ${entity}, for \`${option}\`.${reason}\n`;
+}
+
+/** Formats the key as a keyring file. */
 function keyringText({ entity, key }: ClientKeyReply): string {
   return `[${entity}]\n    key = ${key}\n`;
 }

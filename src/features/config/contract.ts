@@ -5,14 +5,16 @@ import { plainName } from "../../ids/label.ts";
 
 const optionName = z
   .string()
-  .regex(/^[a-z][a-z0-9_]{1,127}$/, "an option of Ceph: small letters, digits and '_'");
-/** `global`, `osd`, `osd.3`, `client.rgw`: who is told. */
-const sectionName = z.string().regex(/^[a-z]+(?:\.[A-Za-z0-9_.-]{1,100})?$/, "global, osd, osd.3, …");
+  .regex(/^[a-z][a-z0-9_]{1,127}$/, "must be a Ceph option name: lowercase letters, digits and '_'");
+/** `global`, `osd`, `osd.3`, `client.rgw`: the daemons that an option applies to. */
+const sectionName = z
+  .string()
+  .regex(/^[a-z]+(?:\.[A-Za-z0-9_.-]{1,100})?$/, "must be a section such as global, osd or osd.3");
 /** One line that may be put into ceph.conf and on a command's line. */
 const optionValue = z
   .string()
   .max(4096)
-  .regex(/^[^\r\n]*$/, "one line");
+  .regex(/^[^\r\n]*$/, "must be a single line");
 
 const configRow = z.object({ key: z.string(), value: z.string(), section: z.string() });
 export type ConfigRow = Shape<typeof configRow>;
@@ -25,7 +27,7 @@ export const configOption = z.object({
   min: z.string(),
   max: z.string(),
   choices: z.array(z.string()),
-  /** Daemons heed a change without a restart. */
+  /** Daemons apply a change without a restart. */
   runtime: z.boolean(),
   values: z.array(z.object({ section: z.string(), value: z.string() })),
 });
@@ -35,8 +37,11 @@ export const configChange = z.strictObject({
   key: optionName,
   value: optionValue,
   section: sectionName.default("global"),
-  wait: z.boolean().default(true).describe("for MicroCeph's clients; a job is waited for by its id"),
-  skip_restart: flag("daemons that would have to be restarted are not"),
+  wait: z
+    .boolean()
+    .default(true)
+    .describe("accepted for compatibility with MicroCeph. Wait for the job by its id"),
+  skip_restart: flag("do not restart daemons that read the option only at startup"),
 });
 export const configReset = configChange.omit({ value: true });
 
@@ -63,7 +68,7 @@ export type ClientOption = Shape<typeof clientOption>;
 const clientConfigRow = z.object({
   key: z.string(),
   value: z.string(),
-  host: z.string().describe("a member's name; `*`: all"),
+  host: z.string().describe("a member's name, or `*` for all members"),
 });
 export type ClientConfigRow = Shape<typeof clientConfigRow>;
 const clientConfigParams = z.strictObject({ key: clientOption });
@@ -71,63 +76,118 @@ export const clientConfigRequest = z.strictObject({
   value: z
     .string()
     .max(32)
-    .regex(/^[A-Za-z0-9]+$/, "it takes letters and digits: true, 67108864"),
+    .regex(/^[A-Za-z0-9]+$/, "must consist of letters and digits, such as true or 67108864"),
   host: z.string().min(1).max(253).default("*"),
-  wait: z.boolean().default(true).describe("for MicroCeph's clients"),
+  wait: z.boolean().default(true).describe("accepted for compatibility with MicroCeph"),
 });
 
-export const clientKeyRequest = z.strictObject({
-  older: flag("of the kind that kernels before Linux 7.0 and Ceph 18 and older need; Ceph then accepts both"),
+export const disconnectClients = flag("go ahead even if this disconnects clients that are using a key");
+
+const clientParams = z.strictObject({
+  client: plainName(100).describe("the client's name, with or without `client.`"),
 });
-const clientKeyReply = z.object({
-  entity: z.string(),
+export const clientKeyRequest = z.strictObject({
+  older: flag("create an older (aes) key, which Linux before 7.0 and Ceph before 19.2.6 or 20.2.4 need"),
+  disconnect_clients: disconnectClients,
+});
+const entityReply = z.object({ entity: z.string() });
+const clientKeyReply = entityReply.extend({
   key: z.string(),
-  /** Who has a key of the older kind after this: while there is one, Ceph accepts such keys. */
+  /** The clients that now have an older key. Ceph accepts the older type until this list is empty. */
   older_clients: z.array(z.string()),
+  warnings: z.array(text).default([]),
 });
 export type ClientKeyReply = Shape<typeof clientKeyReply>;
 
+const kernelKeyParams = z.strictObject({
+  use: z
+    .enum(["rbd", "cephfs"])
+    .describe("whether the key is for mapping images or for mounting file systems"),
+});
+const kernelKeyReply = entityReply.extend({
+  keyring: z.string().describe("path of the keyring file on this member"),
+  older: z.boolean().describe("the key has the older type"),
+  changed: z.boolean().describe("this request created or updated the keyring file"),
+});
+export type KernelKeyReply = Shape<typeof kernelKeyReply>;
+
+export const localClients = z.object({
+  sessions: z
+    .array(z.object({ entity: text, globalId: z.number(), address: text, host: text }))
+    .nullable()
+    .describe("client sessions of this member's monitor; null if no monitor answers here"),
+  storage_clients: z
+    .array(z.number())
+    .describe("global ids of the clients that have an image open or a file system mounted"),
+  kernel: z
+    .array(z.object({ entity: text, what: text }))
+    .describe("images and mounts in this member's kernel"),
+  addresses: z.array(text).describe("all IP addresses of this member"),
+});
+export type LocalClients = Shape<typeof localClients>;
+
 export const configEndpoints = {
   config: {
-    summary: "Ceph options that are set, and for whom",
+    summary: "List the Ceph options that are set, with their sections",
     reply: z.array(configRow),
   },
   configOption: {
-    summary: "One option of Ceph: what it means, what it may be, and what it is set to",
+    summary: "Show a Ceph option's description, allowed values and current values",
     params: z.strictObject({ key: optionName }),
     reply: configOption,
   },
   changeConfig: {
     summary:
-      "Set an option of Ceph; daemons that read it only at their start are restarted in turn. The job's result is a ConfigReply",
+      "Set a Ceph option. Daemons that read it only at startup are restarted one at a time. The job's result is a ConfigReply",
     body: configChange,
   },
   resetConfig: {
-    summary: "Unset an option of Ceph, as it is set; the job's result is a ConfigReply",
+    summary: "Reset a Ceph option to its default. The job's result is a ConfigReply",
     body: configReset,
   },
   clientConfig: {
-    summary: "Options of Ceph's clients on the members' hosts",
+    summary: "List the options for Ceph clients that run on members",
     reply: z.array(clientConfigRow),
   },
   setClientConfig: {
-    summary: "Tell Ceph's clients on one member's host, or on all, by ceph.conf",
+    summary: "Set a client option in the ceph.conf of one member or of all members",
     params: clientConfigParams,
     body: clientConfigRequest,
     reply: z.array(clientConfigRow),
   },
   resetClientConfig: {
-    summary: "Remove options of Ceph's clients on the members' hosts",
+    summary: "Remove a client option from the ceph.conf of one member or of all members",
     params: clientConfigParams,
     body: z.strictObject({ host: z.string().min(1).max(253).default("*") }),
     reply: z.array(clientConfigRow),
   },
   rekeyClient: {
-    summary: "Give a client outside the cluster another key; its former one stops working",
-    params: z.strictObject({
-      client: plainName(100).describe("with or without `client.`"),
-    }),
+    summary: "Replace a client's key. The previous key stops working",
+    params: clientParams,
     body: clientKeyRequest,
     reply: clientKeyReply,
+  },
+  keepOlderKey: {
+    summary: "Record that a client needs its older key, so that the key no longer causes a health warning",
+    params: clientParams,
+    body: z.strictObject({}),
+    reply: entityReply,
+  },
+  createKernelKey: {
+    summary:
+      "Create a key that this member's kernel accepts, unless it exists, and store it in a keyring file",
+    params: kernelKeyParams,
+    body: z.strictObject({}),
+    reply: kernelKeyReply,
+  },
+  removeKernelKey: {
+    summary: "Remove a key of this member's kernel",
+    params: kernelKeyParams,
+    body: z.strictObject({ disconnect_clients: disconnectClients }),
+    reply: entityReply,
+  },
+  localClients: {
+    summary: "List the clients of this member's Ceph daemons, and the images and mounts in its kernel",
+    reply: localClients,
   },
 } as const satisfies Record<string, Endpoint>;

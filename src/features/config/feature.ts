@@ -1,8 +1,11 @@
 import type { Feature, Handler } from "../../node/feature.ts";
 import { changeConfigJob, checkConfig, listConfig, showOption } from "./ceph-config.ts";
 import { listClientConfig, setClientConfig } from "./client-config.ts";
-import { rekeyClient } from "./client-keys.ts";
+import { keepOlderKey, rekeyClient } from "./client-keys.ts";
+import { listLocalClients } from "./connected-clients.ts";
 import { configEndpoints } from "./contract.ts";
+import { createKernelKey, removeKernelKey } from "./kernel-key.ts";
+import { reconcileOlderKeys } from "./older-key-upkeep.ts";
 import { followClientOptions, limitLogs, mendSettings } from "./upkeep.ts";
 
 const change: Handler<"resetConfig"> = async (request, { cluster, signal, start }) => {
@@ -14,7 +17,12 @@ const change: Handler<"resetConfig"> = async (request, { cluster, signal, start 
 export const feature: Feature<typeof configEndpoints> = {
   endpoints: configEndpoints,
   jobs: [changeConfigJob],
-  upkeep: (member) => [...followClientOptions(member), ...limitLogs(member), ...mendSettings(member)],
+  upkeep: (member) => [
+    ...followClientOptions(member),
+    ...limitLogs(member),
+    ...mendSettings(member),
+    ...reconcileOlderKeys(member),
+  ],
   handlers: {
     config: (_, { cluster, signal }) => listConfig(cluster, signal),
     configOption: showOption,
@@ -24,5 +32,9 @@ export const feature: Feature<typeof configEndpoints> = {
     setClientConfig: ({ key, value, host }, { cluster }) => setClientConfig(cluster, key, value, host),
     resetClientConfig: ({ key, host }, { cluster }) => setClientConfig(cluster, key, null, host),
     rekeyClient,
+    keepOlderKey,
+    createKernelKey,
+    removeKernelKey,
+    localClients: (_, { cluster, signal }) => listLocalClients(cluster, signal),
   },
 };

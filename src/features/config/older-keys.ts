@@ -1,9 +1,11 @@
 import { createHash } from "node:crypto";
-import { ciphersOf, keyHolders } from "../../ceph/command/ciphers.ts";
+import { ciphersOf, olderKeyHolders } from "../../ceph/command/ciphers.ts";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
+import { changeMute, olderKeyHealth } from "../../ceph/command/key-health.ts";
 import { whileRefused } from "../../ceph/command/while-refused.ts";
 import { tolerate } from "../../ceph/command/words.ts";
 import { cephKeyKind } from "../../ceph/config/keyring.ts";
+import { planMutes } from "../../ceph/plan/key-mutes.ts";
 import { newerKind, olderClients, olderKind } from "../../ceph/plan/key-renewal.ts";
 import { acceptOlderKeys, authKey } from "../../control/renew-key.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
@@ -37,6 +39,32 @@ export function recordOlderKey(cluster: MemberContext, entity: string, isChosen:
   if (chosenOlderKeys(cluster).includes(entity) === isChosen) return;
   const hash = createHash("sha256").update(entity).digest("hex").slice(0, 32);
   cluster.document.setSetting(`${choicePrefix}${hash}`, isChosen ? entity : null);
+}
+
+/** Records the choice of an older key, and mutes Ceph's warnings about it before they are raised. */
+export async function chooseOlderKey(
+  cluster: MemberContext,
+  entity: string,
+  call: CallOptions,
+): Promise<void> {
+  recordOlderKey(cluster, entity, true);
+  await reconcileMutes(cluster, call);
+}
+
+/** Mutes Ceph's warnings about older keys while the operator has chosen all of them, and unmutes them otherwise. */
+export async function reconcileMutes(cluster: MemberContext, call: CallOptions): Promise<void> {
+  const ceph = commandsOf(cluster);
+  const ciphers = await ciphersOf(ceph, call);
+  if (ciphers === null) return;
+  const [holders, { checks, mutes }] = await Promise.all([
+    olderKeyHolders(ceph, call),
+    olderKeyHealth(ceph, call),
+  ]);
+  const chosen = chosenOlderKeys(cluster).filter((entity) => isClientEntity(cluster, entity));
+  const acceptsOlderKeys = ciphers.allowed.includes(olderKind);
+  const changes = planMutes({ holders, chosen, acceptsOlderKeys, checks, mutes });
+  for (const change of changes) await changeMute(ceph, change, call);
+  if (changes.length > 0) cluster.cephView.refresh();
 }
 
 /** True if the entity is a client's, and not a key of the cluster itself or of one of its daemons. */
@@ -93,7 +121,7 @@ export async function createClientKey(
     );
   }
   // The choice is recorded first, so that the key is never seen without it.
-  if (older) recordOlderKey(cluster, entity, true);
+  if (older) await chooseOlderKey(cluster, entity, call);
   const capabilities = Object.entries(caps).flat();
   const create = ["auth", "get-or-create", entity, ...capabilities];
   if (existing !== undefined) {
@@ -113,8 +141,9 @@ export async function removeClientKey(
 ): Promise<void> {
   checkClientEntity(cluster, entity);
   await commandsOf(cluster).authRemove(entity, call).catch(tolerate("ENOENT"));
-  recordOlderKey(cluster, entity, false);
   await refuseUnusedOlderKeys(cluster, call);
+  recordOlderKey(cluster, entity, false);
+  await reconcileMutes(cluster, call);
   cluster.cephView.refresh();
 }
 
@@ -126,14 +155,12 @@ export async function refuseUnusedOlderKeys(cluster: MemberContext, call: CallOp
   const ceph = commandsOf(cluster);
   const ciphers = await ciphersOf(ceph, call);
   if (ciphers === null) return [];
-  const holders = async (): Promise<string[]> =>
-    (await keyHolders(ceph, call)).flatMap(({ entity, kind }) => (kind === olderKind ? [entity] : []));
-  const before = await holders();
+  const before = await olderKeyHolders(ceph, call);
   const isInUse = before.length > 0 || ciphers.service === olderKind || ciphers.preferred === olderKind;
   if (isInUse || !ciphers.allowed.includes(olderKind)) return before;
   await ceph.run(["mon", "set", "auth_allowed_ciphers", newerKind], call);
   // Another member may have created an older key in the meantime.
-  const after = await holders();
+  const after = await olderKeyHolders(ceph, call);
   if (after.length > 0) await acceptOlderKeys(ceph, call);
   return after;
 }

@@ -8,11 +8,11 @@ import { clientOptionsOf } from "./client-options.ts";
 export const followClientOptions: Upkeep = ({ deps, document, handle }) => [
   {
     follows: ["document"],
-    trouble: "ceph.conf does not follow the settings yet",
+    trouble: "the client options could not be written to ceph.conf",
     run: async () => {
       const { cephNode, log } = deps;
       const changed = await cephNode.followClientOptions(clientOptionsOf(document.view().settings, handle));
-      if (changed) log.info("what clients of this host are told has changed");
+      if (changed) log.info("updated the client options in ceph.conf");
     },
   },
 ];
@@ -23,7 +23,7 @@ const mostLogBytes = 128 * 2 ** 20;
 export const limitLogs: Upkeep = ({ deps: { cephNode } }) => [
   {
     follows: [],
-    trouble: "Ceph's logs are not rotated",
+    trouble: "Ceph's logs could not be rotated",
     run: async () => {
       if (cephNode.access !== null) await rotateLogs(cephNode.deps.paths.logs, mostLogBytes);
     },
@@ -40,9 +40,8 @@ export const mendSettings: Upkeep = (member) => {
     if (triesLeft === 0 || !member.voter.votes || !member.cephView.answers) return;
     if (cephNode.commands === null || isGuest(member.journal.entries())) return;
     triesLeft -= 1;
-    if (await limitHunting(cephNode.commands, signal))
-      log.info("clients' hunting for a monitor is limited now");
+    if (await limitHunting(cephNode.commands, signal)) log.info("set mon_client_hunt_interval_max_multiple");
     triesLeft = 0;
   };
-  return [{ follows: [], trouble: "mon_client_hunt_interval_max_multiple is not checked or not set", run }];
+  return [{ follows: [], trouble: "mon_client_hunt_interval_max_multiple could not be checked or set", run }];
 };

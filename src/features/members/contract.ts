@@ -3,6 +3,7 @@ import type { Endpoint } from "../../api/contract/endpoint.ts";
 import { flag, name, nodeReference, refusal, type Shape, text, time } from "../../api/contract/shape.ts";
 import { ipAddress } from "../../ids/address.ts";
 import { label, plainName } from "../../ids/label.ts";
+import { disconnectClients } from "../config/contract.ts";
 import { presence } from "../mesh/contract.ts";
 
 const networks = z
@@ -77,6 +78,7 @@ const removalRequest = z.strictObject({
   dead: flag("the member has failed permanently; remove it without its cooperation"),
   force: flag("same as `dead` if the member has failed; otherwise no effect"),
   revoke: flag("the member may be compromised; replace the keys that it knew"),
+  disconnect_clients: disconnectClients,
   confirm_crush_downgrade: flag("allow replicas to share a host or rack if too few hosts or racks remain"),
   prohibit_crush_scaledown: flag(
     "keep the failure domain even if too few hosts or racks remain; data then has fewer replicas than configured",

@@ -61,7 +61,10 @@ export const feature: Feature<typeof clusterEndpoints> = {
     removeMember: async (request, { daemon, signal, start }) => {
       const { node, dead, force, revoke } = request;
       const asked = { node, dead, force, revoke, ...spareConsent(request) };
-      refuse((await planRemoval(daemon, asked, signal)).refused);
+      refuse(
+        (await planRemoval(daemon, { ...asked, disconnect_clients: request.disconnect_clients }, signal))
+          .refused,
+      );
       return start(removeMemberJob, asked);
     },
     cancelRemoval: ({ node }, { cluster, signal }) => cancelRemoval(cluster, node, signal),

@@ -20,7 +20,7 @@ import { osdUuid } from "../../state/document/entry-schemas.ts";
 import { checkSpare, giveWayToLost, planSpare, spareConsent } from "../disks/removal-check.ts";
 import { hostsOf, specOf } from "../services/placed-report.ts";
 import type { RemovalPlan, RemovalReply } from "./contract.ts";
-import { revoke, revokeSetting } from "./revocation.ts";
+import { revoke, revokeSetting, withRevokedClients } from "./revocation.ts";
 
 const removalRequest = z.object({
   node: z.string(),
@@ -56,11 +56,15 @@ const lowerHint = "reduce the pools' replica count first, or add disks to other 
  */
 export async function planRemoval(
   daemon: NodeContext,
-  request: RemovalRequest,
+  request: RemovalRequest & { readonly disconnect_clients?: boolean },
   signal: AbortSignal,
 ): Promise<RemovalPlan> {
   const cluster = runtimeOf(daemon);
-  const plan = outline(cluster, request);
+  const outlined = outline(cluster, request);
+  const plan = request.revoke
+    ? await withRevokedClients(cluster, outlined, request.disconnect_clients === true, signal)
+    : outlined;
+  if (plan.refused) return plan;
   const { osds, name, dead, steps } = plan;
   if (dead || osds.length === 0) return plan;
   const call = { deadlineMs: planMs, signal };

@@ -1,5 +1,5 @@
 import { command } from "../../cli/command.ts";
-import { nodeHelp } from "../../cli/option-values.ts";
+import { disconnectOption, nodeHelp } from "../../cli/option-values.ts";
 import type { Session } from "../../cli/session.ts";
 import { MicrocephError, refuse } from "../../errors/microceph-error.ts";
 import type { RemovalPlan, RemovalReply } from "./contract.ts";
@@ -10,6 +10,7 @@ interface RemoveOptions {
   readonly dryRun?: true;
   readonly cancel?: true;
   readonly revoke?: true;
+  readonly disconnectClients?: true;
   readonly confirmFailureDomainDowngrade?: true;
   readonly prohibitCrushScaledown?: true;
 }
@@ -33,6 +34,7 @@ export const removalCommands = [
       "--revoke",
       "the member may be compromised: replace the keys that it used; run `cluster rotate-keys` afterwards",
     )
+    .option(...disconnectOption)
     .option("--dry-run", "show the steps without executing them")
     .option("--cancel", "cancel a removal in progress; roles that have already moved are not moved back")
     .option(...downgradeOption)
@@ -62,6 +64,7 @@ async function cancel(session: Session, node: string, options: RemoveOptions): P
 async function remove(session: Session, node: string, options: RemoveOptions): Promise<void> {
   const request = {
     ...{ node, dead: options.dead, force: options.force, revoke: options.revoke },
+    disconnect_clients: options.disconnectClients,
     confirm_crush_downgrade: options.confirmFailureDomainDowngrade,
     prohibit_crush_scaledown: options.prohibitCrushScaledown,
   };

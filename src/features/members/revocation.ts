@@ -1,17 +1,42 @@
+import { kernelEntity, kernelUses } from "../../ceph/config/kernel-keyring.ts";
 import { placedDaemons } from "../../control/placed-daemons.ts";
 import { rekeyedFor, revokePrefix } from "../../control/rekey.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { NodeWork } from "../../node/define-job.ts";
 import { namedMembers, osdsOf } from "../../node/member/cluster-report.ts";
+import type { MemberContext } from "../../node/member/member-context.ts";
 import { finishOn } from "../../node/member-job.ts";
+import { refusalOf } from "../../node/refusal.ts";
 import { runtimeOf } from "../../node/runtime-of.ts";
+import { checkUnused, connectedClients, describeUse } from "../config/connected-clients.ts";
+import { removeClientKey } from "../config/older-keys.ts";
+import type { RemovalPlan } from "./contract.ts";
 
 const rekeyMs = 900_000;
+const callMs = 30_000;
 const memberMs = 300_000;
 
 /** Name of the setting that asks for it; followed once the member is gone. */
 export const revokeSetting = (handle: string): string => `${revokePrefix}${handle}`;
+
+/**
+ * Adds the clients that a revocation disconnects to the plan of a removal, and refuses the removal unless that is
+ * allowed. Clients on the revoked member itself are not counted.
+ */
+export async function withRevokedClients(
+  cluster: MemberContext,
+  plan: RemovalPlan,
+  mayDisconnect: boolean,
+  signal: AbortSignal,
+): Promise<RemovalPlan> {
+  if (cluster.deps.cephNode.commands === null) return plan;
+  const clients = await connectedClients(cluster, signal, plan.handle);
+  const use = describeUse(clients, "client.admin");
+  if (use === null) return plan;
+  const refused = mayDisconnect ? null : await refusalOf(async () => checkUnused(clients, "client.admin"));
+  return { ...plan, steps: [...plan.steps, `${use} These clients are disconnected.`], refused };
+}
 
 /**
  * Replace the keys that need no whole data for it: `client.admin` and `mon.` by a decision, then those of gateways
@@ -22,6 +47,14 @@ export async function revoke(peer: PeerId, formerHandle: string, tools: NodeWork
   const cluster = runtimeOf(tools.daemon);
   await replaceOwnKeys({ setting: revokeSetting(formerHandle), peer }, 95, tools);
   const left: string[] = [];
+  for (const entity of kernelUses.map((use) => kernelEntity(use, formerHandle))) {
+    await removeClientKey(cluster, entity, { deadlineMs: callMs, signal: tools.signal }).catch(
+      (error: unknown) => {
+        tools.signal.throwIfAborted();
+        left.push(`${entity}: ${messageOf(error)}`.slice(0, 300));
+      },
+    );
+  }
   const gateways = placedDaemons(cluster.journal.entries()).filter(({ type }) => type === "rgw");
   for (const { id, name, handle } of namedMembers(cluster)) {
     const paths = [

@@ -8,7 +8,7 @@ export const routes: Routes<typeof clusterEndpoints> = {
   revokeToken: { method: "DELETE", path: "/1.0/tokens/{name}", aliases: ["/core/1.0/tokens/{name}"] },
   joinByToken: { method: "POST", path: "/1.0/cluster/join" },
   members: { method: "GET", path: "/1.0/cluster/members", aliases: ["/core/1.0/cluster", "/1.0/cluster"] },
-  planRemoval: { method: "POST", path: "/1.0/cluster/members/remove/plan" },
+  planRemoval: { method: "POST", path: "/1.0/cluster/members/remove/plan", deadline: "ceph" },
   removeMember: { method: "POST", path: "/1.0/cluster/members/remove" },
   cancelRemoval: { method: "POST", path: "/1.0/cluster/members/remove/cancel", deadline: "ceph" },
   renameMember: { method: "PUT", path: "/1.0/cluster/members/{node}/name" },

@@ -1,5 +1,6 @@
 import type { Job } from "../../api/contract/jobs.ts";
 import { type CliCommand, command } from "../../cli/command.ts";
+import { disconnectOption } from "../../cli/option-values.ts";
 import { borderedTable } from "../../cli/render/table.ts";
 import { warningLines } from "../../cli/render/words.ts";
 import type { Session } from "../../cli/session.ts";
@@ -10,39 +11,45 @@ import { refreshObstacles } from "./refresh-obstacles.ts";
 export const commands: CliCommand[] = [
   command("cluster upgrade", "Restart Ceph's daemons with the installed version, one at a time"),
 
-  command(
-    "cluster upgrade plan",
-    "Show which daemons do not run what their node has installed, in the order of their restarts",
-  )
-    .option("--all", "as if every daemon were to be restarted")
+  command("cluster upgrade plan", "List the daemons that do not run the installed version, in restart order")
+    .option("--all", "plan a restart of every daemon")
     .run(({ client, print }, { all = false }) => print(client.planUpgrade({ all: `${all}` }), planText)),
 
   command(
     "cluster upgrade check",
-    "Say whether all data is whole and served, so that this node's programs may be replaced; exit code 4 if not",
+    "Check that all data is healthy and available, so that this node can be updated. Exits with 4 if not",
   ).run(async ({ client, print }) => {
     const obstacles = refreshObstacles(await client.status());
     if (obstacles.length > 0) throw new MicrocephError("UPGRADE_BLOCKED", obstacles.join("; "));
-    await print({ obstacles }, () => "Nothing is in the way.\n");
+    await print({ obstacles }, () => "This node can be updated now.\n");
   }),
 
   command("cluster upgrade run", "Restart outdated daemons one at a time, while all data stays available")
-    .option("--all", "restart every daemon, also those that run what is installed")
-    .option("--force", "go on where data is not served meanwhile, or is not whole")
+    .option("--all", "restart every daemon, even those that already run the installed version")
+    .option("--force", "continue even if data is degraded or becomes unavailable")
     .option(
       "--yes",
-      "shut out clients outside the cluster whose keys are of the older kind: each needs its new key then",
+      "also replace the older keys of clients, except keys that you chose or that are in use. Each client then needs its new key",
     )
-    .run((session, { all, force, yes }) =>
-      follow(session, session.client.upgrade({ all, force, shut_out: yes }), replyText),
-    ),
+    .option(...disconnectOption)
+    .run((session, { all, force, yes, disconnectClients }) => {
+      const request = { all, force, shut_out: yes, disconnect_clients: disconnectClients };
+      return follow(session, session.client.upgrade(request), replyText);
+    }),
 
   command(
     "cluster rotate-keys",
-    "Replace the Ceph keys of all daemons, which restart in turn, and of client.admin",
+    "Replace the keys of client.admin and of all daemons, which restart one at a time",
   )
-    .option("--force", "go on where a host is away, or data is not served meanwhile, or is not whole")
-    .run((session, { force }) => follow(session, session.client.rotateKeys({ force }), rotationText)),
+    .option("--force", "continue even if a host is unreachable, or data is degraded or becomes unavailable")
+    .option(...disconnectOption)
+    .run((session, { force, disconnectClients }) =>
+      follow(
+        session,
+        session.client.rotateKeys({ force, disconnect_clients: disconnectClients }),
+        rotationText,
+      ),
+    ),
 ];
 
 async function follow<T extends Pick<UpgradeReply, "warnings">>(
@@ -57,8 +64,10 @@ async function follow<T extends Pick<UpgradeReply, "warnings">>(
 
 function rotationText({ renewed, left }: RotationReply): string {
   const kept =
-    left.length === 0 ? "" : `Not replaced: ${left.join(", ")}. For a client: microceph client rekey NAME\n`;
-  return `Other keys for: ${renewed.join(", ")}.\n${kept}`;
+    left.length === 0
+      ? ""
+      : `Not replaced: ${left.join(", ")}. To replace a client's key, run: microceph client rekey NAME\n`;
+  return `Replaced the keys of: ${renewed.join(", ")}.\n${kept}`;
 }
 
 function planText({ steps, nodes, release, older_keys = 0, older_clients, warnings }: UpgradePlan): string {
@@ -67,27 +76,29 @@ function planText({ steps, nodes, release, older_keys = 0, older_clients, warnin
   );
   const table =
     steps.length === 0
-      ? "Every daemon runs what its node has installed.\n"
+      ? "Every daemon runs the installed version.\n"
       : borderedTable(
           ["DAEMON", "NODE", "RUNNING", "INSTALLED"],
           steps.map(({ daemon, node, running, installed }) => [daemon, node, running, installed]),
         );
   const then =
-    release === null ? "" : `Afterwards all OSDs run ${release}, and older ones can no longer join.\n`;
+    release === null
+      ? ""
+      : `Afterwards all OSDs run ${release}, and OSDs of older releases can no longer join.\n`;
   const keys =
     older_keys === 0
       ? ""
-      : `Then ${older_keys} of the cluster's own keys are replaced by ones of the newer kind (CVE-2025-30156), with a restart of each daemon.\n`;
+      : `Then ${older_keys} of the cluster's own keys are replaced with keys of the newer type (CVE-2025-30156). Each daemon restarts for that.\n`;
   return `${lines.join("\n")}\n${table}${then}${keys}${clientsText(older_clients)}${warningLines(warnings)}`;
 }
 
-/** A member of an earlier version does not say. */
+/** A member of an earlier version sends no list. */
 function clientsText(clients: readonly string[] = []): string {
   if (clients.length === 0) return "";
-  const one = clients[0] ?? "";
   return [
-    `Clients with keys of the older kind, which Ceph accepts for their sake: ${clients.join(", ")}.`,
-    `  Give each another key (microceph client rekey ${one}), or shut them all out: microceph cluster upgrade run --yes`,
+    `These clients have keys of the older type: ${clients.join(", ")}.`,
+    "  If a client runs Linux before 7.0 or an older Ceph, keep its key: microceph client keep-older NAME",
+    "  Otherwise replace its key: microceph client rekey NAME",
     "",
   ].join("\n");
 }
@@ -95,9 +106,9 @@ function clientsText(clients: readonly string[] = []): string {
 function replyText({ restarted, release, renewed = [], older_clients }: UpgradeReply): string {
   const what =
     restarted.length === 0
-      ? "Every daemon runs what its node has installed."
+      ? "Every daemon runs the installed version."
       : `Restarted: ${restarted.join(", ")}.`;
-  const keys = renewed.length === 0 ? "" : `Other keys for: ${renewed.join(", ")}.\n`;
+  const keys = renewed.length === 0 ? "" : `Replaced the keys of: ${renewed.join(", ")}.\n`;
   const then = release === null ? "" : `OSDs older than ${release} can no longer join.\n`;
   return `${what}\n${then}${keys}${clientsText(older_clients)}`;
 }

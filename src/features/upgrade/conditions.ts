@@ -1,12 +1,14 @@
 import { cephKeyKind } from "../../ceph/config/keyring.ts";
 import { newerKind } from "../../ceph/plan/key-renewal.ts";
+import { placedDaemons } from "../../control/placed-daemons.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { NodeContext } from "../../node/node-context.ts";
+import { chosenOlderKeys } from "../config/older-keys.ts";
 import { placedKeys } from "../services/placed-keys.ts";
 import { info } from "../status/condition.ts";
 import type { Condition } from "../status/contract.ts";
 import { keyConditions } from "./key-conditions.ts";
-import { tooOldConditions, versionConditions } from "./version-conditions.ts";
+import { gatewayFaultConditions, tooOldConditions, versionConditions } from "./version-conditions.ts";
 
 /** Versions that are due, and keys of the older kind. */
 export function upgradeConditions(node: NodeContext): Condition[] {
@@ -15,20 +17,26 @@ export function upgradeConditions(node: NodeContext): Condition[] {
   const pending = refresh?.pending ?? null;
   if (pending !== null) {
     const snap = settings.snap ?? "microceph";
-    const text = `snapd has ${pending} of this snap ready, and installs it when it likes unless refreshes are held: snap refresh --hold ${snap} on each member, then snap refresh ${snap} on one after the other`;
+    const text = `snapd is ready to install ${pending} of this snap, and may do so at any time. Run \`snap refresh --hold ${snap}\` on each member, and then \`snap refresh ${snap}\` on one member at a time.`;
     found.push(info("REFRESH_READY", text));
   }
   if (cluster === null) return found;
   const { nodes } = cluster.document.view();
-  const programs = namedMembers(cluster).map(({ id, name }) => ({
+  const programs = namedMembers(cluster).map(({ id, name, handle }) => ({
     name,
+    handle,
     ceph: nodes[id]?.cephVersion ?? "",
     etcd: nodes[id]?.etcdVersion ?? "",
   }));
   found.push(...versionConditions(programs, node.now()));
+  const gateways = placedDaemons(cluster.journal.entries()).filter(({ type }) => type === "rgw");
+  found.push(
+    ...gatewayFaultConditions(programs.filter(({ handle }) => gateways.some((one) => one.handle === handle))),
+  );
   if (cephKeyKind(cluster.deps.cephNode.access?.adminKey) === newerKind)
     found.push(...tooOldConditions(programs));
   const { olderKeys } = cluster.cephView;
-  if (olderKeys !== null) found.push(...keyConditions(olderKeys, placedKeys(cluster)));
+  if (olderKeys !== null)
+    found.push(...keyConditions(olderKeys, chosenOlderKeys(cluster), placedKeys(cluster)));
   return found;
 }

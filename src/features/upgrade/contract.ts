@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
 import { flag, name, type Shape, text } from "../../api/contract/shape.ts";
+import { disconnectClients } from "../config/contract.ts";
 
 export const restartParams = z.strictObject({
   service: z.enum(["mon", "mgr", "mds", "rgw", "rbd-mirror", "cephfs-mirror", "nfs"]),
@@ -31,30 +32,33 @@ export const installedPrograms = z.object({
   nfs: z
     .object({
       installed: text,
-      replaced: z.boolean().describe("the running one was started before what is installed was put there"),
+      replaced: z
+        .boolean()
+        .describe("the running gateway was started before the installed version was installed"),
     })
     .nullable()
     .default(null),
   missing_packages: z
     .array(z.string())
     .default([])
-    .describe("Debian's packages that it lacks for services which may be enabled"),
+    .describe("Debian packages that optional services need and that are not installed"),
 });
 export type InstalledPrograms = Shape<typeof installedPrograms>;
 
 export const upgradeRequest = z.strictObject({
-  all: flag("restart every daemon, also those that run what is installed"),
-  force: flag("go on where data is not served meanwhile, or not whole; default: wait, then fail"),
+  all: flag("restart every daemon, even those that already run the installed version"),
+  force: flag("continue even if data is degraded or becomes unavailable (default: wait, then fail)"),
   shut_out: flag(
-    "give clients outside the cluster that have a key of the older kind another one: the former ones stop working",
+    "also replace the older keys of clients, except keys that you chose or that are in use. The previous keys stop working",
   ),
+  disconnect_clients: disconnectClients,
 });
 
 const upgradeStep = z.object({
   daemon: z.string().describe("`mon.n1`, `osd.3`"),
   node: name,
-  running: text.describe("version that runs"),
-  installed: text.describe("version that its node has installed"),
+  running: text.describe("the running version"),
+  installed: text.describe("the version installed on the daemon's node"),
 });
 export const upgradePlan = z.object({
   /** In the order in which they are restarted. */
@@ -90,7 +94,7 @@ const upgradeReply = z.object({
 });
 export type UpgradeReply = Shape<typeof upgradeReply>;
 
-export const rotationRequest = upgradeRequest.pick({ force: true });
+export const rotationRequest = upgradeRequest.pick({ force: true, disconnect_clients: true });
 /** Result of the job. */
 export interface RotationReply {
   readonly renewed: readonly string[];
@@ -101,34 +105,33 @@ export interface RotationReply {
 
 export const upgradeEndpoints = {
   programs: {
-    summary: "What this node has installed now, which its running daemons need not be",
+    summary: "Show the versions installed on this node. Its daemons may still run earlier versions",
     reply: installedPrograms,
   },
   planUpgrade: {
-    summary:
-      "Which of Ceph's daemons do not run what their node has installed, in the order of their restarts",
+    summary: "List the Ceph daemons that do not run the installed version, in restart order",
     query: z.strictObject({
-      all: z.stringbool().default(false).describe("as if every daemon were to be restarted"),
+      all: z.stringbool().default(false).describe("plan a restart of every daemon"),
     }),
     reply: upgradePlan,
   },
   upgrade: {
     summary:
-      "Restart them one after the other, while all data stays served; the job's result is an UpgradeReply",
+      "Restart outdated daemons one at a time while all data stays available. The job's result is an UpgradeReply",
     body: upgradeRequest,
   },
   restartInTurn: {
-    summary: "Restart all daemons of a service one after the other, while all data stays served",
+    summary: "Restart all daemons of a service one at a time while all data stays available",
     body: restartInTurnRequest,
   },
   rotateKeys: {
     summary:
-      "Replace the Ceph keys of all daemons in turn, then client.admin and mon.; the job's result: {renewed, left, warnings}",
+      "Replace the keys of all daemons one at a time, then those of client.admin and the monitors. The job's result is {renewed, left, warnings}",
     body: rotationRequest,
   },
   rekeyService: {
     summary:
-      "Give one of this node's daemons another key to Ceph, and restart it; the job ends when it serves",
+      "Replace the key of a daemon on this node and restart the daemon. The job ends when the daemon is serving",
     params: rekeyParams,
     body: restartRequest,
   },
@@ -139,7 +142,7 @@ export const upgradeEndpoints = {
   },
   restartService: {
     summary:
-      "Restart this node's monitor, manager, metadata server, gateway or mirror; the job ends when it serves, of an NFS gateway when its clients have claimed their locks",
+      "Restart this node's monitor, manager, metadata server, gateway or mirror. The job ends when the daemon is serving and, for NFS, when clients have reclaimed their locks",
     params: restartParams,
     body: restartRequest,
   },

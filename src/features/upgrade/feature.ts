@@ -2,6 +2,7 @@ import { nfsProgram } from "../../ceph/daemons/nfs-program.ts";
 import type { Feature } from "../../node/feature.ts";
 import { cephBuild, etcdVersion } from "../../node/program-versions.ts";
 import { productVersion } from "../../version/version.ts";
+import { checkUnused, connectedClients } from "../config/connected-clients.ts";
 import { missingPackages } from "../services/service-packages.ts";
 import { restartServiceJob, startRestart } from "../services/service-restart.ts";
 import { upgradeConditions } from "./conditions.ts";
@@ -40,6 +41,8 @@ export const feature: Feature<typeof upgradeEndpoints> = {
     restartInTurn: (request, { start }) => start(restartInTurnJob, request),
     rotateKeys: async (request, call) => {
       await checkUpgrade(call);
+      if (!request.disconnect_clients)
+        checkUnused(await connectedClients(call.cluster, call.signal), "client.admin");
       return call.start(rotationJob, request);
     },
     restartIngress: (_, { start }) => start(restartIngressJob, {}),

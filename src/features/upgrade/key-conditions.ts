@@ -1,27 +1,54 @@
+import type { OlderKeyHealth } from "../../ceph/command/key-health.ts";
+import { olderClientChecks } from "../../ceph/plan/key-mutes.ts";
 import { type KeyedMember, olderClients } from "../../ceph/plan/key-renewal.ts";
-import { warning } from "../status/condition.ts";
+import { shortList } from "../../ceph/plan/key-users.ts";
+import { info, warning } from "../status/condition.ts";
 import type { Condition } from "../status/contract.ts";
 
-/** Who is named; more are counted. */
-const named = 5;
+const namedClients = 5;
+const weakType = "the older, weaker type (CVE-2025-30156)";
 
-/** For whom Ceph accepts keys of the older kind, and how that ends. `older`: who has one, where Ceph complains of them. */
+/** Reports the older keys that the operator chose as a notice, and all other older keys as a warning. */
 export function keyConditions(
-  older: readonly string[],
+  health: OlderKeyHealth,
+  chosen: readonly string[],
   daemons: readonly Pick<KeyedMember, "entity">[],
 ): Condition[] {
-  const clients = olderClients({ older, daemons });
-  const ours = older.length - clients.length;
-  const condition = (text: string): Condition => warning("OLDER_KEYS", text);
-  if (ours > 0 || clients.length === 0) {
-    const who = ours === 0 ? "Ceph accepts keys" : `${ours} of the cluster's own keys are`;
-    return [condition(`${who} of a kind that can be broken (CVE-2025-30156): microceph cluster upgrade run`)];
-  }
-  const rest = clients.length - named;
-  const list = `${clients.slice(0, named).join(", ")}${rest > 0 ? ` and ${rest} more` : ""}`;
+  const clients = olderClients({ older: health.holders, daemons });
+  const kept = clients.filter((entity) => chosen.includes(entity));
+  const problem = describeProblem(health, clients, chosen);
+  const notice = `You chose keys of ${weakType} for ${shortList(kept, namedClients)}. No action is needed. These clients must keep their keys while they run Linux before 7.0 or an older Ceph.`;
   return [
-    condition(
-      `Ceph accepts keys of a kind that can be broken (CVE-2025-30156) for the sake of ${list}: microceph client rekey NAME gives one another, microceph cluster upgrade run --yes all of them`,
-    ),
+    ...(problem === null ? [] : [warning("OLDER_KEYS", problem)]),
+    ...(kept.length === 0 ? [] : [info("OLDER_KEYS_CHOSEN", notice)]),
   ];
+}
+
+function describeProblem(
+  { holders, checks, mutes }: OlderKeyHealth,
+  clients: readonly string[],
+  chosen: readonly string[],
+): string | null {
+  // An operator's mute silences our warning too. Our own mutes can be out of date, so they do not.
+  const active = checks
+    .map(({ code }) => code)
+    .filter((code) => !mutes.some((mute) => mute.code === code && !mute.isOurs));
+  if (active.length === 0) return null;
+  const own = holders.length - clients.length;
+  if (own > 0) {
+    return `${own} of the cluster's own keys ${own === 1 ? "has" : "have"} ${weakType}. Run: microceph cluster upgrade run`;
+  }
+  const unchosen = clients.filter((entity) => !chosen.includes(entity));
+  if (unchosen.length > 0) {
+    return `These clients have keys of ${weakType}: ${shortList(unchosen, namedClients)}. If a client runs Linux before 7.0 or an older Ceph, keep its key with \`microceph client keep-older NAME\`. Otherwise replace its key with \`microceph client rekey NAME\`.`;
+  }
+  const others = active.filter((code) => !olderClientChecks.includes(code));
+  if (others.length === 1 && others[0] === "AUTH_INSECURE_ROTATING_SERVICE_KEY_TYPE") {
+    return `Some of Ceph's tickets are still encrypted with keys of ${weakType}. They expire by themselves within a few hours.`;
+  }
+  const isAcceptedForNobody =
+    chosen.length === 0 && active.some((code) => !mutes.some((one) => one.code === code));
+  return others.length > 0 || isAcceptedForNobody
+    ? `Ceph still accepts or uses keys of ${weakType}. Run: microceph cluster upgrade run`
+    : null;
 }

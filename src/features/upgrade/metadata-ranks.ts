@@ -33,5 +33,5 @@ export async function severalRanks(ceph: CephCommands, call: CallOptions): Promi
       : []),
   ]);
   if (settings.length === 0) return null;
-  return `metadata servers of two releases do not work together; first, until the upgrade is done: ${settings.join("; ")}`;
+  return `Metadata servers of different releases cannot work together. Run these commands first, and revert them after the upgrade: ${settings.join("; ")}`;
 }

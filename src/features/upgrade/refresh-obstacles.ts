@@ -23,11 +23,11 @@ export function refreshObstacles(report: StatusReport): string[] {
   if (report.cluster === null) return [];
   const { health, lease } = report;
   const obstacles: string[] = [];
-  if (lease.quorum === "lost") obstacles.push("no majority of the voters is reachable");
+  if (lease.quorum === "lost") obstacles.push("a majority of the voters is unreachable");
   if (health === null) {
     if (report.disks.length > 0) obstacles.push("Ceph's monitors do not answer");
   } else {
-    if (health.status === "HEALTH_ERR") obstacles.push("Ceph says HEALTH_ERR");
+    if (health.status === "HEALTH_ERR") obstacles.push("Ceph reports HEALTH_ERR");
     for (const { code, summary } of health.checks)
       if (serious.has(code)) obstacles.push(`${code}: ${summary}`);
   }

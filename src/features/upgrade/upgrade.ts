@@ -8,6 +8,7 @@ import {
   type RollingType,
   type RunningDaemon,
   refusedLeap,
+  releaseWarnings,
   rollingOrder,
   shortVersion,
   withoutNewerKeys,
@@ -30,7 +31,7 @@ import {
   upgradeRequest,
 } from "./contract.ts";
 import { outdatedIngresses, restartIngresses } from "./ingress-restart.ts";
-import { olderKeys, renewKeys } from "./key-renewal.ts";
+import { keysFromPercent, olderKeys, renewKeys } from "./key-renewal.ts";
 import { type MemberPrograms, programsOfMembers } from "./member-programs.ts";
 import { severalRanks } from "./metadata-ranks.ts";
 import { rollingKinds, untilTurn } from "./restart-turn.ts";
@@ -61,8 +62,9 @@ export const planUpgrade: Handler<"planUpgrade"> = async ({ all }, { cluster, si
   const steps = planRolling(facts, all);
   // Once all run what is installed, everybody gets a key of the newer kind.
   const behind = withoutNewerKeys(afterRolling(facts));
-  const older = behind.length === 0 ? await olderKeys(cluster, signal) : { ours: 0, clients: [] };
-  const warnings = keysHeldBack(facts, behind);
+  const older =
+    behind.length === 0 ? await olderKeys(cluster, signal) : { ours: 0, clients: [], warnings: [] };
+  const warnings = [...releaseWarnings(facts), ...keysHeldBack(facts, behind), ...older.warnings];
   const refused = (await obstacle(cluster, facts, steps, signal)) ?? refusedApproval(facts.members);
   if (refused !== null) warnings.push(refused);
   const versions = new Set(facts.installed.values());
@@ -152,9 +154,12 @@ export const upgradeJob = defineJob({
   needs: "ceph",
   cancellable: true,
   run: async (asked, tools): Promise<UpgradeReply> => {
-    const { restarted, warnings } = await restartInTurn({ ...asked, types: null, upgrades: true }, tools);
+    const report: typeof tools.report = (percent, step) =>
+      tools.report(Math.floor((percent * keysFromPercent) / 100), step);
+    const restarts = { ...tools, report };
+    const { restarted, warnings } = await restartInTurn({ ...asked, types: null, upgrades: true }, restarts);
     const facts = await gather(tools.cluster, tools.signal);
-    restarted.push(...(await restartIngresses(facts.members, tools)));
+    restarted.push(...(await restartIngresses(facts.members, restarts)));
     const release = await requireRelease(facts, tools);
     const behind = withoutNewerKeys(facts);
     const keys = behind.length === 0 ? await renewKeys(asked, tools, warnings) : {};

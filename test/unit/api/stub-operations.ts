@@ -541,7 +541,15 @@ export class StubOperations implements Partial<Handlers> {
 
   async rekeyClient(input: { readonly client: string }) {
     this.#note("rekeyClient", input);
-    return { entity: `client.${input.client}`, key: "AQ==", older_clients: ["client.laptop"] };
+    return { entity: `client.${input.client}`, key: "AQ==", older_clients: ["client.laptop"], warnings: [] };
+  }
+  async keepOlderKey(input: { readonly client: string }) {
+    this.#note("keepOlderKey", input);
+    return { entity: `client.${input.client}` };
+  }
+  async createKernelKey(input: { readonly use: string }) {
+    this.#note("createKernelKey", input);
+    return { entity: `client.kernel-${input.use}-n1`, keyring: "/conf/keyring", older: true, changed: true };
   }
   async clientConfig() {
     return [{ key: "rbd_cache", value: "true", host: "*" }];

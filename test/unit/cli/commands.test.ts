@@ -1034,24 +1034,40 @@ describe("an upgrade", () => {
     expect(plan.stdout).toMatch(/mon\.n1 +\| n1 +\| 16\.2\.15 +\| 18\.2\.7/);
     expect(plan.stdout).toContain("Afterwards all OSDs run reef");
     expect(plan.stdout).toContain("Warning: there are fewer than three monitors\n");
-    expect((await run(api, "cluster upgrade check")).stdout).toBe("Nothing is in the way.\n");
+    expect((await run(api, "cluster upgrade check")).stdout).toBe("This node can be updated now.\n");
     await run(api, "cluster upgrade plan --all");
     expect(api.operations.inputOf("planUpgrade")).toEqual({ all: true });
     const done = await run(api, "cluster upgrade run --force");
     expect(done.stdout).toBe("Restarted: mon.n1, osd.0.\nOSDs older than reef can no longer join.\n");
-    expect(api.operations.inputOf("upgrade")).toEqual({ all: false, force: true, shut_out: false });
+    expect(api.operations.inputOf("upgrade")).toEqual({
+      all: false,
+      force: true,
+      shut_out: false,
+      disconnect_clients: false,
+    });
   });
 
   test("shuts clients with older keys out only when told to, and names them before", async () => {
     await using api = await runServer();
     expect((await run(api, "cluster upgrade plan")).stdout).toContain(
-      "with a restart of each daemon.\nClients with keys of the older kind, which Ceph accepts for their sake: client.laptop.\n",
+      "Each daemon restarts for that.\nThese clients have keys of the older type: client.laptop.\n",
     );
     await run(api, "cluster upgrade run --yes");
-    expect(api.operations.inputOf("upgrade")).toEqual({ all: false, force: false, shut_out: true });
+    expect(api.operations.inputOf("upgrade")).toEqual({
+      all: false,
+      force: false,
+      shut_out: true,
+      disconnect_clients: false,
+    });
     const { stdout } = await run(api, "client rekey laptop --older");
     expect(stdout).toBe("[client.laptop]\n    key = AQ==\n");
-    expect(api.operations.inputOf("rekeyClient")).toEqual({ client: "laptop", older: true });
+    expect(api.operations.inputOf("rekeyClient")).toEqual({
+      client: "laptop",
+      older: true,
+      disconnect_clients: false,
+    });
+    // The package's dispatcher reads the id from standard output.
+    expect((await run(api, "client kernel-key rbd")).stdout).toBe("kernel-rbd-n1\n");
   });
 });
 
@@ -1129,7 +1145,7 @@ describe("settings of Ceph", () => {
       ...{ key: "osd_max_backfills", value: "5", section: "osd", wait: true, skip_restart: false },
     });
     const reset = await run(api, "cluster config reset osd_max_backfills --skip-restart");
-    expect(reset.stdout).toContain("after their next start");
+    expect(reset.stdout).toContain("at their next start");
     expect((await run(api, "cluster config set Bad! 1")).code).toBe(2);
   });
 
@@ -1345,8 +1361,10 @@ describe("members that leave", () => {
     expect(stolen.stdout).toBe("Removed n2 from the cluster.\nNot replaced: 3 of n4: it is away\n");
     expect(api.operations.inputOf("removeMember")).toMatchObject({ dead: true, revoke: true });
     expect([done, stolen].map(({ stderr }) => stderr.includes("cluster rotate-keys"))).toEqual([false, true]);
-    expect((await run(api, "cluster rotate-keys --force")).stdout).toContain("Not replaced: client.vm.");
-    expect(api.operations.inputOf("rotateKeys")).toEqual({ force: true });
+    expect((await run(api, "cluster rotate-keys --force --disconnect-clients")).stdout).toContain(
+      "Not replaced: client.vm.",
+    );
+    expect(api.operations.inputOf("rotateKeys")).toEqual({ force: true, disconnect_clients: true });
     expect((await run(api, "cluster remove n2 --cancel")).stdout).toBe("Cancelled the removal of n2.\n");
     expect((await run(api, "cluster remove n2 --cancel --dead")).code).toBe(2);
     expect((await run(api, "cluster leave")).code).toBe(0);

@@ -235,6 +235,8 @@ const lines: Readonly<Record<string, string | { readonly line: string; readonly 
   "replication promote rbd": "--remote simple --yes-i-really-mean-it",
   "replication demote rbd": "--remote simple --yes-i-really-mean-it",
   "client rekey": "laptop --older",
+  "client keep-older": "laptop",
+  "client kernel-key": "rbd",
   "client config list": "",
   "client config get": "rbd_cache_size",
   "client config set": "rbd_cache false",

@@ -15,6 +15,8 @@ class Cluster {
   readonly refused: string[] = [];
   tickets = olderKind;
   away: readonly string[] = [];
+  kept: readonly string[] = [];
+  keepTickets = false;
   readonly steps: string[] = [];
 
   constructor(clients: readonly string[]) {
@@ -30,6 +32,8 @@ class Cluster {
       daemons: daemons.map((entity) => ({ entity, reachable: !this.away.includes(entity) })),
       olderTickets: this.tickets === olderKind,
       shutOut,
+      kept: this.kept,
+      keepTickets: this.keepTickets,
     };
   }
 
@@ -97,6 +101,28 @@ describe("keys of the newer kind for everybody", () => {
     expect(cluster.run(true)).toEqual({ act: "stop", away: [], clients: [] });
     expect(cluster.refused).toEqual(["client.laptop", "client.remote-b"]);
     expect([cluster.ciphers.allowed, cluster.tickets]).toEqual([[newerKind], newerKind]);
+  });
+
+  it("do not replace client.admin while it is in use, and keep the older type and tickets for it", () => {
+    const cluster = new Cluster([]);
+    cluster.kept = ["client.admin"];
+    expect(cluster.run(true)).toEqual({ act: "stop", away: [], clients: [] });
+    expect([cluster.kinds.get("client.admin"), cluster.kinds.get("osd.0")]).toEqual([olderKind, newerKind]);
+    expect([cluster.ciphers.allowed, cluster.tickets]).toEqual([[olderKind, newerKind], olderKind]);
+  });
+
+  it("shut out only the clients whose keys are not kept", () => {
+    const cluster = new Cluster(["client.laptop", "client.idle"]);
+    cluster.kept = ["client.laptop"];
+    expect(cluster.run(true)).toEqual({ act: "stop", away: [], clients: ["client.laptop"] });
+    expect(cluster.refused).toEqual(["client.idle"]);
+  });
+
+  it("do not wipe the tickets of connected clients", () => {
+    const cluster = new Cluster([]);
+    cluster.keepTickets = true;
+    cluster.run();
+    expect([cluster.ciphers.allowed, cluster.tickets]).toEqual([[olderKind, newerKind], olderKind]);
   });
 
   it("wait for daemons whose hosts are away, which may be of a release that knows the older kind only", () => {

@@ -40,8 +40,8 @@ describe("what is in the way of a refresh", () => {
       { code: "MONITORS_SILENT", severity: "error", text: "they are silent" },
     ];
     expect(refreshObstacles(report(health, { conditions, quorum: "lost" }))).toEqual([
-      "no majority of the voters is reachable",
-      "Ceph says HEALTH_ERR",
+      "a majority of the voters is unreachable",
+      "Ceph reports HEALTH_ERR",
       "PG_DEGRADED: said Ceph",
       "MONITORS_SILENT: they are silent",
     ]);

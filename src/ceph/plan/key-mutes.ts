@@ -1,0 +1,58 @@
+/** The health checks that Ceph raises as long as one client has an older key. */
+export const clientKeyCheck = "AUTH_INSECURE_CLIENT_KEY_TYPE";
+export const olderClientChecks: readonly string[] = [
+  clientKeyCheck,
+  "AUTH_INSECURE_KEYS_ALLOWED",
+  "AUTH_INSECURE_KEYS_CREATABLE",
+];
+
+export interface HealthMute {
+  readonly code: string;
+  /** A sticky mute outlasts its check. Ceph removes any other mute when the check clears or its count grows. */
+  readonly sticky: boolean;
+  /** False for a mute that an operator has set. */
+  readonly isOurs: boolean;
+}
+
+export interface MuteFacts {
+  /** Every entity that has an older key. */
+  readonly holders: readonly string[];
+  /** The clients for which the operator chose an older key, including keys that are about to be created. */
+  readonly chosen: readonly string[];
+  readonly acceptsOlderKeys: boolean;
+  /** The checks that Ceph raises, muted or not. They follow the keys by a few seconds. */
+  readonly checks: readonly { readonly code: string; readonly count: number }[];
+  readonly mutes: readonly HealthMute[];
+}
+
+/** `sticky` and `plain` set or replace a mute; `none` removes it. */
+export interface MuteChange {
+  readonly code: string;
+  readonly mute: "sticky" | "plain" | "none";
+}
+
+/**
+ * Decides how our mutes must change so that Ceph warns about older keys unless the operator chose every one of them.
+ * A mute is sticky only while a chosen key is being created. Afterwards Ceph itself ends the mute when another older
+ * key appears, even if no microcephd is running. An operator's mutes are never changed.
+ */
+export function planMutes({ holders, chosen, acceptsOlderKeys, checks, mutes }: MuteFacts): MuteChange[] {
+  const allAreChosen = holders.every((entity) => chosen.includes(entity));
+  const reported = checks.find(({ code }) => code === clientKeyCheck)?.count ?? 0;
+  const isSettled = holders.length === chosen.length && reported === chosen.length;
+  const desired = (code: string, present: MuteChange["mute"]): MuteChange["mute"] => {
+    const isRaised = checks.some((check) => check.code === code);
+    if (!allAreChosen) return "none";
+    if (chosen.length > 0 && !isSettled) return "sticky";
+    if (chosen.length > 0) return isRaised ? "plain" : "none";
+    // After the last older key is gone, the checks linger for a few seconds, and their mutes end with them.
+    return !acceptsOlderKeys && isRaised && present !== "none" ? "plain" : "none";
+  };
+  return olderClientChecks.flatMap((code) => {
+    const existing = mutes.find((mute) => mute.code === code);
+    if (existing?.isOurs === false) return [];
+    const present = existing === undefined ? "none" : existing.sticky ? "sticky" : "plain";
+    const mute = desired(code, present);
+    return mute === present ? [] : [{ code, mute }];
+  });
+}
