@@ -26,7 +26,7 @@ const entrySchema = z
   .transform(([entry]) => entry as NonNullable<typeof entry>);
 type AuthEntry = z.output<typeof entrySchema>;
 
-/** A key and what it opens. Throws CEPH_REFUSED with ENOENT. */
+/** An entity's key and capabilities. Throws CEPH_REFUSED with ENOENT. */
 async function authEntry(ceph: CephCommands, entity: string, call: CallOptions): Promise<AuthEntry> {
   return parseAnswer("auth get", entrySchema, await ceph.run(["auth", "get", entity], call));
 }
@@ -37,7 +37,7 @@ export async function authKey(ceph: CephCommands, entity: string, call: CallOpti
 }
 
 /**
- * Another key of the kind that the monitors prefer; the former one no longer works. What it opens stays.
+ * Replaces a key with one of the preferred type. The capabilities are kept.
  * @returns the key
  */
 export async function renewEntity(ceph: CephCommands, entity: string, call: CallOptions): Promise<string> {
@@ -110,7 +110,7 @@ export async function keyMaker({ commands, access }: CephNode): Promise<() => st
   return () => makeCephKey(randomBytes, Date.now(), kind);
 }
 
-/** Where monitors know both kinds, have them accept both. Idempotent. */
+/** Makes the monitors accept older keys too, if they support both types. Idempotent. */
 export async function acceptOlderKeys(ceph: CephCommands, call: CallOptions): Promise<void> {
   const ciphers = await ciphersOf(ceph, call);
   if (ciphers === null || ciphers.allowed.includes(olderKind)) return;

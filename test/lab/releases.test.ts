@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { checkout } from "../../scripts/lab/layout.ts";
 import { run } from "../../scripts/lab/run.ts";
 import type { CephRelease } from "../../scripts/lab/trees.ts";
+import type { Job } from "../../src/api/contract/jobs.ts";
 import type { S3User } from "../../src/features/s3/contract.ts";
 import type { UpgradeReply } from "../../src/features/upgrade/contract.ts";
 import { LabCluster, minutes } from "./support/cluster.ts";
@@ -31,12 +32,12 @@ fs.close(file)
 fs.unmount()
 `;
 
-/** Stays mounted as client.admin until /tmp/unmount exists. */
+/** Stays mounted as client.admin until /run/unmount exists. */
 const heldMount = `
 import cephfs, os, time
 fs = cephfs.LibCephFS(conffile=os.environ["CEPH_CONF"])
 fs.mount(filesystem_name=b"files")
-while not os.path.exists("/tmp/unmount"): time.sleep(0.2)
+while not os.path.exists("/run/unmount"): time.sleep(0.2)
 fs.stat("/note")
 fs.unmount()
 `;
@@ -59,7 +60,11 @@ labSuite("a cluster on an older release of Ceph", () => {
       lab.run(node, ["python3", "-c", files, ...written], minutes(2));
     const upgrade = async (...options: string[]): Promise<UpgradeReply> =>
       JSON.parse(
-        await cluster.run("n1", "cluster", "upgrade", "run", ...options, "--format", "json"),
+        await lab.run(
+          "n1",
+          ["microceph", "cluster", "upgrade", "run", ...options, "--format", "json"],
+          minutes(9),
+        ),
       ) as UpgradeReply;
     const ciphers = async (): Promise<string> => {
       const dump = await cluster.cephJson<{ auth_allowed_ciphers: { name: string }[] }>("n1", "mon", "dump");
@@ -161,11 +166,17 @@ labSuite("a cluster on an older release of Ceph", () => {
       await expect.poll(servers, { timeout: minutes(2).deadlineMs, interval: 500 }).toEqual(before);
       const adminKey = await cluster.ceph("n1", "auth", "get-key", "client.admin");
       const mount = lab.exec("n2", ["python3", "-c", heldMount], minutes(10));
-      const reply = await upgrade();
+      const keyProgress = new Set<number>();
+      const sampler = setInterval(async () => {
+        const jobs = (await lab.get("n1", "/1.0/jobs").catch(() => [])) as Job[];
+        for (const { step, progress } of jobs) if (/\bkey\b/.test(step)) keyProgress.add(progress);
+      }, 2000);
+      const reply = await upgrade().finally(() => clearInterval(sampler));
+      if (to === "20") expect(keyProgress.size, "percentages while keys are replaced").toBeGreaterThan(2);
       const kept = expect.stringContaining("client.admin is in use by a client on n2.");
       expect(reply).toMatchObject({ release, warnings: to === "20" ? [kept] : [] });
       expect(await cluster.ceph("n1", "auth", "get-key", "client.admin")).toBe(adminKey);
-      await lab.run("n2", ["touch", "/tmp/unmount"]);
+      await lab.run("n2", ["touch", "/run/unmount"]);
       expect((await mount).exitCode).toBe(0);
       expect((await upgrade()).renewed.includes("client.admin")).toBe(to === "20");
       expect(await servers()).toContain("up:active");

@@ -15,14 +15,14 @@ import { labSuite } from "../lab/support/lab-suite.ts";
 
 const hasClient = !isRootless() && process.arch === "x64";
 const trio = ["n1", "n2", "n3"];
-/** Holds an image open, as a virtual machine does, until the file /tmp/holding is removed. */
+/** Holds an image open, as a virtual machine does, until the file /run/holding is removed. */
 const holdImage = `
 import os, rados, rbd, sys, time
 cluster = rados.Rados(conffile=os.environ["CEPH_CONF"], name=sys.argv[1], conf={"key": sys.argv[2]})
 cluster.connect()
 image = rbd.Image(cluster.open_ioctx("data"), "disk")
-open("/tmp/holding", "w").close()
-while os.path.exists("/tmp/holding"): time.sleep(0.1)
+open("/run/holding", "w").close()
+while os.path.exists("/run/holding"): time.sleep(0.1)
 image.close()
 cluster.shutdown()
 `;
@@ -50,11 +50,11 @@ labSuite("client keys", () => {
   /** Runs `during` while a program on n2 has the image open with this key. */
   async function whileInUse(entity: string, during: () => Promise<void>): Promise<void> {
     const holder = lab.exec("n2", ["python3", "-c", holdImage, entity, await keyOf(entity)], minutes(5));
-    await poll(async () => (await lab.exec("n2", ["test", "-e", "/tmp/holding"])).exitCode).toBe(0);
+    await poll(async () => (await lab.exec("n2", ["test", "-e", "/run/holding"])).exitCode).toBe(0);
     try {
       await during();
     } finally {
-      await lab.run("n2", ["rm", "/tmp/holding"]);
+      await lab.run("n2", ["rm", "/run/holding"]);
       await holder;
     }
   }

@@ -5,7 +5,7 @@ import { olderKind } from "../plan/key-renewal.ts";
 import type { CallOptions, CephCommands } from "./commands.ts";
 import { parseAnswer } from "./schemas.ts";
 
-/** Which kinds of keys monitors take, make, and seal tickets with. */
+/** The key types that the monitors accept, create, and use to encrypt tickets. */
 export interface Ciphers {
   readonly allowed: readonly string[];
   readonly preferred: string;
@@ -19,12 +19,12 @@ const ciphersSchema = z.object({
   auth_service_cipher: cipher,
 });
 
-/** Null: the monitors know the older kind only (before Ceph 19.2.6 and 20.2.4). */
+/** Returns null if the monitors support only the older type (before Ceph 19.2.6 and 20.2.4). */
 export async function ciphersOf(ceph: CephCommands, call: CallOptions): Promise<Ciphers | null> {
   return readCiphers(await ceph.run(["mon", "dump"], call));
 }
 
-/** Of what `mon dump` said. */
+/** Reads the key types from the output of `mon dump`. */
 export function readCiphers(dump: Json): Ciphers | null {
   const said = ciphersSchema.safeParse(dump).data;
   if (said === undefined) return null;
@@ -45,7 +45,7 @@ const authSchema = z.object({
   auth_dump: z.array(z.object({ entity: z.string().max(300), key: z.string().max(200) })).max(1_000_000),
 });
 
-/** Everybody who has a key, without the keys. */
+/** Lists every entity with the type of its key. */
 export async function keyHolders(ceph: CephCommands, call: CallOptions): Promise<KeyHolder[]> {
   const { auth_dump } = parseAnswer("auth ls", authSchema, await ceph.run(["auth", "ls"], call));
   return auth_dump.map(({ entity, key }) => ({ entity, kind: cephKeyKind(key) }));

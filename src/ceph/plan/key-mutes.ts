@@ -1,8 +1,9 @@
-/** The health checks that Ceph raises as long as one client has an older key. */
 export const clientKeyCheck = "AUTH_INSECURE_CLIENT_KEY_TYPE";
+export const olderTypeCheck = "AUTH_INSECURE_KEYS_ALLOWED";
+/** The health checks that Ceph raises as long as one client has an older key. */
 export const olderClientChecks: readonly string[] = [
   clientKeyCheck,
-  "AUTH_INSECURE_KEYS_ALLOWED",
+  olderTypeCheck,
   "AUTH_INSECURE_KEYS_CREATABLE",
 ];
 

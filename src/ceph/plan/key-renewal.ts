@@ -1,26 +1,26 @@
-/** The kind of key that every holder is to have, and the one that it replaces (CVE-2025-30156). */
+/** The key type that every entity should have, and the weak type that it replaces (CVE-2025-30156). */
 export const newerKind = "aes256k";
 export const olderKind = "aes";
 
-/** A daemon of this product that proves with a key who it is. */
+/** A daemon that this product runs and that authenticates with its own key. */
 export interface KeyedMember {
   /** `osd.3`, `client.rgw.n1` … */
   readonly entity: string;
-  /** Its host answers, and can be told another key. */
+  /** Its host is reachable, so its key can be replaced. */
   readonly reachable: boolean;
 }
 
 export interface KeyFacts {
-  /** What the monitors take, make, and seal tickets with; null where they know the older kind only. */
+  /** The types that the monitors accept, create and use for tickets; null if they support only the older type. */
   readonly ciphers: {
     readonly allowed: readonly string[];
     readonly preferred: string;
     readonly service: string;
   } | null;
-  /** Who has a key of the older kind. */
+  /** The entities that have an older key. */
   readonly older: readonly string[];
   readonly daemons: readonly KeyedMember[];
-  /** Tickets are sealed with keys of the older kind still. */
+  /** Some tickets are still encrypted with older keys. */
   readonly olderTickets: boolean;
   /** Also replace the older keys of clients outside the cluster. */
   readonly shutOut: boolean;
@@ -32,25 +32,25 @@ export interface KeyFacts {
 
 export type KeyStep =
   | { readonly act: "set"; readonly name: CipherSetting; readonly value: string }
-  /** A daemon gets another key, and restarts with it. */
+  /** Replace a daemon's key and restart the daemon. */
   | { readonly act: "daemon"; readonly entity: string }
-  /** Nobody has to be told this one. */
+  /** Replace a key that no member stores. */
   | { readonly act: "entity"; readonly entity: string }
-  /** What tickets are sealed with is made anew. */
+  /** Replace the keys that encrypt tickets. */
   | { readonly act: "tickets" }
-  /** `client.admin` and `mon.`, which all members are told. */
+  /** Replace the keys of `client.admin` and `mon.`, and distribute them to all members. */
   | { readonly act: "own" }
-  /** Nothing can be done now. `away`: daemons whose hosts do not answer; `clients`: not ours, and to be asked for. */
+  /** Nothing more can be done. `away` lists unreachable daemons and `clients` the clients that keep an older key. */
   | { readonly act: "stop"; readonly away: readonly string[]; readonly clients: readonly string[] };
 export type CipherSetting = "auth_allowed_ciphers" | "auth_preferred_cipher" | "auth_service_cipher";
 
-/** Made by Ceph itself for tools that make daemons; this product uses none of them. */
+/** Ceph creates these keys for deployment tools. This product uses none of them. */
 export const isBootstrapKey = (entity: string): boolean => entity.startsWith("client.bootstrap-");
 const service = /^(?:mgr|osd|mds)\./;
-/** Those that several members hold, and that one decision replaces. */
+/** The keys that several members hold. One decision replaces them together. */
 export const sharedKeys: readonly string[] = ["client.admin", "mon."];
 
-/** Who has a key of the older kind and is not ours to tell another one. */
+/** The entities with an older key that are not the cluster's own. */
 export function olderClients({
   older,
   daemons,
@@ -63,8 +63,8 @@ export function olderClients({
 }
 
 /**
- * What is to be done next so that every key is of the newer kind, in the order that locks nobody out (Ceph doc:
- * "Upgrading and rotating CephX keys"). It follows from what is the case alone: after any interruption it goes on.
+ * Returns the next step towards newer keys for all entities, in an order that locks nobody out (Ceph doc:
+ * "Upgrading and rotating CephX keys"). It depends only on the current state, so it can resume at any point.
  */
 export function nextKeyStep(facts: KeyFacts): KeyStep {
   const { ciphers, older, daemons, olderTickets, shutOut, kept, keepTickets } = facts;
@@ -78,7 +78,7 @@ export function nextKeyStep(facts: KeyFacts): KeyStep {
   const next = daemons.find(({ entity, reachable }) => reachable && has.has(entity));
   if (next !== undefined) return { act: "daemon", entity: next.entity };
   const clients = olderClients({ older, daemons });
-  // They may be of a release that cannot open tickets of the newer kind, and would be locked out.
+  // Unreachable daemons may run a release that cannot decrypt newer tickets.
   const ours = new Set(daemons.map(({ entity }) => entity));
   const away = older.filter((entity) => service.test(entity) || ours.has(entity));
   if (away.length > 0) return { act: "stop", away, clients };

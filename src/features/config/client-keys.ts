@@ -13,6 +13,7 @@ import { checkUnused, connectedClients } from "./connected-clients.ts";
 import {
   chooseOlderKey,
   isClientEntity,
+  reconcileMutes,
   recordOlderKey,
   refuseUnusedOlderKeys,
   runWithOlderKeyType,
@@ -48,6 +49,7 @@ export const rekeyClient: Handler<"rekeyClient"> = async (request, { cluster, si
   const key = await authKey(ceph, entity, call);
   const holders = await refuseUnusedOlderKeys(cluster, call);
   if (!older) recordOlderKey(cluster, entity, false);
+  await reconcileMutes(cluster, call);
   cluster.cephView.refresh();
   const warnings =
     !older && cephKeyKind(key) === olderKind

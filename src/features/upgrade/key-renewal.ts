@@ -50,7 +50,9 @@ export async function renewKeys(
     const percent =
       keysFromPercent +
       Math.floor(((99 - keysFromPercent) * renewed.length) / (renewed.length + remaining + 1));
-    const { step, notes } = await nextSafeStep(facts, request, tools);
+    const { step, notes } = await nextSafeStep(facts, request, tools, (before) =>
+      rolling.calm(percent, before),
+    );
     warnings.push(...notes);
     if (step.act !== "stop" && step.act !== "set" && step.act !== "tickets") {
       const entity = step.act === "own" ? "client.admin" : step.entity;
@@ -85,12 +87,11 @@ export async function renewKeys(
         await renewEntity(ceph, step.entity, call);
         break;
       case "tickets":
-        await rolling.calm(percent, "replacing the ticket keys");
+        tools.report(percent, "replacing the ticket keys");
         await ceph.run(["auth", "wipe-rotating-service-keys"], call);
         await ticketsRenewed(tools);
         break;
       case "own": {
-        await rolling.calm(percent, "replacing the keys of client.admin and mon.");
         const desired = cluster.document.view().settings[renewSetting];
         const peer = isPeerId(desired) ? desired : nobody(randomBytes);
         await replaceOwnKeys({ setting: renewSetting, peer }, percent, tools);
@@ -115,12 +116,16 @@ async function nextSafeStep(
   facts: CephKeyFacts,
   { shut_out: shutOut, disconnect_clients: mayDisconnect }: Shape<typeof upgradeRequest>,
   { cluster, signal }: CephWork,
+  calm: (before: string) => Promise<void>,
 ): Promise<{ readonly step: KeyStep; readonly notes: readonly string[] }> {
   const chosen = chosenOlderKeys(cluster);
   const first = nextKeyStep({ ...facts, shutOut, kept: chosen, keepTickets: false });
   const isHarmless =
     first.act === "entity" ? isBootstrapKey(first.entity) : !["own", "tickets"].includes(first.act);
   if (isHarmless) return { step: first, notes: [] };
+  // The wait comes first, so that clients have reconnected after the restarts and the list is fresh.
+  if (first.act === "own") await calm("replacing the keys of client.admin and mon.");
+  if (first.act === "tickets") await calm("replacing the ticket keys");
   const clients = await connectedClients(cluster, signal);
   if (mayDisconnect) {
     const entity = first.act === "entity" ? first.entity : "client.admin";
