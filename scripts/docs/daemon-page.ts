@@ -8,8 +8,7 @@ export function daemonPage(): string {
     "<!-- Written by scripts/generate-docs.ts from src/node/settings.ts. -->",
     description,
     `\`\`\`text\n${usage}\n\n${rest.join("\n\n")}\n\`\`\``,
-    "In parentheses: the default, and the environment variable that an option may be given by. " +
-      "An option on the command line wins. There is no configuration file.",
+    "An option on the command line overrides its environment variable. There is no configuration file.",
     "It runs in the foreground, as root, and writes one JSON object per line to standard output: that is its log. " +
       "SIGTERM and SIGINT stop it; Ceph's daemons go on. It may be killed at any moment: the next start completes or " +
       "undoes what was begun, and takes over the Ceph daemons that run.",

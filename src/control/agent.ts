@@ -81,7 +81,10 @@ export class Agent {
     const verdict = this.#deps.fence.check(order.entry, order.number);
     if (verdict.verdict === "done") return verdict.result;
     if (verdict.verdict === "stale") {
-      throw new MicrocephError("STALE_DECISION", `decision ${order.entry} was overtaken by a later one`);
+      throw new MicrocephError(
+        "STALE_DECISION",
+        `decision ${order.entry} was superseded by a later decision`,
+      );
     }
     const stop = new AbortController();
     const done = this.#run(order, step, stop.signal);
@@ -128,7 +131,7 @@ export class Agent {
 
   async #run(order: Order, step: Step, signal: AbortSignal): Promise<Json> {
     const log = this.#deps.log.child({ entry: order.entry, kind: order.kind });
-    log.info({ number: order.number }, "order obeyed");
+    log.info({ number: order.number }, "executing a decision");
     const confirm = async (): Promise<void> => {
       const open = await this.#deps.confirm(order.entry, order.number, signal);
       if (!open) throw new MicrocephError("STALE_DECISION", `decision ${order.entry} is no longer open`);
@@ -136,11 +139,11 @@ export class Agent {
     try {
       const result = await step(order, { confirm, signal, log });
       this.#deps.fence.finish(order.entry, order.number, result);
-      log.info("order carried out");
+      log.info("decision executed");
       return result;
     } catch (error) {
       const level = isMicrocephError(error, "STALE_DECISION") ? "info" : "warn";
-      log[level]({ error: messageOf(error) }, "order not carried out");
+      log[level]({ error: messageOf(error) }, "could not execute a decision");
       throw error;
     }
   }

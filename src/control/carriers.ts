@@ -29,7 +29,10 @@ export async function prepareCarrier(carrier: WantedCarrier, deps: CarrierDeps):
   switch (carrier.action) {
     case "append":
       if (present !== undefined && allOurs(present)) return;
-      throw new MicrocephError("DISK_IN_USE", `${carrier.path} no longer holds only partitions of ours`);
+      throw new MicrocephError(
+        "DISK_IN_USE",
+        `${carrier.path} now has partitions that MicroCeph Mesh did not create`,
+      );
     case "reset":
       await deps.wipe(await deps.guard.toWipe(carrier.path));
       break;

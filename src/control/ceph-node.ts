@@ -244,7 +244,7 @@ export class CephNode {
     const isStill = (): boolean => deps.addressIn(network) === address && isLast();
     const restarted = await restartMoved(deps, { isStill, signal: this.#stopped.signal });
     deps.memory.put(boundKey, now);
-    deps.log.info({ ...now, restarted }, "Ceph's daemons follow new addresses");
+    deps.log.info({ ...now, restarted }, "moving Ceph's daemons to new addresses");
     return true;
   }
 
@@ -253,7 +253,10 @@ export class CephNode {
     this.gateway
       .follow()
       .catch((error: unknown) =>
-        this.deps.log.warn({ error: messageOf(error) }, "the S3 gateway does not follow the address yet"),
+        this.deps.log.warn(
+          { error: messageOf(error) },
+          "could not move the S3 gateway to the new address yet",
+        ),
       );
   }
 
@@ -303,7 +306,9 @@ export class CephNode {
     const starts: Promise<void>[] = [];
     const start = (what: string, doing: Promise<void>): void => {
       starts.push(
-        doing.catch((error) => deps.log.error({ daemon: what, error: messageOf(error) }, "not started")),
+        doing.catch((error) =>
+          deps.log.error({ daemon: what, error: messageOf(error) }, "could not start a Ceph daemon"),
+        ),
       );
     };
     start(unitName("mon", handle), this.#startMonitor(mayJoin));

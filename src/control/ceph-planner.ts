@@ -12,6 +12,7 @@ import {
 } from "../ceph/plan/quorum.ts";
 import { desiredQuorum } from "../ceph/plan/quorum-specs.ts";
 import { planDaemons, surplusDaemons } from "../ceph/plan/service-daemons.ts";
+import { counted } from "../ids/counted.ts";
 import type { Handle, PeerId } from "../ids/ids.ts";
 import type { Entry } from "../state/journal/types.ts";
 import type { Planner, Proposal } from "./controller.ts";
@@ -122,7 +123,9 @@ export function cephPlanners(
     }
     // They were not asked.
     const reasons = plan.reasons.map((reason) =>
-      isAtRest && reason === monitorsSilent ? `${plan.target} voters and monitors are in place` : reason,
+      isAtRest && reason === monitorsSilent
+        ? `the cluster has the ${counted(plan.target, "voter")} and ${counted(plan.target, "monitor")} that it needs`
+        : reason,
     );
     const { next } = plan;
     deps.explain("seats", [...desired.reasons, ...reasons, ...(next === null ? [] : [next.reason])]);

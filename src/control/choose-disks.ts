@@ -52,7 +52,7 @@ export async function chooseDisks(request: AddRequest, deps: ChooseDeps): Promis
       } else {
         const { path, bytes, disk, backingFile } = await deps.inspect(spec.path);
         if (wanted.some(({ source }) => source.kind === "device" && source.path === path)) {
-          throw new MicrocephError("DISK_IN_USE", `${spec.path} is named twice`, { data: { path } });
+          throw new MicrocephError("DISK_IN_USE", `${spec.path} is specified twice`, { data: { path } });
         }
         const source = { kind: "device" as const, path, bytes, disk, backingFile };
         wanted.push({ uuid: deps.newUuid(), osd: request.replaces, spec: spec.spec, source, wal, db });
@@ -145,7 +145,7 @@ async function auxSource(
   if (both !== undefined) {
     throw new MicrocephError(
       "USAGE",
-      `${both.device.stablePath} matches both --osd-match and --${kind}-match: it can be one of them only`,
+      `${both.device.stablePath} matches both --osd-match and --${kind}-match, but a disk can have only one of these roles`,
     );
   }
   const carriers: Carrier[] = [];
@@ -158,7 +158,7 @@ async function auxSource(
   if (carriers.length === 0 && osds.length > 0) {
     throw new MicrocephError(
       "DISK_IN_USE",
-      `--${kind}-match finds no disk for partitions: ${why.join("; ")}`,
+      `--${kind}-match matches no disk that can be partitioned: ${why.join("; ")}`,
       {
         data: { kind, why },
       },

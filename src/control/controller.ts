@@ -287,7 +287,10 @@ export class Controller {
     } catch (error) {
       if (signal.aborted) return;
       if (endsTerm(error)) this.#endTerm();
-      this.#deps.log.warn({ entry: entry.id, error: messageOf(error) }, "decision not closed yet");
+      this.#deps.log.warn(
+        { entry: entry.id, error: messageOf(error) },
+        "could not record the outcome of a decision; will retry",
+      );
       this.#postpone(key);
     }
   }
@@ -301,7 +304,7 @@ export class Controller {
       if (isMicrocephError(error, "LEASE_LOST")) this.#endTerm();
       this.#deps.log.warn(
         { entry: entry.id, kind: entry.kind, error: messageOf(error) },
-        "decision not done yet",
+        "could not complete a decision; will retry",
       );
       this.#troubles.set(entry.id, messageOf(error));
       this.#postpone(`entry ${entry.id}`);

@@ -27,7 +27,11 @@ export function cephExecutors(
     if (agent === null) throw new Error(`decision ${entry.id} names no agent`);
     // What was never sent can be given up without its agent's promise.
     if (!deps.isConnected(agent)) {
-      throw new MicrocephError("PEER_UNREACHABLE", "its host is not connected", { data: { peer: agent } });
+      throw new MicrocephError(
+        "PEER_UNREACHABLE",
+        "the node that must carry out the decision is not connected",
+        { data: { peer: agent } },
+      );
     }
     await deps.handed(entry.id);
     return handOver(deps, entry, agent, payload, signal);
@@ -54,7 +58,7 @@ export function cephExecutors(
     if (entry.openedNumber.generation < deps.current(entry.id).number.generation) {
       // Its learner was one of an etcd that is gone: what its agent did, or does, gives it no vote.
       await deps.voters.takeOut(handle, signal);
-      return agentGone("it was begun before the recovery");
+      return agentGone("the decision was started before the cluster was recovered");
     }
     if (replaces !== undefined) await deps.voters.remove(replaces, handle);
     const members = await deps.voters.addLearner(handle);
@@ -62,7 +66,7 @@ export function cephExecutors(
     if (given === null) {
       // Out of etcd it has no vote, whatever its agent has begun.
       await deps.voters.takeOut(handle, signal);
-      return agentGone(`${handle} went away before it had its vote`);
+      return agentGone(`${handle} went offline before it became a voter`);
     }
     await deps.voters.promote(handle, signal);
     return done(because(`${handle} is a voter`, entry));
@@ -80,7 +84,7 @@ export function cephExecutors(
     const { quorum, monMap } = await ceph().quorumStatus({ deadlineMs: deps.callMs(), signal });
     const joined = monMap.monitors.some((candidate) => candidate.name === handle);
     if (!joined && monMap.epoch !== monmapEpoch) {
-      return withdraw(entry, `the monitor map went from epoch ${monmapEpoch} to ${monMap.epoch}`, signal);
+      return withdraw(entry, `the monitor map changed from epoch ${monmapEpoch} to ${monMap.epoch}`, signal);
     }
     // With the newcomer in the map, those in quorum now must still be a majority should it fail.
     const size = monMap.monitors.length + (joined ? 0 : 1);
@@ -93,7 +97,7 @@ export function cephExecutors(
     const [{ monKey }, access] = await Promise.all([deps.secrets(), deps.access(signal)]);
     const given = await giveUnlessAway(entry, { access, monKey }, signal);
     if (given === null) {
-      const reason = `${handle} went away before it had its monitor`;
+      const reason = `${handle} went offline before its monitor was created`;
       if (!joined && !deps.current(entry.id).handed) return withdraw(entry, reason, signal);
       throw new MicrocephError("PEER_UNREACHABLE", reason);
     }
@@ -107,7 +111,7 @@ export function cephExecutors(
   const voterOut: Executor = async (entry, signal) => {
     const { handle } = voterOutBody.parse(entry.body);
     await deps.voters.takeOut(handle, signal);
-    return done(because(`${handle} no longer votes`, entry));
+    return done(because(`${handle} is no longer a voter`, entry));
   };
 
   const monitorOut: Executor = async (entry, signal) => {
@@ -117,17 +121,17 @@ export function cephExecutors(
       return done(because(`removed the monitor ${handle} from the map`, entry), { epoch: monMap.epoch });
     }
     if (monMap.epoch !== monmapEpoch) {
-      return withdraw(entry, `the monitor map went from epoch ${monmapEpoch} to ${monMap.epoch}`, signal);
+      return withdraw(entry, `the monitor map changed from epoch ${monmapEpoch} to ${monMap.epoch}`, signal);
     }
     const left = quorum.filter((name) => name !== handle).length;
     if (left * 2 <= monMap.monitors.length - 1) {
-      const reason = `${left} of the ${monMap.monitors.length - 1} monitors left would be in quorum`;
+      const reason = `too few of the remaining monitors would be in quorum (${left} of ${monMap.monitors.length - 1})`;
       return withdraw(entry, reason, signal);
     }
     await ceph().monRemove(handle, { deadlineMs: deps.callMs(), signal });
     const after = await ceph().quorumStatus({ deadlineMs: deps.callMs(), signal });
     if (after.monMap.monitors.some(({ name }) => name === handle)) {
-      throw new MicrocephError("DEADLINE_EXCEEDED", `the monitor ${handle} is in the map still`);
+      throw new MicrocephError("DEADLINE_EXCEEDED", `the monitor ${handle} is still in the monitor map`);
     }
     return done(because(`removed the monitor ${handle} from the map`, entry), { epoch: after.monMap.epoch });
   };
@@ -146,7 +150,7 @@ export function cephExecutors(
     if (promised || entry.kind === kinds.osdPurge) {
       return { state: "abandoned", reason, cancelAcknowledged: true };
     }
-    return done("carried out before it could be withdrawn");
+    return done("the decision was carried out before it could be withdrawn");
   }
 
   /**
@@ -160,13 +164,17 @@ export function cephExecutors(
       if (gone) {
         // Should it live after all: its agent asks before each step whether the entry is open.
         if (entry.kind === kinds.voter) await deps.voters.takeOut(voterBody.parse(entry.body).handle, signal);
-        return agentGone("its node is dead, and is or was removed");
+        return agentGone("the node that had to carry out the decision was declared dead or removed");
       }
       try {
         return await executor(entry, signal);
       } catch (error) {
         if (!isMicrocephError(error, "STALE_DECISION") || signal.aborted) throw error;
-        return withdraw(entry, "its agent has promised not to carry it out", signal);
+        return withdraw(
+          entry,
+          "the responsible node confirmed that it will not carry out the decision",
+          signal,
+        );
       }
     };
 

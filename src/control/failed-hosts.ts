@@ -101,7 +101,7 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
     const lost = [...osds.map(({ osd }) => `osd.${osd}`), ...servers.map((type) => `${type}.${handle}`)];
     next.set(handle, deps.now() + pauseMs);
     if (lost.length === 0) return;
-    told.set(handle, `${handle} has failed, and Ceph was told to go on without ${lost.join(", ")}`);
+    told.set(handle, `${handle} has failed, so its daemons were marked as down in Ceph: ${lost.join(", ")}`);
     deps.explain("hosts", [...told.values()]);
   }
 

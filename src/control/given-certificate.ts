@@ -23,8 +23,8 @@ export function parseCertificate(
   const own = certificates.filter((one) => one.checkPrivateKey(key.object));
   // One that was renewed with the same key may stand beside the one before it.
   const leaf = own.find(({ validTo }) => Date.parse(validTo) > now) ?? own[0];
-  if (leaf === undefined) throw usage("the private key is not that of the certificate");
-  if (Date.parse(leaf.validTo) <= now) throw usage(`the certificate has run out on ${leaf.validTo}`);
+  if (leaf === undefined) throw usage("the private key does not match the certificate");
+  if (Date.parse(leaf.validTo) <= now) throw usage(`the certificate expired on ${leaf.validTo}`);
   const chain = chainOf(leaf, certificates);
   for (const one of chain) {
     assertUsable(one);
@@ -32,7 +32,7 @@ export function parseCertificate(
   }
   assertKindOfKey(leaf);
   const pair = { certificate: chain.map(String).join(""), key: key.text };
-  if (pair.certificate.length > longest) throw usage("the chain of the certificate is longer than 64 KiB");
+  if (pair.certificate.length > longest) throw usage("the certificate chain is longer than 64 KiB");
   assertUsable(leaf, pair);
   return pair;
 }
@@ -63,7 +63,7 @@ function assertUsable(certificate: X509Certificate, pair?: CertificatePair): voi
     const bits = certificate.publicKey.asymmetricKeyDetails?.modulusLength;
     const code = error instanceof Error && "code" in error ? String(error.code) : "";
     const cause = code.endsWith("KEY_TOO_SMALL")
-      ? `its key${bits === undefined ? "" : ` of ${bits} bits`} is too weak; have one made with a key of 2048 bits or more`
+      ? `its key${bits === undefined ? "" : ` of ${bits} bits`} is too weak; use a certificate with a key of 2048 bits or more`
       : messageOf(error);
     throw usage(`gateways cannot use the certificate of ${nameOf(certificate)}: ${cause}`, error);
   }
@@ -85,7 +85,7 @@ function assertKindOfKey({ publicKey }: X509Certificate): void {
     curve === undefined || /^(?:prime256v1|secp(?:384|521)r1|brainpoolP(?:256|384|512)r1)$/.test(curve);
   if (isKnown && publicKey.asymmetricKeyType !== "dsa") return;
   throw usage(
-    `TLS clients do not accept a ${curve ?? "DSA"} key: have a certificate made for an RSA or P-256 key`,
+    `TLS clients do not accept a ${curve ?? "DSA"} key: use a certificate with an RSA or P-256 key`,
   );
 }
 
@@ -99,7 +99,8 @@ function certificatesIn(given: string): X509Certificate[] {
   }
   const blocks = found.filter(({ label }) => /^(?:X509 |TRUSTED )?CERTIFICATE$/.test(label));
   if (blocks.length === 0) throw usage(`the ${what} cannot be read: ${contentsOf(found)}`);
-  if (blocks.length > mostCertificates) throw usage(`there are ${blocks.length} certificates in one file`);
+  if (blocks.length > mostCertificates)
+    throw usage(`the file contains too many certificates (${blocks.length})`);
   return blocks.map((block, n) =>
     read(
       () => new X509Certificate(pemText({ ...block, label: block.label.replace("X509 ", "") })),
@@ -120,7 +121,8 @@ function keyIn(given: string): { readonly text: string; readonly object: KeyObje
   const block = found.find(({ label }) => label.endsWith("PRIVATE KEY"));
   if (block === undefined) throw usage(`the ${what} cannot be read: ${contentsOf(found)}`);
   if (block.label.startsWith("ENCRYPTED") || /ENCRYPTED/.test(block.headers)) throw locked();
-  if (block.label.startsWith("OPENSSH")) throw usage(`the ${what} cannot be read: it is one for SSH`);
+  if (block.label.startsWith("OPENSSH"))
+    throw usage(`the ${what} cannot be read: it is an SSH key, not a TLS key`);
   const text = pemText(block);
   return { text, object: read(() => createPrivateKey(text), what) };
 }
@@ -139,20 +141,20 @@ function derKey(der: Buffer): KeyObject {
 
 const locked = (): MicrocephError =>
   usage(
-    "the private key has a passphrase, which a gateway cannot ask for: " +
-      "write it without one (`openssl pkey -in KEY -out new.key`) and give that",
+    "the private key is protected by a passphrase, which a gateway cannot prompt for: " +
+      "remove the passphrase (`openssl pkey -in KEY -out new.key`) and use the new file",
   );
 
 /** What a file holds instead of what was looked for. */
 function contentsOf(blocks: readonly PemBlock[]): string {
   const labels = new Set(blocks.map(({ label }) => label));
   if (labels.has("PKCS7")) {
-    return "it is in PKCS#7; write it as PEM (`openssl pkcs7 -print_certs -in FILE -out new.crt`) and give that";
+    return `it is in PKCS#7 format; convert it to PEM (\`openssl pkcs7 -print_certs -in FILE -out new.crt\`) and use the new file`;
   }
   if (labels.has("CERTIFICATE REQUEST") || labels.has("NEW CERTIFICATE REQUEST")) {
-    return "this is the request for one, to which an authority answers with the certificate";
+    return "the file is a certificate signing request; use the certificate that your certificate authority issued for it";
   }
-  return `the file has only: ${[...labels].join(", ").slice(0, 100)}`;
+  return `the file contains only: ${[...labels].join(", ").slice(0, 100)}`;
 }
 
 function nameOf({ subject, fingerprint256 }: X509Certificate): string {

@@ -148,7 +148,7 @@ export class NodeIngress {
       return await keepIngressCertificate(this.#deps, this.#handle, digest, pair);
     } catch (error) {
       if (!isMicrocephError(error, "PROGRAM_FAILED")) throw error;
-      this.#deps.log.warn({ error: error.message }, "haproxy does not take the gateways' certificate");
+      this.#deps.log.warn({ error: error.message }, "haproxy rejected the certificate of the gateways");
       return null;
     }
   }

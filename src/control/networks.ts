@@ -39,8 +39,9 @@ export function networksExecutor(
     );
     const failed = given.find((each) => each.status === "rejected");
     if (failed?.status === "rejected") throw failed.reason;
-    const text = clusterNetwork === null ? publicNetwork : `${publicNetwork}, ${clusterNetwork} among OSDs`;
-    return done(because(`Ceph is in ${text}`, entry));
+    const text =
+      clusterNetwork === null ? publicNetwork : `${publicNetwork}, and ${clusterNetwork} between OSDs`;
+    return done(because(`Ceph uses the network ${text}`, entry));
   };
 }
 

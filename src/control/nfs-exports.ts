@@ -54,7 +54,7 @@ export function refuseHiddenClients(
   if (paths.length === 0) return;
   throw new MicrocephError(
     "NFS_CLIENTS_HIDDEN",
-    `${paths.join(", ")} is for some clients only, and behind a common address gateways cannot tell who asks`,
+    `access to ${paths.join(", ")} is restricted to certain clients, but gateways behind a virtual IP cannot see client addresses`,
     { data: { paths: [...paths] } },
   );
 }

@@ -57,7 +57,7 @@ export async function untilServed(
   wait: WaitOptions,
 ): Promise<void> {
   await waitUntil(
-    "metadata servers to serve what is exported",
+    "metadata servers to serve the exported file systems",
     async () => {
       const wanted = await fileSystems();
       if (wanted.size === 0) return true;

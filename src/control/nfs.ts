@@ -97,14 +97,14 @@ export class NodeNfs {
     let since = 0;
     await this.#here.inOrder(async () => {
       const kept = await keptNfs(deps, handle);
-      if (kept === null) throw new MicrocephError("NOT_FOUND", `no NFS gateway is on ${handle}`);
+      if (kept === null) throw new MicrocephError("NOT_FOUND", `${handle} has no NFS gateway`);
       // What is installed now may need another one.
       await configureNfs(deps, handle, kept);
       since = Date.now();
       await deps.runner.restart(unitName("nfs", handle));
       await waitNfsServing(kept.settings, handle, { deadlineMs: servingMs, signal });
     });
-    report("clients claim their locks again");
+    report("waiting for clients to reclaim their locks");
     await waitNfsClaimed(deps, handle, since, { deadlineMs: claimMs, signal });
   }
 
@@ -140,7 +140,10 @@ export class NodeNfs {
       if (ceph === null || kept === null) return;
       await endSessions(ceph, userOf(kept), exportedBy(kept), { deadlineMs: this.#sessionsMs }).catch(
         (error: unknown) =>
-          this.#deps.log.warn({ error: messageOf(error) }, "its sessions end by themselves in five minutes"),
+          this.#deps.log.warn(
+            { error: messageOf(error) },
+            "could not close the CephFS sessions of the NFS gateway; they expire in five minutes",
+          ),
       );
     });
   }
@@ -165,7 +168,7 @@ export class NodeNfs {
     await untilServed(this.#commands, userOf(kept), of, exported, wait).catch((error: unknown) =>
       this.#deps.log.warn(
         { error: messageOf(error) },
-        "the NFS gateway waits no longer for its file systems",
+        "stopped waiting for the file systems of the NFS gateway",
       ),
     );
   }

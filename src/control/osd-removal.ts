@@ -165,13 +165,13 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
     if (deps.specs()[uuid] === undefined) {
       // An earlier run may have taken its weight away and not lived to say so.
       await giveBack(osd, uuid, weight, call);
-      return deps.withdraw(entry, `osd.${osd} is to stay`, signal);
+      return deps.withdraw(entry, `the removal of osd.${osd} was cancelled`, signal);
     }
     if (inMap(await ceph().osdDump(call), osd, uuid) === undefined) {
-      return deps.withdraw(entry, `osd.${osd} is another one now`, signal);
+      return deps.withdraw(entry, `the OSD that was to be removed is no longer osd.${osd}`, signal);
     }
     await ceph().run(["osd", "crush", "reweight", `osd.${osd}`, "0"], call);
-    return done(`the data of osd.${osd} moves to the others`);
+    return done(`the data of osd.${osd} is moving to other OSDs`);
   };
 
   const refill: Executor = async (entry, signal) => {
@@ -180,7 +180,7 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
     if (deps.specs()[uuid] !== undefined)
       return deps.withdraw(entry, `the removal of osd.${osd} was requested again`, signal);
     await giveBack(osd, uuid, weight, call);
-    return done(`osd.${osd} has its weight back`);
+    return done(`the CRUSH weight of osd.${osd} was restored`);
   };
 
   async function giveBack(osd: number, uuid: string, weight: number, call: CallOptions): Promise<void> {
@@ -198,13 +198,16 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
     const call = withinLease(deps.callMs, signal);
     const gone = async (): Promise<Outcome> => {
       for (const path of rotationKeyPaths(uuid)) await ceph().removeSecret(path, call);
-      return done(keepId ? `osd.${osd} is ready to be replaced` : `osd.${osd} is out of Ceph`);
+      return done(keepId ? `osd.${osd} is ready to be replaced` : `osd.${osd} was removed from Ceph`);
     };
     const there = inMap(await ceph().osdDump(call), osd, uuid);
     if (there === undefined) return gone();
     const unfit = await whyNot(there, keepId, call);
     if (unfit === "later")
-      throw new MicrocephError("NOT_READY", `Ceph cannot tell what depends on osd.${osd}`);
+      throw new MicrocephError(
+        "NOT_READY",
+        `Ceph cannot determine yet whether any data depends on osd.${osd}`,
+      );
     if (unfit !== null) return deps.withdraw(entry, unfit, signal);
     // One that starts just now is down, too, and would make itself anew in the map; a dead host starts nothing.
     const { agent } = entry;
@@ -222,7 +225,7 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
     const end = keepId ? "destroy" : "purge";
     await ceph().run(["osd", end, String(osd), "--yes-i-really-mean-it"], call);
     if (inMap(await ceph().osdDump(call), osd, uuid) !== undefined) {
-      throw new MicrocephError("DEADLINE_EXCEEDED", `osd.${osd} is in the map still`);
+      throw new MicrocephError("DEADLINE_EXCEEDED", `osd.${osd} is still in the OSD map`);
     }
     return gone();
   };
@@ -239,14 +242,14 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
   ): Promise<string | null> {
     const { id: osd, uuid } = entry;
     const mode = deps.specs()[uuid]?.mode;
-    if (mode === undefined) return `osd.${osd} is to stay`;
+    if (mode === undefined) return `the removal of osd.${osd} was cancelled`;
     // A decision carries out the request that it was made from, and no other.
     if (keepsId(mode) !== keepId) return `another kind of removal was requested for osd.${osd}`;
     if (mode === "now" || mode === "replace-now") return null;
     if (mode === "replace") {
       const spare = await isSpare(ceph(), entry, call);
       if (spare === null) return "later";
-      return spare ? null : `other copies of the data of osd.${osd} are not whole`;
+      return spare ? null : `other replicas of the data of osd.${osd} are incomplete`;
     }
     const safe = await ceph().safeToDestroy(osd, call);
     if (safe === true) return null;
@@ -254,7 +257,7 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
     // come to it since.
     if (safe === null && stopped && (await weightOf(osd, call)) === 0) return null;
     if (mode === "fewer-copies" && (await othersServe(ceph(), entry, call)) === true) return null;
-    return `data depends on osd.${osd} still`;
+    return `some data still depends on osd.${osd}`;
   }
 
   return { [kinds.osdDrain]: drain, [kinds.osdRefill]: refill, [kinds.osdPurge]: purge };

@@ -24,7 +24,7 @@ export function pemBlocks(given: string, what: string): PemBlock[] | Buffer {
   if (bytes?.[0] === 0x30 && bytes.length > 16) return bytes;
   throw new MicrocephError(
     "USAGE",
-    `the ${what} is neither PEM nor base64 of it; the path of a file begins with / or ./`,
+    `the ${what} is neither PEM nor base64-encoded PEM; a file path must begin with / or ./`,
   );
 }
 
@@ -36,7 +36,7 @@ function blocksOf(text: string, what: string): PemBlock[] {
       if (end < 0) {
         throw new MicrocephError(
           "USAGE",
-          `the ${what} is cut off: block ${n + 1} of the file (${label.slice(0, 40)}) has no end`,
+          `the ${what} is truncated: block ${n + 1} of the file (${label.slice(0, 40)}) has no END line`,
         );
       }
       const content = rest.slice(0, end);
@@ -55,11 +55,11 @@ export function pemText({ label, body }: PemBlock): string {
 /** What a binary file is that holds neither a certificate nor a key by itself, and what to do; undefined: nothing known. */
 export function derKind(der: Buffer): string | undefined {
   if (isPkcs12(der)) {
-    return "it is in PKCS#12; write it as PEM (`openssl pkcs12 -in FILE -nodes -out new.pem`) and give that for both";
+    return `it is in PKCS#12 format; convert it to PEM (\`openssl pkcs12 -in FILE -nodes -out new.pem\`) and use the new file as both certificate and key`;
   }
   // The object identifier of signed data (RFC 2315).
   if (der.toString("hex", 0, 24).includes("06092a864886f70d010702")) {
-    return "it is in PKCS#7; write it as PEM (`openssl pkcs7 -inform der -print_certs -in FILE -out new.crt`) and give that";
+    return `it is in PKCS#7 format; convert it to PEM (\`openssl pkcs7 -inform der -print_certs -in FILE -out new.crt\`) and use the new file`;
   }
   return undefined;
 }

@@ -60,7 +60,10 @@ export function rebuildExecutor(deps: RebuildDeps): Executor {
     const current = deps.current(entry.id);
     if (!current.handed) return { state: "abandoned", reason, cancelAcknowledged: false };
     if (!(await deps.cancel(agent, current, signal))) {
-      throw new MicrocephError("RECOVERY_REFUSED", `the monitor is rebuilt already, although ${reason}`);
+      throw new MicrocephError(
+        "RECOVERY_REFUSED",
+        `the monitor has already been rebuilt, although ${reason}`,
+      );
     }
     return { state: "abandoned", reason, cancelAcknowledged: true };
   }
@@ -73,10 +76,16 @@ export function rebuildExecutor(deps: RebuildDeps): Executor {
     };
     if (!deps.current(entry.id).handed) {
       if ((await quorum(lookMs, signal)) !== null) {
-        return giveUp(entry, body.builder, "the monitors answer", signal);
+        return giveUp(entry, body.builder, "the monitors are answering again", signal);
       }
       const gone = missing();
-      if (gone.length > 0) return giveUp(entry, body.builder, `${gone.join(", ")} failed meanwhile`, signal);
+      if (gone.length > 0)
+        return giveUp(
+          entry,
+          body.builder,
+          `${gone.join(", ")} went offline before the rebuild started`,
+          signal,
+        );
     }
     const next = await deps.nextSecrets(entry);
     const access = accessAfter(await deps.access(signal), body);
@@ -97,7 +106,10 @@ export function rebuildExecutor(deps: RebuildDeps): Executor {
     }
     const before = await deps.secrets();
     if (before.monKey !== next.monKey) await deps.keepSecrets({ ...before, monKey: next.monKey });
-    return done(because(`the monitor ${body.handle} was made anew of what the OSDs had`, entry), result);
+    return done(
+      because(`the monitor ${body.handle} was rebuilt from the maps stored on the OSDs`, entry),
+      result,
+    );
   };
 }
 
@@ -111,7 +123,7 @@ export function rebuildStep(node: CephNode, gather: GatherMaps): Step {
       const own = body.monitors.find(({ name }) => name === handle);
       const address = own?.addresses[0];
       if (own === undefined || address === undefined) {
-        throw new MicrocephError("USAGE", `${handle} is no monitor of this decision`);
+        throw new MicrocephError("USAGE", `this decision does not list ${handle} as a monitor`);
       }
       const collected: { host: string; osds: number[]; left: string[] }[] = [];
       const store = deps.paths.rebuild;
@@ -120,12 +132,15 @@ export function rebuildStep(node: CephNode, gather: GatherMaps): Step {
         await rm(store, { recursive: true, force: true });
         for (const host of body.hosts) {
           const { osds, left } = await gather(host.peer, order.entry, store, signal);
-          log.info({ host: host.handle, osds, left }, "maps of OSDs gathered");
+          log.info({ host: host.handle, osds, left }, "collected the cluster maps from the OSDs of a host");
           collected.push({ host: host.handle, osds: [...osds], left: [...left] });
         }
         if (collected.every(({ osds }) => osds.length === 0)) {
           const why = collected.flatMap(({ left }) => left).join("; ");
-          throw new MicrocephError("RECOVERY_REFUSED", `no OSD gave any map: ${why || "there is none"}`);
+          throw new MicrocephError(
+            "RECOVERY_REFUSED",
+            `no OSD provided a cluster map: ${why || "no OSD was found"}`,
+          );
         }
         const { fsid, adminKey } = access;
         const { addresses } = own;
@@ -143,7 +158,8 @@ export function rebuildStep(node: CephNode, gather: GatherMaps): Step {
       await startMon(deps, { handle, address: hostOf(address.address) });
       await waitMonInQuorum(deps, handle, { deadlineMs: startMs, signal });
       const { commands } = node;
-      if (commands === null) throw new MicrocephError("NOT_INITIALIZED", "this node knows no Ceph cluster");
+      if (commands === null)
+        throw new MicrocephError("NOT_INITIALIZED", "this node has no Ceph cluster configuration yet");
       await firstSettings(commands, signal);
       const fileSystems = await restoreFileSystems(commands, signal);
       await rm(store, { recursive: true, force: true });
@@ -165,7 +181,7 @@ export function rebuildUndo(node: CephNode): Undo {
 async function refuseWhileAnswered(node: CephNode, signal: AbortSignal): Promise<void> {
   await refuseWhileRunning(node);
   if ((await quorumOrNull(node.commands, { deadlineMs: lookMs, signal })) === null) return;
-  throw new MicrocephError("RECOVERY_REFUSED", "the monitors answer: nothing has to be rebuilt");
+  throw new MicrocephError("RECOVERY_REFUSED", "the monitors are answering, so nothing has to be rebuilt");
 }
 
 /** Throws RECOVERY_REFUSED when this node's monitor runs: its store is worth more than what OSDs know. */
@@ -173,7 +189,7 @@ async function refuseWhileRunning(node: CephNode): Promise<void> {
   if ((await monState(node.deps, node.handle)) === undefined) return;
   throw new MicrocephError(
     "RECOVERY_REFUSED",
-    `the monitor ${node.handle} runs and has its store, which knows more than the OSDs; bring the others back, or declare their hosts lost`,
+    `the monitor ${node.handle} is running, and its store is more complete than a rebuild from the OSDs; bring the other monitors back, or declare their hosts lost`,
   );
 }
 

@@ -96,7 +96,9 @@ export function renumberExecutor(deps: RenumberDeps): Executor {
     if (seen !== null && matches(seen.monMap, body)) return finished(entry, seen);
     if (seen !== null || targets.some(({ isThere }) => !isThere)) {
       const why =
-        seen === null ? "hosts of monitors have moved again" : "the monitors answer where they were";
+        seen === null
+          ? "the monitor hosts changed again"
+          : "the monitors are answering at their old addresses";
       const ended = await giveUp(entry, peers, why, signal);
       if (ended !== null) return ended;
     }
@@ -116,14 +118,19 @@ export function renumberExecutor(deps: RenumberDeps): Executor {
     await deps.adopt(access);
     const after = await quorum(electionMs, signal);
     if (after === null || !matches(after.monMap, body)) {
-      throw new MicrocephError("DEADLINE_EXCEEDED", "the monitors have not met at their new addresses yet");
+      throw new MicrocephError(
+        "DEADLINE_EXCEEDED",
+        "the monitors have not formed a quorum at their new addresses yet",
+      );
     }
     return finished(entry, after);
   };
 }
 
 function finished(entry: Entry, { quorum, monMap }: QuorumStatus): Outcome {
-  return done(because(`${quorum.join(", ")} meet at the new addresses`, entry), { epoch: monMap.epoch });
+  return done(because(`the monitors formed a quorum at the new addresses (${quorum.join(", ")})`, entry), {
+    epoch: monMap.epoch,
+  });
 }
 
 /** Whether the map is the one that was decided. */
@@ -143,7 +150,8 @@ export function renumberStep(node: CephNode): Step {
       const body = renumberBody.parse(order.body);
       const { access } = renumberPayload.parse(order.payload);
       const own = body.monitors.find(({ name }) => name === handle)?.addresses[0];
-      if (own === undefined) throw new MicrocephError("USAGE", `${handle} is no monitor of this decision`);
+      if (own === undefined)
+        throw new MicrocephError("USAGE", `this decision does not list ${handle} as a monitor`);
       const address = hostOf(own.address);
       keepFormer(node, order.entry);
       await node.configure(access);

@@ -39,10 +39,7 @@ async function untilServing(deps: MovedDeps, unit: string, wait: Wait): Promise<
   for (let restarts = 0; !(await comesUp(deps, osdId(osd), wait)); restarts += 1) {
     if (!wait.isStill() || restarts === mostRestarts) return;
     const { state, reason } = (await deps.runner.status(unit)) ?? {};
-    deps.log.warn(
-      { osd, state, reason },
-      "the OSD does not come up at its new address, it is restarted once more",
-    );
+    deps.log.warn({ osd, state, reason }, "the OSD did not come up at its new address; restarting it again");
     await deps.runner.restart(unit);
   }
 }

@@ -134,7 +134,8 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
       await node.ingress.place({ settings, front: front(), by: number, confirm, signal });
     } else if (asked.type === "nfs") {
       const { rank } = asked;
-      if (rank === null) throw new MicrocephError("STALE_DECISION", "an NFS gateway without a rank");
+      if (rank === null)
+        throw new MicrocephError("STALE_DECISION", "the decision gives the NFS gateway no rank");
       const settings = nfsSettings.parse(asked);
       await node.nfs.place({ key, settings, rank, exports: exports(), by: number, confirm, signal });
     } else {
@@ -226,6 +227,7 @@ async function hasOsd(node: CephNode, osd: OsdId, uuid: string): Promise<boolean
 
 function commandsOf(node: CephNode): CephCommands {
   const { commands } = node;
-  if (commands === null) throw new MicrocephError("NOT_INITIALIZED", "this node knows no Ceph cluster");
+  if (commands === null)
+    throw new MicrocephError("NOT_INITIALIZED", "this node has no Ceph cluster configuration yet");
   return commands;
 }

@@ -59,10 +59,11 @@ export async function receiveStore(
   let line = "";
   while (line === "") line = await reader.line(maxHeaderBytes);
   const parsed = header.safeParse(jsonIn(line));
-  if (!parsed.success) throw new MicrocephError("UNSUPPORTED_BY_PEER", "what arrived is no monitor store");
+  if (!parsed.success)
+    throw new MicrocephError("UNSUPPORTED_BY_PEER", "the received data is not a monitor store");
   const { note, files } = parsed.data;
   if (files.reduce((sum, { size }) => sum + size, 0) > maxStoreBytes) {
-    throw new MicrocephError("UNSUPPORTED_BY_PEER", "a monitor store of this size is not taken");
+    throw new MicrocephError("UNSUPPORTED_BY_PEER", "the received monitor store exceeds the size limit");
   }
   await check(note);
   await rm(store, { recursive: true, force: true });
@@ -113,7 +114,7 @@ class Reader {
         return line;
       }
       if (this.#rest.length > limit)
-        throw new MicrocephError("UNSUPPORTED_BY_PEER", "what arrived is no monitor store");
+        throw new MicrocephError("UNSUPPORTED_BY_PEER", "the received data is not a monitor store");
       this.#rest = Buffer.concat([this.#rest, await this.#more()]);
     }
   }
@@ -130,7 +131,11 @@ class Reader {
 
   async #more(): Promise<Buffer> {
     const { done, value } = await this.#chunks.next();
-    if (done) throw new MicrocephError("PEER_UNREACHABLE", "the other side ended in the middle of a store");
+    if (done)
+      throw new MicrocephError(
+        "PEER_UNREACHABLE",
+        "the connection closed while a monitor store was being transferred",
+      );
     return Buffer.from(value);
   }
 }

@@ -172,7 +172,7 @@ export class Discovery {
       this.#core.setOwnAddresses(allAddresses(interfaces));
       this.#pool.reconcile(linksOf(interfaces, this.#options.interfaces, this.#readDeprecated()));
     } catch (error) {
-      this.#log.warn({ err: error }, "the interfaces cannot be read");
+      this.#log.warn({ err: error }, "cannot list the network interfaces");
     }
     this.#step();
   }
@@ -184,7 +184,7 @@ export class Discovery {
     for (const { link, message, to } of packets) this.#pool.send(link, message, to);
     for (const { what, to } of renames) {
       this.#renames++;
-      this.#log.info({ what, to }, "another host has our name, taking the next one");
+      this.#log.info({ what, to }, "another host uses this node's mDNS name; trying the next name");
     }
     for (const change of changes) this.#tell(change);
     this.#schedule();
@@ -205,7 +205,7 @@ export class Discovery {
       try {
         listener(sighting);
       } catch (error) {
-        this.#log.error({ err: error, event }, "a listener to sightings failed");
+        this.#log.error({ err: error, event }, "a discovery event listener failed");
       }
     }
   }

@@ -116,7 +116,7 @@ export class LinkPool {
   #tellWhenBack(id: string): void {
     const entry = this.#entries.get(id);
     void entry?.transport?.ready.then(() => {
-      if (entry.state === "up") this.#log.info({ link: id }, "discovery works again on a link");
+      if (entry.state === "up") this.#log.info({ link: id }, "discovery works again on an interface");
     });
   }
 
@@ -139,7 +139,7 @@ export class LinkPool {
     const text = "code" in error && typeof error.code === "string" ? error.code : error.message;
     if (entry.error !== text) {
       const { id } = entry.link;
-      this.#log.warn({ link: id, error: text }, "discovery has trouble on a link, it will be tried again");
+      this.#log.warn({ link: id, error: text }, "discovery failed on an interface; will retry");
     }
     entry.error = text;
     if (state === "failed" && entry.state === "up") {

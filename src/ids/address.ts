@@ -1,9 +1,9 @@
 import { z } from "zod";
 
 /** An IP address and nothing else: no zone, port or prefix. */
-export const ipAddress = z.union([z.ipv4(), z.ipv6()], "it takes an IP address: 192.0.2.7");
+export const ipAddress = z.union([z.ipv4(), z.ipv6()], "must be an IP address, such as 192.0.2.7");
 /** A subnet as people write it, 10.0.0.0/24 or fd00::/64. */
-export const ipNetwork = z.union([z.cidrv4(), z.cidrv6()], "it takes a subnet: 192.0.2.0/24");
+export const ipNetwork = z.union([z.cidrv4(), z.cidrv6()], "must be a subnet, such as 192.0.2.0/24");
 
 export function isIpAddress(text: unknown): text is string {
   return ipAddress.safeParse(text).success;

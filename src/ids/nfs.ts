@@ -3,9 +3,12 @@ import { z } from "zod";
 /** A path that can stand between quotation marks in a configuration file. */
 const asPath = (text: z.ZodString): z.ZodString =>
   text
-    .max(255, "it takes at most 255 characters")
-    .regex(/^\//, { error: "it takes a path from the root: /home", abort: true })
-    .regex(/^[^"\\\p{Cc}\p{Cs}\p{Zl}\p{Zp}]*$/u, "it takes no quotation marks, backslashes and line ends")
+    .max(255, "must be at most 255 characters long")
+    .regex(/^\//, { error: "must be an absolute path, such as /home", abort: true })
+    .regex(
+      /^[^"\\\p{Cc}\p{Cs}\p{Zl}\p{Zp}]*$/u,
+      "must not contain quotation marks, backslashes or line breaks",
+    )
     .refine(
       (path) =>
         path === "/" ||
@@ -13,7 +16,7 @@ const asPath = (text: z.ZodString): z.ZodString =>
           .slice(1)
           .split("/")
           .every((part) => !["", ".", ".."].includes(part)),
-      "it takes no folders that are called . or ..",
+      "must not contain an empty, '.' or '..' path component",
     );
 export const nfsPath = asPath(z.string());
 /** The same as people type it: `/home/`, `//home`. */
@@ -29,7 +32,7 @@ export const typedNfsClient = z
   .overwrite(clientOf)
   .refine(
     (text) => text === "*" || nfsClient.safeParse(text).success,
-    "it takes addresses and networks, like 192.0.2.7 and 192.0.2.0/24; names would be looked up at each request",
+    "must be IP addresses or networks, such as 192.0.2.7 or 192.0.2.0/24; host names are not supported",
   );
 
 function clientOf(typed: string): string {
@@ -51,7 +54,7 @@ export const nfsClusterId = z
   .string()
   .regex(
     /^\w[\w.-]{1,61}\w$/,
-    "it takes 3 to 63 letters (a to z), digits and '_', and between them '.' and '-'",
+    "must be 3 to 63 letters (a to z), digits, '_', '.' or '-', and must not start or end with '.' or '-'",
   );
 /**
  * Which of a service's gateways one is to its clients. It moves to another host with all that they hold; never do two

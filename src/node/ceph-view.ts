@@ -204,9 +204,7 @@ export class CephView {
   #look(): void {
     this.#again = false;
     this.#asking ??= this.#ask()
-      .catch((error) =>
-        this.#deps.log.warn({ error: messageOf(error) }, "what Ceph said of itself was not told"),
-      )
+      .catch((error) => this.#deps.log.warn({ error: messageOf(error) }, "could not publish Ceph's status"))
       .finally(() => {
         this.#asking = null;
         for (const { look, resolve } of this.#waiting) {
@@ -232,7 +230,8 @@ export class CephView {
       const call = { deadlineMs: callMs, signal: this.#stop.signal };
       const status = await ceph.status(call);
       // A monitor that has lost the others answers by itself, with what it last knew.
-      if (status.quorum.length === 0) throw new MicrocephError("CEPH_UNREACHABLE", "no monitor has a quorum");
+      if (status.quorum.length === 0)
+        throw new MicrocephError("CEPH_UNREACHABLE", "the monitors have no quorum");
       const tree = await this.#treeOf(ceph, status, call);
       if (this.#pools.length === 0) {
         this.#defaultSize = await poolDefault(ceph, "osd_pool_default_size", call);
@@ -294,7 +293,7 @@ function osdsOf({ osds }: OsdTree): CephSnapshot["osds"] {
 
 /** Nothing is known to be well that cannot be asked. */
 function silentHealth({ recovery: _, ...last }: CephHealth): CephHealth {
-  const summary = `Ceph's monitors do not answer this node; ${last.status} was what they last said`;
+  const summary = `Ceph's monitors do not answer this node; the last known health was ${last.status}`;
   return {
     ...{ ...last, answers: false, status: "HEALTH_ERR" },
     checks: [{ code: "NO_ANSWER", severity: "HEALTH_ERR", summary }, ...last.checks],

@@ -5,7 +5,7 @@ import type { MemberContext } from "./member/member-context.ts";
 
 /** Milliseconds that a job waits for Ceph's monitors before it has done anything: longer than hosts take to start. */
 export const patienceMs = 300_000;
-const help = "who is away: microceph mesh status";
+const help = "to see which nodes are offline, run: microceph mesh status";
 
 /**
  * For a job that needs Ceph. What was begun is completed however long Ceph stays away; before that the job says what
@@ -20,7 +20,7 @@ export async function untilCephAnswers(
     if (memory === null && isLate()) {
       throw new MicrocephError(
         "CEPH_UNREACHABLE",
-        `Ceph's monitors do not answer, nothing was done; ${help}`,
+        `Ceph's monitors do not answer, so nothing was changed; ${help}`,
       );
     }
     report(0, `waiting for Ceph's monitors; ${help}`);
@@ -41,7 +41,7 @@ export async function untilFirstMonitor(
     if (why !== undefined && isLate()) {
       throw new MicrocephError(
         "CEPH_UNREACHABLE",
-        `Ceph's first monitor does not start, and is tried on; ${why}`,
+        `Ceph's first monitor has not started, and the cluster keeps retrying; ${why}`,
       );
     }
     report(50, `starting Ceph's first monitor${why === undefined ? "" : `; ${why}`}`);

@@ -201,8 +201,8 @@ export class Daemon implements NodeContext {
     this.#lock = InstanceLock.take(settings.stateDir);
     // From here on this process alone writes below it.
     const left = await removeTemporaries(settings.stateDir).catch(() => 0);
-    if (left > 0) log.info({ files: left }, "removed what a run that was killed had left");
-    if (await finishReset(settings.stateDir)) log.info("this node was reset: it is a fresh one now");
+    if (left > 0) log.info({ files: left }, "removed temporary files left by an interrupted run");
+    if (await finishReset(settings.stateDir)) log.info("this node was reset and is now a fresh node");
     await this.cephRuntime.open();
     const parts = await openParts(this, features, {
       started: () => this.#apiOpen.promise,
@@ -238,7 +238,12 @@ export class Daemon implements NodeContext {
     // An earlier run may have ended in the middle of it.
     this.#life
       .retire()
-      .catch((error) => log.error({ error: messageOf(error) }, "not all of the cluster is gone"));
+      .catch((error) =>
+        log.error(
+          { error: messageOf(error) },
+          "could not finish cleaning up after the removal from the cluster",
+        ),
+      );
     await assertPortFree(settings.meshPort);
     await lobby.start();
     await open(this.#opening(parts));
@@ -311,7 +316,7 @@ export class Daemon implements NodeContext {
   }
 
   #require(): Parts {
-    if (!this.#parts) throw new MicrocephError("CANCELLED", "the daemon is not started");
+    if (!this.#parts) throw new MicrocephError("CANCELLED", "the daemon has not started yet");
     return this.#parts;
   }
 
@@ -342,7 +347,7 @@ export class Daemon implements NodeContext {
     const node = this.#parts?.cephNode;
     if (!node) return;
     followDisks(node.deps).catch((error: unknown) =>
-      this.log.warn({ error: messageOf(error) }, "the OSDs' disks cannot be looked for"),
+      this.log.warn({ error: messageOf(error) }, "could not scan for the disks of the OSDs"),
     );
   }
 

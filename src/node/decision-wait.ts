@@ -4,8 +4,8 @@ import type { NodeContext } from "./node-context.ts";
 
 /** Milliseconds without a majority after which a job ends: by then the one that is left of two voters has gone on. */
 export const patienceMs = 120_000;
-const nobody = "no majority of the voters is there, so nothing can be decided";
-const help = "if they are gone for good: microceph cluster recover --dry-run";
+const nobody = "a majority of the voters is not reachable, so the cluster cannot make changes";
+const help = "if they are permanently lost, run: microceph cluster recover --dry-run";
 
 /**
  * For a job that waits for what is decided on a request in the document: it says so when nothing can be decided, and does
@@ -40,7 +40,10 @@ export class DecisionWait {
     const now = this.#daemon.cluster?.deps.steadyNow() ?? 0;
     this.#since = this.#isLost ? (this.#since ?? now) : null;
     if (this.#since !== null && now - this.#since >= patienceMs) {
-      throw new MicrocephError("NO_QUORUM", `${nobody}; ${this.#what} goes on once one is there (${help})`);
+      throw new MicrocephError(
+        "NO_QUORUM",
+        `${nobody}; ${this.#what} continues when a majority is back (${help})`,
+      );
     }
     if (this.#since !== null) this.#tools.report(this.#progress, `${nobody}; ${help}`);
     await this.#daemon.events.next(this.#tools.signal, 1_000);

@@ -55,7 +55,7 @@ export function defineJob<Request extends z.ZodType, Needs extends keyof Work>(
       const { data, error } = schema.safeParse(request);
       if (error !== undefined) {
         const why = z.prettifyError(error);
-        throw new MicrocephError("INTERNAL", `what this job was asked for cannot be read: ${why}`, {
+        throw new MicrocephError("INTERNAL", `the request of this job cannot be read: ${why}`, {
           cause: error,
         });
       }

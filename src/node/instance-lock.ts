@@ -41,7 +41,7 @@ const sqliteCannotOpen = 14;
 function lockError(error: unknown, stateDir: string, path: string): unknown {
   const code = Number((error as { errcode?: unknown }).errcode) & 0xff;
   if (code === sqliteBusy) {
-    const text = `another microcephd runs on ${stateDir}`;
+    const text = `another microcephd is already running with the state directory ${stateDir}`;
     return new MicrocephError("DAEMON_RUNNING", text, { data: { stateDir }, cause: error });
   }
   if (code === sqliteReadOnly || code === sqliteCannotOpen) {

@@ -90,7 +90,10 @@ export function reachableAddresses(interfaces: readonly InterfaceFact[]): string
 export function assertOwnAddress(interfaces: readonly InterfaceFact[], address: string): void {
   const own = reachableAddresses(interfaces);
   if (own.includes(canonicalAddress(address))) return;
-  throw new MicrocephError("USAGE", `${address} is no address of this node (it has ${own.join(", ")})`);
+  throw new MicrocephError(
+    "USAGE",
+    `${address} is not assigned to any interface of this node (its addresses are: ${own.join(", ")})`,
+  );
 }
 
 /** The same addresses, those in these networks (CIDR, comma list) first: there other members are reached. */

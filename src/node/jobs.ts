@@ -100,7 +100,10 @@ export class Jobs {
   cancel({ id, kind, state }: JobRecord): void {
     if (state !== "running") return;
     if (!this.#deps.cancellable?.includes(kind)) {
-      throw new MicrocephError("NOT_CANCELLABLE", `a job of the kind ${kind} cannot stop half-way`);
+      throw new MicrocephError(
+        "NOT_CANCELLABLE",
+        `a job of the kind ${kind} cannot be cancelled while it is running`,
+      );
     }
     this.#deps.store.put(cancelPrefix + id, true);
   }
@@ -185,7 +188,10 @@ export class Jobs {
         update({ state: "failure", step: "failed", error: { code, message: messageOf(error) } });
       } catch (unsaved) {
         // What is on disk stays as it was: the next run of the daemon takes the job up.
-        this.#deps.log.error({ job: job.id, error: messageOf(unsaved) }, "job cannot be recorded");
+        this.#deps.log.error(
+          { job: job.id, error: messageOf(unsaved) },
+          "could not store the state of a job",
+        );
         this.#latest.set(job.id, current);
       }
     }

@@ -34,7 +34,10 @@ export function setLogLevel({ log, store }: Deps, asked: string | number): LogLe
   const level = levels[found];
   if (level === undefined) {
     const names = levels.map(({ name }, number) => `${number} (${name})`).join(", ");
-    throw new MicrocephError("USAGE", `"${String(asked).slice(0, 20)}" is no log level: ${names}`);
+    throw new MicrocephError(
+      "USAGE",
+      `"${String(asked).slice(0, 20)}" is not a log level; use one of: ${names}`,
+    );
   }
   log.level = level.log;
   store.put(storeKey, found);

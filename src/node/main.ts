@@ -25,10 +25,10 @@ async function makeStateDir(stateDir: string): Promise<void> {
       throw new MicrocephError("USAGE", `--state-dir ${stateDir} is not a directory`, { cause: error });
     }
     if (["EACCES", "EPERM", "EROFS"].includes(code)) {
-      throw new MicrocephError("PERMISSION_DENIED", `may not make ${stateDir}`, { cause: error });
+      throw new MicrocephError("PERMISSION_DENIED", `no permission to create ${stateDir}`, { cause: error });
     }
     if (code === "ENOSPC" || code === "EDQUOT") {
-      throw new MicrocephError("DISK_FULL", `no room for ${stateDir}`, { cause: error });
+      throw new MicrocephError("DISK_FULL", `no free space to create ${stateDir}`, { cause: error });
     }
     throw error;
   }

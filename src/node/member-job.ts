@@ -65,7 +65,7 @@ export async function finishOn(
       throw new MicrocephError("PROGRAM_FAILED", job.error?.message ?? "the job failed");
     }
     if (performance.now() > end) {
-      throw new MicrocephError("DEADLINE_EXCEEDED", `${start} did not end in time on the other member`);
+      throw new MicrocephError("DEADLINE_EXCEEDED", `${start} did not finish in time on the other member`);
     }
   }
 }

@@ -89,7 +89,7 @@ export class MemberLife {
       await this.#end();
       this.#deps.announce();
       this.#deps.log.error(
-        "this node was removed from its cluster: its Ceph daemons end, its disks stay as they are",
+        "this node was removed from its cluster: stopping its Ceph daemons and leaving its disks unchanged",
       );
       await this.retire();
     });
@@ -140,7 +140,10 @@ export class MemberLife {
       const coded = isMicrocephError(error)
         ? { code: error.code, remedy: error.remedy }
         : { stack: error instanceof Error ? error.stack : undefined };
-      this.#deps.log.fatal({ error: messageOf(error), ...coded }, "the cluster's parts did not start");
+      this.#deps.log.fatal(
+        { error: messageOf(error), ...coded },
+        "could not start the cluster services of this member",
+      );
       // A restart begins again from what is on disk.
       process.exit(isMicrocephError(error) ? error.exitCode : 1);
     });

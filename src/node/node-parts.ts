@@ -65,7 +65,7 @@ export async function openParts(
   const { settings, log } = node;
   const { store, setAside } = openOrSetAside(join(settings.stateDir, "state.db"));
   restoreLogLevel({ log, store });
-  if (setAside) log.error(setAside, "the state was damaged and set aside");
+  if (setAside) log.error(setAside, "the local state was damaged and has been moved aside");
   const identity = await loadOrCreateIdentity(settings.stateDir);
   const events = new EventLog({
     ring: new EventRing({ limit: keptEvents }, { store }),

@@ -30,23 +30,26 @@ export async function checkReset(
     throw new MicrocephError("RESET_REFUSED", why);
   };
   const { self, members, cluster, lease } = meshStatusOf(daemon);
-  if (self.state === "fresh") refuse("this node is fresh already");
-  if (self.state === "claimed") refuse("this node is claimed: `microceph mesh release` frees it");
+  if (self.state === "fresh") refuse("this node is not part of a cluster, so there is nothing to reset");
+  if (self.state === "claimed")
+    refuse("this node is claimed by a cluster: run `microceph mesh release` to release it");
   if (self.state === "member") {
     const others = members.filter(({ id }) => id !== self.id);
     const there = others.find(({ presence }) => presence === "alive" || presence === "suspect");
     if (there !== undefined) {
-      refuse(`${there.name} of the cluster ${cluster?.name} is there: \`microceph cluster leave\` leaves it`);
+      refuse(
+        `${there.name} of the cluster ${cluster?.name} is still reachable: run \`microceph cluster leave\` to leave the cluster`,
+      );
     }
     if (others.length > 0 && lease.quorum === "ok") {
-      refuse(`the cluster ${cluster?.name} works and counts on this node`);
+      refuse(`the cluster ${cluster?.name} still has a quorum and counts this node as a member`);
     }
   }
   const osds = await listLocalOsds({ paths: cephPaths(daemon.settings.stateDir) });
   if (osds.length > 0 && !keepDisks) {
     const names = osds.map(({ osd }) => `osd.${osd}`).join(", ");
     refuse(
-      `this node has ${names}; microceph cluster reset --keep-disks forgets them here and leaves their data as it is`,
+      `this node has ${names}; to reset it and leave the data on the disks unchanged, run: microceph cluster reset --keep-disks`,
     );
   }
 }

@@ -23,7 +23,7 @@ export function candidate(cluster: MemberContext, text: string): InSight {
       [peer, handle, name].includes(text as typeof name),
     );
     if (!isMicrocephError(error, "NOT_FOUND") || member === undefined) throw error;
-    throw new MicrocephError("ALREADY_INITIALIZED", `${member.handle} is a member of this cluster already`, {
+    throw new MicrocephError("ALREADY_INITIALIZED", `${member.handle} is already a member of this cluster`, {
       data: { node: text },
       cause: error,
     });

@@ -29,9 +29,9 @@ function serving({ said, host, alive, seen }: OsdFacts): Said {
   const absent = `${host} does not answer`;
   // What Ceph has not heard of yet is being made.
   if (seen === null || seen === undefined) return alive ? said : { state: "unknown", reason: absent };
-  const isOut = seen.in ? [] : ["Ceph keeps its data elsewhere (out)"];
+  const isOut = seen.in ? [] : ["Ceph has marked it out and places no data on it"];
   if (!seen.up) {
-    return { state: "down", reason: [alive ? "Ceph does not reach it" : absent, ...isOut].join("; ") };
+    return { state: "down", reason: [alive ? "Ceph cannot reach it" : absent, ...isOut].join("; ") };
   }
   if (!seen.in) return { state: "out", reason: isOut.join() };
   // Without our daemon its OSDs go on, and what it last said of them is old.

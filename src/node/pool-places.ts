@@ -4,6 +4,7 @@ import { minSizeFor } from "../ceph/plan/pool-profile.ts";
 import { liveOsds, poolDefault } from "../control/crush-facts.ts";
 import { missingGatewayPools } from "../control/gateway-pools.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
+import { counted } from "../ids/counted.ts";
 
 /** Pools that are to be made together. */
 export interface WantedPools {
@@ -48,7 +49,7 @@ async function checkPlaces(ceph: CephCommands, size: number | undefined, call: C
   );
   if (size !== undefined && size > places) {
     throw needed(
-      `${size} copies need disks on ${size} ${domain}s, there are ${places}. (\`--size\` is the number of copies: a pool grows with what it holds, and an image gets its size with \`rbd create --size 10G\`)`,
+      `${size} copies need disks on ${size} ${domain}s, but the cluster has ${places}. (\`--size\` is the number of copies, not a capacity: a pool grows with its data, and you set the size of an image with \`rbd create --size 10G\`)`,
     );
   }
   const copies = size ?? usualSize;
@@ -56,7 +57,7 @@ async function checkPlaces(ceph: CephCommands, size: number | undefined, call: C
   const serving = placesOf(running, domain);
   if (serving < least) {
     throw needed(
-      `a pool of ${copies} copies takes nothing before ${least} ${domain}s have running OSDs, there are ${serving}`,
+      `a pool with ${counted(copies, "copy", "copies")} accepts writes only when OSDs are running on ${counted(least, domain)}, but the cluster has ${serving}`,
     );
   }
 }
@@ -81,7 +82,7 @@ async function roomOf(ceph: CephCommands, call: CallOptions): Promise<Room> {
 }
 
 const tooLittle = (osds: number, room: number, copies: number): string =>
-  `${osds} OSDs have room for ${room} more copies of placement groups, and ${copies} are needed: add a disk, or remove a pool`;
+  `with ${counted(osds, "OSD")}, the cluster has capacity for ${counted(room, "more placement group replica")}, but needs ${copies}: add a disk, or remove a pool`;
 
 /**
  * Whether all pools of S3 gateways have room, before the first gateway is wanted. Throws OSD_NEEDED.
@@ -91,7 +92,9 @@ export async function checkGatewayRoom(ceph: CephCommands, call: CallOptions): P
   const { osds, room, usualSize } = await roomOf(ceph, call);
   const copies = missing.reduce((sum, { pgNum }) => sum + pgNum * usualSize, 0);
   if (copies > room) {
-    throw needed(`S3 gateways keep ${missing.length} pools: ${tooLittle(osds, room, copies)}`);
+    throw needed(
+      `S3 gateways need ${counted(missing.length, "more pool")}: ${tooLittle(osds, room, copies)}`,
+    );
   }
 }
 

@@ -8,7 +8,11 @@ export class Residents {
 
   /** On a member they follow the document. */
   readonly upkeep: Upkeep = () => [
-    { follows: ["document"], trouble: "a feature does not follow the document", run: () => this.follow() },
+    {
+      follows: ["document"],
+      trouble: "a feature could not apply the cluster document",
+      run: () => this.follow(),
+    },
   ];
 
   /** Once the node has its parts. */

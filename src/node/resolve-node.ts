@@ -49,11 +49,11 @@ export function resolveNode<T extends Nameable>(
       nodes.map(({ name }) => name),
     );
     const hint = near === undefined ? "" : `; did you mean ${near}?`;
-    throw new MicrocephError("NOT_FOUND", `no node is known by "${text}"${hint}`, { data: { node: text } });
+    throw new MicrocephError("NOT_FOUND", `no node matches "${text}"${hint}`, { data: { node: text } });
   }
   const candidates = matching.map((node) => ({ id: node.id, name: node.name }));
   const list = candidates.map(({ id, name }) => `${name} ${id}`).join(", ");
-  throw new MicrocephError("AMBIGUOUS_NODE", `"${text}" fits ${matching.length} nodes: ${list}`, {
+  throw new MicrocephError("AMBIGUOUS_NODE", `"${text}" matches ${matching.length} nodes: ${list}`, {
     data: { node: text, candidates },
   });
 }

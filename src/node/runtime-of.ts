@@ -23,7 +23,7 @@ export async function commandsOnceKnown(
   const { cephNode, events } = cluster.deps;
   const deadline = AbortSignal.timeout(knownMs);
   while (cephNode.commands === null && !deadline.aborted) {
-    report(0, "waiting until this node knows how to reach Ceph");
+    report(0, "waiting for this node to receive Ceph's configuration");
     await events.next(signal, 1_000);
   }
   return commandsOf(cluster);

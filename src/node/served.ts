@@ -58,7 +58,7 @@ async function forward(
     .forward(chosen.id, request, context)
     .catch((error: unknown) => {
       if (!isMicrocephError(error, "PEER_UNREACHABLE")) throw error;
-      const message = `${chosen.name} does not answer; what it has begun goes on when it is back`;
+      const message = `${chosen.name} does not answer; any work that it has started continues when it is back online`;
       throw new MicrocephError("PEER_UNREACHABLE", message, { data: { node: chosen.name }, cause: error });
     });
 }

@@ -66,27 +66,31 @@ const flags = {
 
 export const daemonUsage = `Usage: microcephd [OPTION…]
 
-The daemon of MicroCeph Mesh: finds its peers, joins or founds a cluster and runs Ceph on this node.
+The MicroCeph Mesh daemon discovers other nodes, joins or creates a cluster, and runs Ceph on this node.
 
-  --state-dir DIR          state, keys and data of this node (${defaultStateDir}; MICROCEPH_STATE_DIR)
-  --expect N               fresh nodes that form a cluster by themselves (3; MICROCEPH_EXPECT)
-  --admission MODE         auto, approve or closed: how a cluster founded here starts
-                           (auto for 24 h; MICROCEPH_ADMISSION)
-  --window-shut            take no claim until "microceph mesh join" opens the window
-                           (open for 24 h; MICROCEPH_WINDOW=shut)
-  --interface NAME         interface for discovery and for this node's addresses
-                           (repeatable; all but loopback)
-  --peer ADDRESS[:PORT]    node to greet where no multicast goes (repeatable; "microceph mesh add" does the same)
-  --name NAME              name of this node, without a domain (the host name)
-  --cluster-name NAME      name of a cluster founded here (microceph)
-  --lobby-port PORT        port for join requests (7443)
-  --mesh-port PORT         port for members only (7444)
-  --lease-ttl SECONDS      time after which a silent leader may be replaced (10)
-  --extra-ceph-config FILE ceph.conf fragment merged over the rendered one
-  --runner KIND            process, or systemd: Ceph's daemons are services of systemd, one each
-                           (process; MICROCEPH_RUNNER)
-  --log-level LEVEL        error, warn, info or debug (info; MICROCEPH_LOG_LEVEL)
-  --settings FILE          read these variables, and further options as MICROCEPH_OPTIONS, from FILE
+  --state-dir DIR          Directory for this node's state, keys and data
+                           (default: ${defaultStateDir}; env: MICROCEPH_STATE_DIR)
+  --expect N               Number of fresh nodes needed to form a cluster automatically
+                           (default: 3; env: MICROCEPH_EXPECT)
+  --admission MODE         Initial admission mode of a cluster created on this node: auto, approve or closed
+                           (default: auto for 24 hours; env: MICROCEPH_ADMISSION)
+  --window-shut            Do not join a cluster until "microceph mesh join" opens the join window
+                           (default: the window is open for 24 hours; env: MICROCEPH_WINDOW=shut)
+  --interface NAME         Network interface for discovery and for this node's addresses; can be repeated
+                           (default: all except loopback)
+  --peer ADDRESS[:PORT]    Node to contact directly when multicast does not reach it; can be repeated
+                           ("microceph mesh add" does the same at run time)
+  --name NAME              Name of this node, without a domain (default: the host name)
+  --cluster-name NAME      Name of a cluster created on this node (default: microceph)
+  --lobby-port PORT        Port for join requests (default: 7443)
+  --mesh-port PORT         Port for traffic between members (default: 7444)
+  --lease-ttl SECONDS      Time after which an unresponsive leader can be replaced (default: 10)
+  --extra-ceph-config FILE ceph.conf fragment that overrides the generated configuration
+  --runner KIND            How Ceph's daemons run: "process", or "systemd" for one systemd service each
+                           (default: process; env: MICROCEPH_RUNNER)
+  --log-level LEVEL        error, warn, info or debug (default: info; env: MICROCEPH_LOG_LEVEL)
+  --settings FILE          Read the environment variables above from FILE; MICROCEPH_OPTIONS in that file
+                           can hold further options
   --version, --help
 `;
 
@@ -100,20 +104,20 @@ function wholeNumber(
   if (text === undefined) return fallback;
   const value = Number(text);
   if (!Number.isInteger(value) || value < low || value > high) {
-    throw new MicrocephError("USAGE", `${flag} takes a whole number from ${low} to ${high}, not "${text}"`);
+    throw new MicrocephError("USAGE", `${flag} must be a whole number from ${low} to ${high}, not "${text}"`);
   }
   return value;
 }
 
 function logLevel(text: string): string {
   if (logLevels.includes(text)) return text;
-  throw new MicrocephError("USAGE", `--log-level takes ${logLevels.join(", ")}, not "${text}"`);
+  throw new MicrocephError("USAGE", `--log-level must be one of ${logLevels.join(", ")}, not "${text}"`);
 }
 
 /** A name that others see: as long as the messages of the lobby carry, and nothing that steers a terminal. */
 function shownName(text: string, flag: string): string {
   if (/^[\x20-\x7e\u00a1-\ud7ff]{1,63}$/u.test(text) && text.trim() !== "") return text;
-  throw new MicrocephError("USAGE", `${flag} takes a name of 1 to 63 printable characters`);
+  throw new MicrocephError("USAGE", `${flag} must be a name of 1 to 63 printable characters`);
 }
 
 /** The host's own name is taken as it is, as far as it can be shown: it is no reason not to start. */
@@ -124,12 +128,12 @@ function hostName(): string {
 
 function runnerKind(text: string): RunnerKind {
   if (text === "process" || text === "systemd") return text;
-  throw new MicrocephError("USAGE", `--runner takes process or systemd, not "${text}"`);
+  throw new MicrocephError("USAGE", `--runner must be process or systemd, not "${text}"`);
 }
 
 function admissionMode(text: string | undefined): AdmissionMode | undefined {
   if (text === undefined || text === "auto" || text === "approve" || text === "closed") return text;
-  throw new MicrocephError("USAGE", `--admission takes auto, approve or closed, not "${text}"`);
+  throw new MicrocephError("USAGE", `--admission must be auto, approve or closed, not "${text}"`);
 }
 
 /** Parse the command line; `"version"` or `"help"` when only that was asked for. */
@@ -148,7 +152,7 @@ export function parseSettings(
   if (!stateDir.startsWith("/") || Buffer.byteLength(stateDir) > longestStateDir) {
     throw new MicrocephError(
       "USAGE",
-      `--state-dir takes an absolute path of at most ${longestStateDir} bytes, because sockets live below it`,
+      `--state-dir must be an absolute path of at most ${longestStateDir} bytes, because it contains Unix sockets`,
     );
   }
   const lobbyPort = wholeNumber(values["lobby-port"], "--lobby-port", 7443, 1, 65_535);

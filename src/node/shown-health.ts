@@ -2,8 +2,8 @@ import type { CephHealth, Condition } from "../features/status/contract.ts";
 
 /** Conditions under which writes wait or lose a copy, and which Ceph tells of later or never; with a check's words. */
 const beforeCeph = new Map([
-  ["LINK_BROKEN", "some members do not reach each other"],
-  ["OSD_DOWN", "an OSD does not run"],
+  ["LINK_BROKEN", "some members cannot reach each other"],
+  ["OSD_DOWN", "an OSD is not running"],
 ]);
 
 /** Ceph's health as `status` and events give it: not HEALTH_OK while the members know better. */

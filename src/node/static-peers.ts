@@ -27,7 +27,7 @@ export function parsePeer(text: string, defaultPort: number): StaticPeer {
   if (isIP(address) === 0 || port < 1 || port > 65_535) {
     throw new MicrocephError(
       "USAGE",
-      `"${text.slice(0, 80)}" is no address: write 10.0.0.7, 10.0.0.7:7443 or [fd00::7]:7443`,
+      `"${text.slice(0, 80)}" is not a valid address; examples: 10.0.0.7, 10.0.0.7:7443, [fd00::7]:7443`,
     );
   }
   return { address, port };
@@ -52,7 +52,10 @@ export class StaticPeers {
   add(peer: StaticPeer): void {
     const others = this.#added().filter((one) => !isSame(one, peer));
     if (others.length >= maxStaticPeers) {
-      throw new MicrocephError("USAGE", `${maxStaticPeers} addresses are kept at most; remove one first`);
+      throw new MicrocephError(
+        "USAGE",
+        `at most ${maxStaticPeers} peer addresses can be stored; remove one first`,
+      );
     }
     this.#store.put(key, [...others, peer] as unknown as Json);
   }

@@ -330,9 +330,9 @@ labSuite("what is refused or interrupted", () => {
       const refusals = [
         [[full], "DISK_IN_USE", 4, /ext4|data at byte/],
         [[mounted, "--wipe"], "DISK_IN_USE", 4, /mounted/],
-        [["/dev/none"], "NOT_FOUND", 1, /there is no \/dev\/none/],
+        [["/dev/none"], "NOT_FOUND", 1, /\/dev\/none does not exist/],
         [["/etc/hostname"], "USAGE", 2, /not a block device/],
-        [["loop,64T,1"], "DISK_FULL", 1, /do not fit/],
+        [["loop,64T,1"], "DISK_FULL", 1, /loop files need/],
       ] as const;
       for (const [args, code, exitCode, text] of refusals) {
         const result = await cli("disk", "add", ...args);

@@ -336,7 +336,7 @@ labSuite("the disks of two hosts", () => {
       failing.osd,
       ({ state, reason = "" }) => state === "waiting" && /starts again in [0-9.]+ s; \S/.test(reason),
     );
-    expect(said.reason).not.toMatch(/is not there/);
+    expect(said.reason).not.toMatch(/is missing/);
     await lab.waitFor(
       "the condition OSD_DOWN, told by n1",
       async (note) => {

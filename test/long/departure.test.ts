@@ -125,7 +125,7 @@ labSuite("members that come and go", () => {
     await cluster.run(holder, "enable", "mon", "--target", unwanted);
     expect(await written(holder)).toBe(text);
     const reasons = (await cluster.journal(holder)).map(({ reason }) => reason).join("\n");
-    expect(reasons).toContain(`${lost} is lost: its vote goes to another`);
+    expect(reasons).toContain(`${lost} is lost, so another member replaces it as a voter`);
     expect(reasons).toContain(`the monitor ${lost} is lost`);
     await lab.waitFor(
       "a manager on every other host",

@@ -244,7 +244,8 @@ labSuite("three hosts with one disk each, and faults", () => {
         const [member, fresh] = await Promise.all([lab.mesh("n3"), lab.mesh("n4")]);
         note({ pending: member.pending, self: fresh.self });
         return (
-          member.pending.some((one) => one.id === id) && /waits for cluster/.test(fresh.self.waitingFor ?? "")
+          member.pending.some((one) => one.id === id) &&
+          /cluster .* has not claimed this node yet/.test(fresh.self.waitingFor ?? "")
         );
       },
       minutes(2),

@@ -89,7 +89,7 @@ labSuite("three fresh hosts whose founder is killed", () => {
         if (states.every((mesh) => mesh.self.state === "member")) return "formed";
         const bound = states.filter((mesh) => mesh.self.state === "claimed");
         return bound.length > 0 &&
-          bound.every((mesh) => /has promised itself/.test(mesh.self.waitingFor ?? ""))
+          bound.every((mesh) => /committed to cluster/.test(mesh.self.waitingFor ?? ""))
           ? "waiting"
           : undefined;
       },

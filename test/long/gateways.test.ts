@@ -73,7 +73,9 @@ labSuite("S3 gateways", () => {
     const placed = await placedOn("n1");
     expect(placed).toHaveLength(2);
     expect(runningOn()).toEqual(placed);
-    expect(await cluster.run("n1", "mesh", "explain", "rgw")).toMatch(/^2 are configured in all: n\d, n\d$/m);
+    expect(await cluster.run("n1", "mesh", "explain", "rgw")).toMatch(
+      /^2 instances are configured in total; chosen automatically: n\d, n\d$/m,
+    );
     await cluster.healthy("n1");
   });
 
@@ -346,7 +348,7 @@ labSuite("S3 gateways", () => {
     );
     expect([wrong.exitCode, wrong.stderr]).toEqual([
       2,
-      expect.stringContaining("not that of the certificate"),
+      expect.stringContaining("does not match the certificate"),
     ]);
   });
 

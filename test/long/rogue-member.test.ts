@@ -103,14 +103,14 @@ labSuite("a member that asks for more than it may", () => {
     const settings = (): Promise<string> => cluster.run("n1", "mesh", "setting", "list");
     const told = JSON.stringify(await send(relayed(unknownMemory)));
     const request = relayed(/"relayMemory":"(\w+)"/.exec(told)?.[1] ?? "");
-    expect(await send(request, request)).toMatchObject([{ body: {} }, refusal("it came before")]);
+    expect(await send(request, request)).toMatchObject([{ body: {} }, refusal("it is a duplicate")]);
     expect(await settings()).toMatch(/test\.relayed.*first/);
 
     await lab.api("n1", "PUT", path, { value: "second" });
     await lab.kill("n1", "daemon");
     await lab.start("n1");
     await cluster.holder("n1");
-    expect(await send(request)).toMatchObject([{ body: { reply: refusal("that is gone") } }]);
+    expect(await send(request)).toMatchObject([{ body: { reply: refusal("expired relay session") } }]);
     expect(await settings()).toMatch(/test\.relayed.*second/);
   });
 });

@@ -45,7 +45,7 @@ export async function askAdminSocket(
   } catch (cause) {
     throw new MicrocephError(
       "CEPH_REFUSED",
-      `the daemon at ${path} answered ${request.prefix} with no JSON`,
+      `the daemon at ${path} answered ${request.prefix} with invalid JSON`,
       {
         data: { path, prefix: request.prefix, answer: text.slice(0, 200) },
         cause,
@@ -64,7 +64,7 @@ function exchange(
   return new Promise((resolve, reject) => {
     if (signal?.aborted) {
       reject(
-        new MicrocephError("CANCELLED", "the question to a Ceph daemon was cancelled", { data: { path } }),
+        new MicrocephError("CANCELLED", "the request to a Ceph daemon was cancelled", { data: { path } }),
       );
       return;
     }
@@ -83,7 +83,7 @@ function exchange(
       text: string,
       cause?: unknown,
     ): void => finish(() => reject(new MicrocephError(code, text, { data: { path }, cause })));
-    const onAbort = (): void => fail("CANCELLED", "the question to a Ceph daemon was cancelled");
+    const onAbort = (): void => fail("CANCELLED", "the request to a Ceph daemon was cancelled");
     const timer = setTimeout(
       () => fail("DEADLINE_EXCEEDED", `the daemon at ${path} did not answer in ${deadlineMs} ms`),
       deadlineMs,
@@ -95,7 +95,7 @@ function exchange(
       fail("CEPH_DAEMON_DOWN", `no daemon answers at ${path}: ${messageOf(error)}`, error),
     );
     socket.on("close", () =>
-      fail("CEPH_DAEMON_DOWN", `the daemon at ${path} hung up before its answer was whole`),
+      fail("CEPH_DAEMON_DOWN", `the daemon at ${path} closed the connection before its reply was complete`),
     );
     socket.on("data", (chunk: Buffer) => {
       chunks.push(chunk);
@@ -105,7 +105,7 @@ function exchange(
         if (expected > maxBytes) {
           fail(
             "CEPH_DAEMON_DOWN",
-            `the daemon at ${path} announces ${expected} bytes, over the cap of ${maxBytes}`,
+            `the daemon at ${path} announced a reply of ${expected} bytes, which exceeds the limit of ${maxBytes}`,
           );
           return;
         }

@@ -284,12 +284,12 @@ function stoppingError(): MicrocephError {
 
 function endError(call: Call, end: WaitEnd, begun: boolean): MicrocephError {
   const command = call.words.slice(0, 3).join(" ");
-  const outcome = begun ? "whether it was carried out is unknown" : "it was not begun";
+  const outcome = begun ? "whether it was carried out is unknown" : "it was not started";
   const data = { command, begun };
   if (end === "aborted") {
     return new MicrocephError("CANCELLED", `\`ceph ${command}\` was cancelled; ${outcome}`, { data });
   }
-  return new MicrocephError("DEADLINE_EXCEEDED", `\`ceph ${command}\` had no answer in time; ${outcome}`, {
+  return new MicrocephError("DEADLINE_EXCEEDED", `\`ceph ${command}\` timed out; ${outcome}`, {
     data,
   });
 }

@@ -230,9 +230,13 @@ export class CephClient implements CephCommands {
     await this.run(["osd", "crush", "rule", "create-replicated", name, "default", failureDomain], options);
     const rule = (await this.crushRules(options)).find((each) => each.name === name);
     if (rule?.failureDomain !== failureDomain) {
-      throw new MicrocephError("CEPH_REFUSED", `the CRUSH rule ${name} is not one over ${failureDomain}`, {
-        data: { errno: "EEXIST", rule: name, failureDomain: rule?.failureDomain ?? null },
-      });
+      throw new MicrocephError(
+        "CEPH_REFUSED",
+        `the CRUSH rule ${name} does not have the failure domain ${failureDomain}`,
+        {
+          data: { errno: "EEXIST", rule: name, failureDomain: rule?.failureDomain ?? null },
+        },
+      );
     }
     return rule.id;
   }
@@ -312,7 +316,8 @@ export class CephClient implements CephCommands {
       },
     );
     const [entry] = parseAnswer("auth get", authEntrySchema, found);
-    if (!isCephKey(entry?.key)) throw new MicrocephError("CEPH_REFUSED", `Ceph gave no key for ${entity}`);
+    if (!isCephKey(entry?.key))
+      throw new MicrocephError("CEPH_REFUSED", `Ceph returned no key for ${entity}`);
     return entry.key;
   }
 

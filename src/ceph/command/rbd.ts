@@ -73,7 +73,9 @@ export class CephProgram {
     try {
       return JSON.parse(text);
     } catch (error) {
-      throw new MicrocephError("CEPH_REFUSED", `what ${program} answered is no JSON`, { cause: error });
+      throw new MicrocephError("CEPH_REFUSED", `the output of ${program} is not valid JSON`, {
+        cause: error,
+      });
     }
   }
 }

@@ -10,7 +10,7 @@ export function parseAnswer<T>(what: string, schema: z.ZodType<T>, value: unknow
   const issue = parsed.error.issues[0];
   throw new MicrocephError(
     "CEPH_REFUSED",
-    `Ceph answered ${what} in a form that is not understood: ${issue?.path.join(".")}: ${issue?.message}`,
+    `Ceph answered ${what} in an unexpected format: ${issue?.path.join(".")}: ${issue?.message}`,
     { data: { what } },
   );
 }

@@ -22,7 +22,7 @@ export function needsOwnProcess(words: readonly string[]): boolean {
 
 /** Throws USAGE for words that would be taken for something else than one argument of the command. */
 export function checkWords(words: readonly string[]): void {
-  if (words.length === 0 || words[0] === "") throw new MicrocephError("USAGE", "an empty Ceph command");
+  if (words.length === 0 || words[0] === "") throw new MicrocephError("USAGE", "the Ceph command is empty");
   for (const word of words) {
     if (/[\n\r\0\u0085\u2028\u2029\v\f]/.test(word)) {
       throw new MicrocephError("USAGE", "an argument of a Ceph command must be one line", {

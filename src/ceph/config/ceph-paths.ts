@@ -91,7 +91,7 @@ function refuseLonger(sockets: readonly string[]): void {
     if (bytes > socketPathLimit) {
       throw new MicrocephError(
         "PATH_TOO_LONG",
-        `the socket ${path} would have a path of ${bytes} bytes; Linux allows ${socketPathLimit}`,
+        `the socket path ${path} would be ${bytes} bytes long; Linux allows at most ${socketPathLimit}`,
         { data: { path, bytes, limit: socketPathLimit } },
       );
     }

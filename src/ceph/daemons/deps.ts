@@ -79,6 +79,6 @@ export async function startDaemon(
   };
   const { action } = await orDiskFull(unit, () => deps.runner.ensure(unit, spec));
   if (action === "differs") {
-    deps.log.info({ unit }, "runs with other arguments than it would be started with now");
+    deps.log.info({ unit }, "the daemon is running with outdated arguments until its next restart");
   }
 }

@@ -9,6 +9,8 @@ export async function orDiskFull<T>(what: string, act: () => Promise<T>): Promis
     const theirs =
       isMicrocephError(error, "PROGRAM_FAILED") && /No space left on device/i.test(messageOf(error));
     if (!ours && !theirs) throw error;
-    throw new MicrocephError("DISK_FULL", `the state directory has no room for ${what}`, { cause: error });
+    throw new MicrocephError("DISK_FULL", `the state directory has no free space for ${what}`, {
+      cause: error,
+    });
   }
 }

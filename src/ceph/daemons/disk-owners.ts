@@ -25,9 +25,9 @@ export async function ownersOf(
   };
   for (const { uuid, path, parts } of plans) {
     own(uuid, parts, [
-      [path, "being made an OSD"],
-      [parts.wal?.path ?? null, "being made the WAL of an OSD"],
-      [parts.db?.path ?? null, "being made the DB of an OSD"],
+      [path, "being set up as an OSD"],
+      [parts.wal?.path ?? null, "being set up as the WAL of an OSD"],
+      [parts.db?.path ?? null, "being set up as the DB of an OSD"],
     ]);
   }
   for (const { osd, uuid, path, wal, db } of await listLocalOsds(deps)) {

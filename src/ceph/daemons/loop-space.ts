@@ -32,7 +32,7 @@ export function checkLoopSpace(space: LoopSpace, wantedBytes: number): void {
     const gib = (bytes: number): string => `${(Math.max(0, bytes) / 1024 ** 3).toFixed(1)} GiB`;
     throw new MicrocephError(
       "DISK_FULL",
-      `loop files of ${gib(wantedBytes)} do not fit: ${gib(usable)} are free for them in the state directory`,
+      `the loop files need ${gib(wantedBytes)}, but only ${gib(usable)} are available for them in the state directory`,
       { data: { wantedBytes, ...space, reserveBytes } },
     );
   }

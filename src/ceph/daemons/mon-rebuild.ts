@@ -43,7 +43,7 @@ export async function collectOsdMaps(
   for (const { osd, uuid, stopped } of await listLocalOsds(deps)) {
     const devices = encryptedDevices(uuid, await osdParts(deps, osd));
     if (devices.length > 0 && !(await isUnlocked({ osd, uuid, devices }))) {
-      left.push(`osd.${osd}: it is encrypted, and its key was with the monitors`);
+      left.push(`osd.${osd}: the OSD is encrypted, and its key was stored on the lost monitors`);
       continue;
     }
     await stopOsd(deps, osd);

@@ -145,7 +145,7 @@ async function makeWholeStore(
     if (!(await exists(join(work, "store.db")))) {
       throw new MicrocephError(
         "PROGRAM_FAILED",
-        `ceph-mon made no store; is this node's address inside the public network? ${made.stderr.slice(-500)}`,
+        `ceph-mon did not create the monitor store; check that this node's address is in the public network: ${made.stderr.slice(-500)}`,
         { data: { program: "ceph-mon", path: work } },
       );
     }
@@ -296,7 +296,7 @@ export async function monState(
 /** Wait until the monitor is in quorum. Throws DEADLINE_EXCEEDED. */
 export function waitMonInQuorum(deps: DaemonDeps, handle: Handle, options: WaitOptions): Promise<MonStatus> {
   return waitUntil(
-    `the monitor ${handle} in quorum`,
+    `the monitor ${handle} to join the quorum`,
     async () => {
       const status = await monState(deps, handle);
       return status?.quorum.includes(handle) ? status : undefined;
@@ -368,7 +368,7 @@ export async function setMonAside(deps: DaemonDeps, handle: Handle): Promise<voi
     await syncDirectory(dirname(home));
     return;
   }
-  throw new MicrocephError("DISK_IN_USE", `there are too many former stores beside ${home}`);
+  throw new MicrocephError("DISK_IN_USE", `there are too many old monitor stores next to ${home}`);
 }
 
 /** Stores that were set aside: they have the keys of the cluster. */

@@ -82,7 +82,7 @@ export async function waitClaimed(
       : (await ask(["listomapkeys", former])).trim() === "" ||
         writtenAt(await ask(["stat2", former])) >= since;
   await waitUntil(
-    `clients of the NFS gateway ${cluster}.${rank} to claim their locks again`,
+    `clients of the NFS gateway ${cluster}.${rank} to reclaim their locks`,
     async () => ((await isOver()) ? true : undefined),
     { intervalMs: 500, ...wait },
   );

@@ -162,7 +162,7 @@ export async function adoptOsd(deps: DaemonDeps, found: FoundOsd, tools: AdoptTo
   await syncDirectory(work);
   await rename(work, home).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "ENOTEMPTY" && error.code !== "EEXIST") throw error;
-    throw new MicrocephError("DISK_IN_USE", `${home} holds something else; move it away first`, {
+    throw new MicrocephError("DISK_IN_USE", `${home} already contains other data; move it away first`, {
       data: { path: home, osd },
     });
   });

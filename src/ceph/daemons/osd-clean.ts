@@ -49,7 +49,7 @@ export async function lockOsds(deps: DaemonDeps): Promise<void> {
   for (const { osd, uuid } of await listLocalOsds(deps)) {
     const devices = encryptedDevices(uuid, await osdParts(deps, osd));
     await lock(deps, { osd, uuid, devices }).catch((error: unknown) =>
-      deps.log.warn({ osd, error: messageOf(error) }, "its encrypted disk stays open"),
+      deps.log.warn({ osd, error: messageOf(error) }, "could not close the encrypted device of the OSD"),
     );
   }
 }
@@ -60,7 +60,7 @@ async function empty(deps: DaemonDeps, path: string, own: OwnStore): Promise<voi
   if (device === null) {
     deps.log.warn(
       { path, osd: own.uuid },
-      "holds nothing of the removed OSD, or something else now: left as it is",
+      "the device no longer contains the removed OSD, so it was not erased",
     );
     return;
   }
@@ -81,7 +81,11 @@ export async function purgedHere(
   if (found.length === 0) return [];
   const there = new Set((await inMap()).map(({ uuid }) => uuid));
   for (const { osd, uuid } of found) {
-    if (there.has(uuid)) deps.log.error({ osd, uuid }, "on record as purged, but in Ceph's map: left alone");
+    if (there.has(uuid))
+      deps.log.error(
+        { osd, uuid },
+        "the OSD is recorded as purged but is still in the OSD map, so it was not erased",
+      );
   }
   return found.filter(({ uuid }) => !there.has(uuid));
 }

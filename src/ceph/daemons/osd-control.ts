@@ -21,7 +21,8 @@ import { movedParts } from "./osd-places.ts";
 export async function rotateOsdKey(deps: DaemonDeps, osd: OsdId): Promise<void> {
   const target = await encryptedOsd(deps, osd);
   const store = deps.keys();
-  if (store === null) throw new MicrocephError("NOT_INITIALIZED", "this node knows no cluster");
+  if (store === null)
+    throw new MicrocephError("NOT_INITIALIZED", "this node has no Ceph cluster configuration yet");
   await rotateKey(deps, store, target, () => makeLuksKey(randomBytes));
 }
 
@@ -59,13 +60,13 @@ async function reportOsd(deps: Pick<DaemonDeps, "paths" | "runner">, osd: LocalO
   const gone = await firstGone(osd);
   if (osd.stopped) return { ...osd, state, reason: "stopped by an operator" };
   if (state === "running" || state === "starting") {
-    return { ...osd, state, reason: gone === null ? null : `${gone} is not there` };
+    return { ...osd, state, reason: gone === null ? null : `${gone} is missing` };
   }
   if (gone === null && (await isLocked(deps, osd))) {
-    return { ...osd, state, reason: "locked: it waits for the monitors, which keep its key" };
+    return { ...osd, state, reason: "locked: waiting for the monitors, which store its encryption key" };
   }
   const said = await lastComplaint(deps, unit);
-  const parts = [status?.reason ?? "was not started", gone === null ? null : `${gone} is not there`, said];
+  const parts = [status?.reason ?? "was not started", gone === null ? null : `${gone} is missing`, said];
   return { ...osd, state, reason: parts.filter((part) => part !== null && part !== "").join("; ") };
 }
 
@@ -97,7 +98,7 @@ export async function movedOsds(deps: Pick<DaemonDeps, "paths" | "runner">): Pro
 export async function followDisks(deps: DaemonDeps): Promise<void> {
   for (const { osd } of await movedOsds(deps)) {
     await startOsd(deps, osd).catch((error: unknown) =>
-      deps.log.warn({ osd, error: messageOf(error) }, "its disk has another name now, but it does not start"),
+      deps.log.warn({ osd, error: messageOf(error) }, "the OSD did not start after its device path changed"),
     );
   }
 }

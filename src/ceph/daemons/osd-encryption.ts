@@ -102,7 +102,7 @@ export async function unlock(deps: LuksDeps, store: KeyStore, target: EncryptedO
   if (await isUnlocked(target)) return;
   const keys = await keysOf(store, target.uuid);
   if (keys.length === 0) {
-    throw new MicrocephError("NOT_FOUND", `the monitors keep no key for osd.${target.osd}`, {
+    throw new MicrocephError("NOT_FOUND", `the monitors have no encryption key for osd.${target.osd}`, {
       data: { osd: target.osd },
     });
   }
@@ -131,7 +131,9 @@ export async function rotateKey(
 ): Promise<void> {
   const current = await store.secret(keyPath(uuid));
   if (current === undefined) {
-    throw new MicrocephError("NOT_FOUND", `the monitors keep no key for osd.${osd}`, { data: { osd } });
+    throw new MicrocephError("NOT_FOUND", `the monitors have no encryption key for osd.${osd}`, {
+      data: { osd },
+    });
   }
   const begun = await store.secret(nextKeyPath(uuid));
   if (begun === undefined) await store.setSecret(nextKeyPath(uuid), makeKey());
@@ -171,5 +173,5 @@ async function fitting(deps: LuksDeps, path: string, keys: readonly string[]): P
 
 function checked(key: string): string {
   if (isLuksKey(key)) return key;
-  throw new MicrocephError("STATE_CORRUPT", "the key that the monitors keep for an encrypted OSD is damaged");
+  throw new MicrocephError("STATE_CORRUPT", "the OSD encryption key stored on the monitors is damaged");
 }

@@ -209,7 +209,7 @@ async function register(deps: DaemonDeps, options: MakeOsdOptions): Promise<NewO
   if (await exists(home)) {
     throw new MicrocephError(
       "DISK_IN_USE",
-      `${home} holds something else; move it away, then this OSD is completed`,
+      `${home} already contains other data; move it away so that this OSD can be completed`,
       { data: { path: home, osd } },
     );
   }
@@ -270,7 +270,7 @@ async function encryptParts(deps: DaemonDeps, osd: OsdId, plan: OsdPlan): Promis
   const devices = encryptedDevices(plan.uuid, parts);
   if (devices.length === 0) return mapped;
   const store = deps.keys();
-  if (store === null) throw new MicrocephError("NOT_INITIALIZED", "Ceph is not there yet");
+  if (store === null) throw new MicrocephError("NOT_INITIALIZED", "Ceph is not bootstrapped yet");
   const key = await ensureKey(store, plan.uuid, () => makeLuksKey(randomBytes));
   for (const device of devices) mapped.set(device.role, await makeEncrypted(deps, osd, device, key, own));
   return mapped;

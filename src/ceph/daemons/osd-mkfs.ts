@@ -32,7 +32,7 @@ export async function makeStore(
     { deadlineMs, secrets: [key], cause, ...(signal ? { signal } : {}) },
   );
   if ((await readFile(join(folder, "fsid"), "utf8").catch(() => "")).trim() !== uuid) {
-    throw new MicrocephError("PROGRAM_FAILED", `ceph-osd did not finish the store of osd.${osd}`, {
+    throw new MicrocephError("PROGRAM_FAILED", `ceph-osd did not finish creating the store of osd.${osd}`, {
       data: { program: "ceph-osd", path: folder },
     });
   }

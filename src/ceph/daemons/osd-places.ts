@@ -74,7 +74,7 @@ export async function followParts(
   const home = deps.paths.dataDir("osd", osd);
   let parts: OsdParts = await osdParts(deps, osd);
   for (const { role, from, to, carrier } of moved) {
-    deps.log.warn({ osd, from, to }, "a disk has another name now; its OSD follows it");
+    deps.log.warn({ osd, from, to }, "the device path of an OSD changed; the OSD now uses the new path");
     const kind = role === "osd.wal" ? "wal" : "db";
     const aux: OsdAux | null = role === "osd" ? null : parts[kind];
     if (aux !== null) {

@@ -123,7 +123,7 @@ export async function waitOsdUp(
     return undefined;
   };
   try {
-    await waitUntil(`osd.${osd} up`, look, options);
+    await waitUntil(`osd.${osd} to come up`, look, options);
   } finally {
     if (hasBuildTimers) await slowDown(deps.paths, "osd", String(osd));
   }

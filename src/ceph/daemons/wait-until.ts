@@ -24,7 +24,7 @@ export async function waitUntil<T>(
     const found = await look();
     if (found !== undefined) return found;
     if (performance.now() >= end) {
-      throw new MicrocephError("DEADLINE_EXCEEDED", `${what} did not happen within ${deadlineMs} ms`, {
+      throw new MicrocephError("DEADLINE_EXCEEDED", `timed out after ${deadlineMs} ms waiting for ${what}`, {
         data: { deadlineMs },
       });
     }

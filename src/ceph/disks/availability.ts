@@ -25,7 +25,7 @@ export function unavailability(
   if (device.readOnly) reasons.push("is read-only");
   if (device.bytes < leastBytes) reasons.push("is smaller than 512 MiB");
   if (found.unreadable !== null) reasons.push(found.unreadable);
-  if (reasons.length === 0 && found.claimed) reasons.push("is claimed by the kernel or a program");
+  if (reasons.length === 0 && found.claimed) reasons.push("is in use by the kernel or another program");
   const hard = reasons.length > 0;
   if (device.partitions.length > 0) reasons.push(`has the partitions ${device.partitions.join(", ")}`);
   if (found.content !== null && (!hard || found.osds.length === 0)) reasons.push(`holds ${found.content}`);

@@ -101,8 +101,8 @@ export class DeviceGuard {
     const { device, around } = await this.#find(path);
     const owner = around.owners.find((one) => one.device === device.device);
     const reasons = [...(owner ? [`is ${owner.who} already`] : []), ...device.usedBy];
-    if (reasons.length === 0 && (await isClaimed(device.path))) reasons.push("is claimed by a program");
-    if (device.partOf === null) reasons.push("is no partition");
+    if (reasons.length === 0 && (await isClaimed(device.path))) reasons.push("is in use by another program");
+    if (device.partOf === null) reasons.push("is not a partition");
     if (reasons.length > 0) throw inUse(path, reasons);
     return writable(device);
   }
@@ -139,7 +139,7 @@ export async function findDevice(path: string, devices: readonly BlockDevice[]):
   const real = await realpath(path).catch(() => undefined);
   const found = real === undefined ? undefined : await stat(real).catch(() => undefined);
   if (found === undefined) {
-    throw new MicrocephError("NOT_FOUND", `there is no ${path.slice(0, 200)} on this node`);
+    throw new MicrocephError("NOT_FOUND", `${path.slice(0, 200)} does not exist on this node`);
   }
   if (!found.isBlockDevice()) {
     throw new MicrocephError("USAGE", `${path.slice(0, 200)} is not a block device`);
@@ -147,7 +147,10 @@ export async function findDevice(path: string, devices: readonly BlockDevice[]):
   const number = deviceNumber(found.rdev);
   const device = devices.find((one) => one.device === number);
   if (!device) {
-    throw new MicrocephError("NOT_FOUND", `${path.slice(0, 200)} has no size: nothing is behind this device`);
+    throw new MicrocephError(
+      "NOT_FOUND",
+      `${path.slice(0, 200)} has a size of zero: the device has no medium or backing store`,
+    );
   }
   return device;
 }

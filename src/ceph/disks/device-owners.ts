@@ -27,7 +27,7 @@ export function ownersElsewhere(
     .filter(({ uuid }) => !known.has(uuid))
     .map(({ id, uuid }) => ({
       ...{ ...markOf(uuid), path: null },
-      who: `osd.${id} of this cluster (to run it here: microceph disk adopt; to give it up: microceph disk remove ${id})`,
+      who: `osd.${id} of this cluster (to run it here: microceph disk adopt; to discard it: microceph disk remove ${id})`,
     }));
 }
 
@@ -116,7 +116,7 @@ export function osdsOn(
   if (reasons.length === 0 && holders.some((text) => text !== null && container.test(text))) {
     for (const { path, device: there, who } of owners) {
       if (path !== null && there === null && volume.test(path)) {
-        reasons.push(`may hold ${who}, whose volume ${path} is not there`);
+        reasons.push(`may hold ${who}, whose volume ${path} is missing`);
       }
     }
   }

@@ -60,7 +60,7 @@ export class DiskWatch {
       } catch (error) {
         // Most have no /dev/disk until the first disk with a name.
         if ((error as NodeJS.ErrnoException).code === "ENOENT") continue;
-        this.#log.warn({ path, error: messageOf(error) }, "a folder of devices cannot be watched");
+        this.#log.warn({ path, error: messageOf(error) }, "cannot watch a device directory for changes");
       }
     }
   }

@@ -104,7 +104,7 @@ async function signatureOf(path: string, deps: DiskDeps): Promise<string | undef
 const inWords: Readonly<Record<string, string>> = {
   linux_raid_member: "a member of a RAID array",
   zfs_member: "a member of a ZFS pool",
-  LVM2_member: "a physical volume of LVM",
+  LVM2_member: "an LVM physical volume",
 };
 
 /** The result, or undefined when it fails or takes too long. */

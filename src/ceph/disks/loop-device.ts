@@ -32,7 +32,7 @@ export async function attachLoop(
   }
   const { stdout } = await run("losetup", ["--find", "--show", file], { deadlineMs: programMs });
   if (!/^\/dev\/loop[0-9]+$/.test(stdout.trim())) {
-    throw new MicrocephError("PROGRAM_FAILED", `losetup did not say which device ${file} is on now`);
+    throw new MicrocephError("PROGRAM_FAILED", `losetup did not report a loop device for ${file}`);
   }
   return stdout.trim();
 }

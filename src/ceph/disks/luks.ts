@@ -164,7 +164,7 @@ export async function luksOpen({ run }: LuksDeps, device: string, name: string, 
     if (open === (await identifyStore(device)).luks) return;
     throw new MicrocephError(
       "DISK_IN_USE",
-      `${mappingPath(name)} leads to another disk than ${device}; once nobody uses it: cryptsetup close ${name}`,
+      `${mappingPath(name)} is mapped to a disk other than ${device}; when it is no longer in use, run: cryptsetup close ${name}`,
       { data: { path: device, name, header: open } },
     );
   }
@@ -175,9 +175,13 @@ export async function luksOpen({ run }: LuksDeps, device: string, name: string, 
     { ...withKey(key), okCodes: [0, wrongKey] },
   );
   if (exitCode === 0) return;
-  throw new MicrocephError("ENCRYPTION_KEY_WRONG", `the key in the monitors' store does not open ${device}`, {
-    data: { path: device },
-  });
+  throw new MicrocephError(
+    "ENCRYPTION_KEY_WRONG",
+    `the encryption key stored on the monitors does not unlock ${device}`,
+    {
+      data: { path: device },
+    },
+  );
 }
 
 /** Take the mapping away; idempotent. */

@@ -149,7 +149,10 @@ export async function deletePartition(
   const found = table?.partitions.find((one) => one.uuid === uuid);
   if (table === undefined || found === undefined) return;
   if (!Object.values(partitionTypes).includes(found.type)) {
-    throw new MicrocephError("DISK_IN_USE", `the partition ${uuid} of ${path} is not one of ours`);
+    throw new MicrocephError(
+      "DISK_IN_USE",
+      `the partition ${uuid} of ${path} was not created by MicroCeph Mesh`,
+    );
   }
   const node = await nodeOf(path, found.number, deps.roots);
   if (node !== undefined && (node.usedBy.length > 0 || (await isClaimed(node.path)))) {
@@ -204,7 +207,7 @@ export async function partitionPath(path: string, uuid: string, deps: PartitionD
       if (node !== undefined) return node;
       throw new MicrocephError(
         "DEADLINE_EXCEEDED",
-        `nobody made the file in /dev of partition ${found.number} of ${path}: is udev running?`,
+        `the device file for partition ${found.number} of ${path} did not appear in /dev; check that udev is running`,
         { data: { path, number: found.number } },
       );
     }
@@ -243,7 +246,7 @@ async function forgetPartition(path: string, number: number, deps: PartitionDeps
     });
     if (!(await kernelPartitions(path, deps.roots)).has(number)) return;
     if (performance.now() > end) {
-      throw new MicrocephError("DISK_IN_USE", `somebody reads partition ${number} of ${path}`, {
+      throw new MicrocephError("DISK_IN_USE", `partition ${number} of ${path} is in use by another program`, {
         data: { path, number },
       });
     }

@@ -15,7 +15,7 @@ interface Magic {
 const magics: readonly Magic[] = [
   { what: "an OSD (BlueStore)", sample: 0, at: 0, bytes: "bluestore block device" },
   { what: "an encrypted device (LUKS)", sample: 0, at: 0, bytes: "LUKS\xba\xbe" },
-  { what: "a physical volume of LVM", sample: 512, at: 0, bytes: "LABELONE" },
+  { what: "an LVM physical volume", sample: 512, at: 0, bytes: "LABELONE" },
   { what: "a GPT partition table", sample: 512, at: 0, bytes: "EFI PART" },
   { what: "an xfs file system", sample: 0, at: 0, bytes: "XFSB" },
   { what: "an ext2, ext3 or ext4 file system", sample: 1024, at: 56, bytes: "\x53\xef" },

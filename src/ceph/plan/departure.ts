@@ -32,19 +32,24 @@ export function planDepartures(facts: DepartureFacts): DeparturePlan {
     const osds = facts.osds.get(handle) ?? [];
     const why =
       leaving === "dead" && alive
-        ? "was to be removed as dead, but it is alive"
+        ? "was to be removed as dead, but it is online"
         : !stays
-          ? "is the last member"
+          ? "cannot be removed because no other member that stays is online"
           : facts.etcd.includes(handle)
-            ? "has a vote still"
+            ? "is still a voter"
             : facts.monitors === null
-              ? "may have a monitor: Ceph's monitors do not answer"
+              ? "may still have a monitor: Ceph's monitors do not answer"
               : facts.monitors.includes(handle)
-                ? "has a monitor still"
+                ? "still has a monitor"
                 : osds.length > 0
-                  ? `has ${osds.map((osd) => `osd.${osd}`).join(", ")} still`
+                  ? `still has ${osds.map((osd) => `osd.${osd}`).join(", ")}`
                   : null;
-    if (why === null) ready.push({ peer, handle, reason: leaving === "dead" ? "it is dead" : "it leaves" });
+    if (why === null)
+      ready.push({
+        peer,
+        handle,
+        reason: leaving === "dead" ? "the node was declared dead" : "its removal was requested",
+      });
     else reasons.push(`${handle} ${why}`);
   }
   return { ready, reasons };

@@ -1,3 +1,4 @@
+import { counted } from "../../ids/counted.ts";
 import type { DomainSpec } from "./crush-spec.ts";
 
 /** CRUSH levels over which replicas are spread, in growing order. */
@@ -68,7 +69,8 @@ export function placesToStay(sizes: readonly number[]): number {
 export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): CrushPlan {
   const current = domainOfRule(facts.defaultRule);
   const stay = (...reasons: string[]): CrushPlan => ({ current, next: null, reasons });
-  if (current === null) return stay(`the default rule ${facts.defaultRule ?? "(none)"} is not ours`);
+  if (current === null)
+    return stay(`the default CRUSH rule ${facts.defaultRule ?? "(none)"} is not managed by MicroCeph Mesh`);
   const { spec } = facts;
   const ours = facts.pools.filter((pool) => domainOfRule(pool.rule) !== null);
   const step = (to: FailureDomain, pools: CrushFacts["pools"], reason: string): CrushPlan => ({
@@ -85,7 +87,8 @@ export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): Crush
   if (facts.givesWay && current !== "osd") {
     const left = bucketsOf(facts.osds, current).size;
     const needed = placesToStay(ours.map(({ size }) => size));
-    if (left < needed) return down("osd", `only ${left} ${current}s keep OSDs, as was confirmed`);
+    if (left < needed)
+      return down("osd", `the confirmed removal leaves OSDs on only ${counted(left, current)}`);
   }
   /** Pools that stayed behind, and have places enough now. */
   const late = (): CrushPlan | null => {
@@ -94,7 +97,7 @@ export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): Crush
       ({ rule, size }) => size <= count && isNarrower(domainOfRule(rule) ?? current, current),
     );
     const { length } = narrower;
-    return length === 0 ? null : step(current, narrower, `${count} ${current}s have OSDs`);
+    return length === 0 ? null : step(current, narrower, `OSDs are running on ${counted(count, current)}`);
   };
   const wider = levels[levels.indexOf(current) + 1] ?? null;
   const to = spec.level === "auto" ? wider : spec.level;
@@ -103,23 +106,29 @@ export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): Crush
   if (isNarrower(to, current)) {
     return spec.downgrade
       ? down(to, `an operator set the failure domain to ${to}`)
-      : stay(`${to} is narrower than ${current}: that needs a confirmation`);
+      : stay(
+          `changing the failure domain from ${current} to ${to} tolerates fewer failures and needs confirmation`,
+        );
   }
   const buckets = bucketsOf(facts.osds, to);
   const count = buckets.size;
-  if (count < fewestPlaces) return late() ?? stay(`${count} ${to}s have OSDs, ${fewestPlaces} are needed`);
+  if (count < fewestPlaces)
+    return (
+      late() ?? stay(`OSDs are running on ${counted(count, to)}, but at least ${fewestPlaces} are needed`)
+    );
   const without = to === "rack" ? facts.osds.find(({ rack }) => rack === null) : undefined;
-  if (without) return late() ?? stay(`${without.host} is in no zone: its OSDs would hold nothing`);
-  if (facts.stableMs < limits.settleMs) return stay(`the ${to}s with OSDs have just changed`);
+  if (without) return late() ?? stay(`${without.host} has no zone, so its OSDs would receive no data`);
+  if (facts.stableMs < limits.settleMs)
+    return stay(`the set of ${to}s with OSDs has just changed; waiting for it to settle`);
   // All of ours, so that a pool which missed an earlier step is taken along.
   const pools = ours.filter((pool) => pool.rule !== ourRules[to] && pool.size <= count);
   const widest = Math.max(fewestPlaces, ...pools.map((pool) => pool.size));
   const used = facts.osds.reduce((sum, osd) => sum + osd.usedKiB, 0);
   const fullest = worstFill([...buckets.values()], used, widest);
   if (fullest > limits.nearfullRatio) {
-    return stay(`a ${to} would be ${Math.round(fullest * 100)} % full, above nearfull`);
+    return stay(`a ${to} would be ${Math.round(fullest * 100)} % full, which is above Ceph's nearfull ratio`);
   }
-  return step(to, pools, `${count} ${to}s have OSDs`);
+  return step(to, pools, `OSDs are running on ${counted(count, to)}`);
 }
 
 export function isNarrower(level: FailureDomain, than: FailureDomain): boolean {

@@ -1,3 +1,4 @@
+import { counted } from "../../ids/counted.ts";
 import type { Handle, PeerId } from "../../ids/ids.ts";
 
 /** What is wanted of a service that is placed by name or by number: S3 gateways, and the ingress before them. */
@@ -53,9 +54,9 @@ export function planGateways({ spec, hosts, placed }: GatewayFacts): GatewayPlan
   const named = (chosen: readonly GatewayHost[]): string => chosen.map(({ handle }) => handle).join(", ");
   const isPlaced = ({ handle }: GatewayHost): boolean => placed.some((one) => one.handle === handle);
   if (spec === null) {
-    const reason = "none is configured";
+    const reason = "the service is not enabled";
     const remove = hosts.filter(isPlaced).map(({ handle }) => ({ handle, reason }));
-    return { place: [], remove, reasons: ["none is configured"] };
+    return { place: [], remove, reasons: ["the service is not enabled"] };
   }
   const staying = hosts.filter(({ leaving }) => !leaving);
   const targets = staying.filter(({ peer }) => spec.targets.includes(peer));
@@ -73,16 +74,19 @@ export function planGateways({ spec, hosts, placed }: GatewayFacts): GatewayPlan
   const wanted = [...targets, ...kept, ...chosen];
 
   const reasons: string[] = [];
-  if (targets.length > 0) reasons.push(`asked for on ${named(targets)}`);
+  if (targets.length > 0) reasons.push(`the service is enabled on ${named(targets)}`);
   if (free > 0) {
     reasons.push(
-      `${spec.count} are configured in all${spec.zone === undefined ? "" : `, in zone ${spec.zone}`}: ${named([...kept, ...chosen]) || "no other member can have one"}`,
+      `${counted(spec.count, "instance is", "instances are")} configured in total${spec.zone === undefined ? "" : `, in zone ${spec.zone}`}; chosen automatically: ${named([...kept, ...chosen]) || "none"}`,
     );
   }
   const missing = free - kept.length - chosen.length;
-  if (missing > 0) reasons.push(`${missing} more would be placed, but no other member is there`);
+  if (missing > 0)
+    reasons.push(
+      `${counted(missing, "instance")} cannot be placed because no other eligible member is online`,
+    );
   const lost = others.filter((host) => isPlaced(host) && host.lost);
-  for (const { handle } of lost) reasons.push(`${handle} is away, for longer than is waited for it`);
+  for (const { handle } of lost) reasons.push(`${handle} has been offline for longer than the grace period`);
 
   const settingsOf = (host: GatewayHost): string | undefined =>
     placed.find(({ handle }) => handle === host.handle)?.settings;
@@ -104,9 +108,13 @@ export function planGateways({ spec, hosts, placed }: GatewayFacts): GatewayPlan
   const ready = spec.offFirst === true || wanted.every((host) => !host.alive || isThere(host));
   const unwanted = hosts.filter((host) => isPlaced(host) && !wanted.includes(host));
   const remove = ready
-    ? unwanted.map(({ handle }) => ({ handle, reason: `it no longer belongs there: ${reason}` }))
+    ? unwanted.map(({ handle }) => ({
+        handle,
+        reason: `the service is no longer needed on this node: ${reason}`,
+      }))
     : [];
-  if (unwanted.length > 0 && !ready) reasons.push(`${named(unwanted)} keeps its own until the others serve`);
+  if (unwanted.length > 0 && !ready)
+    reasons.push(`the service keeps running on ${named(unwanted)} until the other instances are ready`);
   return { place, remove, reasons };
 }
 

@@ -79,20 +79,25 @@ export function planRenumbering(facts: RenumberFacts): RenumberPlan {
   const isMajority = (count: number): boolean => count * 2 > monitors.length;
   const names = moved.map(({ name }) => name).join(", ");
   if (isMajority(present.length - moved.length)) {
-    return wait(`${names} moved; the other monitors are enough to decide about it, and do not answer yet`);
+    return wait(
+      `the address of ${names} changed; enough other monitors are left to update the monitor map, but they do not answer yet`,
+    );
   }
   if (!isMajority(present.length)) {
     return wait(
-      `${names} moved; ${present.length} of ${monitors.length} monitors' hosts are there, a majority is needed`,
+      `the address of ${names} changed; a majority of the monitor hosts must be online (online: ${present.length} of ${monitors.length})`,
     );
   }
-  if (facts.stableMs < settleMs) return wait(`${names} moved just now`);
+  if (facts.stableMs < settleMs)
+    return wait(`the address of ${names} has just changed; waiting for the addresses to settle`);
   if (present.length < monitors.length && facts.stableMs < allMs) {
-    return wait(`${names} moved; the hosts of the other monitors are waited for`);
+    return wait(`the address of ${names} changed; waiting for the other monitor hosts to come online`);
   }
   const publicNetwork = sharedNetwork(facts, present);
   if (publicNetwork === undefined) {
-    return wait(`${names} moved; no subnet of this node has an address of every monitor's host`);
+    return wait(
+      `the address of ${names} changed; no subnet of this node contains an address of every monitor host`,
+    );
   }
   const places = monitors.map(({ name }) => {
     const host = present.find(({ handle }) => handle === name);
@@ -100,10 +105,11 @@ export function planRenumbering(facts: RenumberFacts): RenumberPlan {
     return { name, peer: address === null ? null : (host?.peer ?? null), address };
   });
   const taken = places.flatMap(({ address }) => address ?? []);
-  if (new Set(taken).size < taken.length) return wait(`${names} moved; two of them say the same address`);
+  if (new Set(taken).size < taken.length)
+    return wait(`the address of ${names} changed; two monitor hosts report the same address`);
   return {
     next: { publicNetwork, places },
-    reasons: [`${names} moved, and the monitors do not answer at their old addresses`],
+    reasons: [`the address of ${names} changed, and the monitors do not answer at their old addresses`],
   };
 }
 
@@ -137,15 +143,15 @@ export function planRebuild(facts: RenumberFacts & { readonly lost: ReadonlySet<
   });
   if (gone.length === 0 || left.length * 2 > monitors.length) return { next: null, reasons: [] };
   const names = gone.map(({ name }) => name).join(", ");
-  if (left.length === 0) return wait(`${names} are lost, and no host with a monitor is left`);
+  if (left.length === 0) return wait(`the cluster lost ${names}, and no monitor host is left`);
   if (left.length + gone.length < monitors.length) {
-    return wait(`${names} are lost; the other monitors' hosts are waited for`);
+    return wait(`the cluster lost ${names}; waiting for the other monitor hosts to come online`);
   }
   const publicNetwork = sharedNetwork(facts, left);
-  if (publicNetwork === undefined) return wait(`the hosts that are left share no subnet with this node`);
+  if (publicNetwork === undefined) return wait("the remaining monitor hosts share no subnet with this node");
   const places = left.map(({ handle, peer, addresses }) => ({
     ...{ name: handle, peer },
     address: facts.addressIn(addresses, publicNetwork),
   }));
-  return { next: { publicNetwork, places }, reasons: [`${names} are lost for good, as was decided`] };
+  return { next: { publicNetwork, places }, reasons: [`a recovery declared ${names} permanently lost`] };
 }

@@ -36,7 +36,7 @@ export function planRemoval(facts: RemovalFacts): {
   const { osd, mode, weight, drainedFrom, isDecided, isSafe, mayStop, isUp, isSpare } = facts;
   if (mode === null) {
     if (weight === 0 && drainedFrom !== null && drainedFrom > 0) {
-      return { step: "refill", reason: `osd.${osd} is to stay: it gets its data back` };
+      return { step: "refill", reason: `the removal of osd.${osd} was cancelled, so its data moves back` };
     }
     return { step: null, reason: "" };
   }
@@ -45,25 +45,31 @@ export function planRemoval(facts: RemovalFacts): {
     return { step: isDecided ? null : "forget", reason: `osd.${osd} is no longer in Ceph's maps` };
   }
   if (mode === "now" || mode === "replace-now") {
-    return { step: "purge", reason: `osd.${osd} is purged, whatever it holds` };
+    return { step: "purge", reason: `osd.${osd} is purged without checking for other replicas of its data` };
   }
   if (mode === "replace") {
     return isSpare === true
-      ? { step: "purge", reason: `osd.${osd} is to be replaced, and all other copies of its data are whole` }
-      : { step: null, reason: `osd.${osd} is to be replaced once all other copies of its data are whole` };
+      ? {
+          step: "purge",
+          reason: `osd.${osd} is being replaced, and all other replicas of its data are complete`,
+        }
+      : {
+          step: null,
+          reason: `osd.${osd} will be replaced when all other replicas of its data are complete`,
+        };
   }
   if (weight > 0)
-    return { step: "drain", reason: `osd.${osd} is being removed: its data moves to the others first` };
-  if (isSafe === true) return { step: "purge", reason: `nothing depends on osd.${osd}` };
+    return { step: "drain", reason: `osd.${osd} is being removed: its data moves to other OSDs first` };
+  if (isSafe === true) return { step: "purge", reason: `no data depends on osd.${osd}` };
   if (mode === "fewer-copies" && mayStop === true) {
     return {
       step: "purge",
-      reason: `data stays served without osd.${osd}, with fewer copies, as was agreed`,
+      reason: `all data stays available without osd.${osd}, and running with fewer replicas was confirmed`,
     };
   }
   if (mayStop === false && !isUp) {
-    const help = `bring its disk back, or give that data up: microceph disk remove ${osd} --bypass-safety-checks`;
-    return { step: null, reason: `osd.${osd} is down, and some data waits for it: ${help}` };
+    const help = `reconnect its disk, or accept the loss of that data: microceph disk remove ${osd} --bypass-safety-checks`;
+    return { step: null, reason: `osd.${osd} is down, and some data is unavailable without it: ${help}` };
   }
-  return { step: null, reason: `osd.${osd}: its data moves to the others` };
+  return { step: null, reason: `the data of osd.${osd} is moving to other OSDs` };
 }

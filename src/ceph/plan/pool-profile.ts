@@ -1,3 +1,4 @@
+import { counted } from "../../ids/counted.ts";
 export interface ProfileFacts {
   readonly members: number;
   /** OSDs that are in and stay. */
@@ -42,12 +43,12 @@ export function planPoolProfile(facts: ProfileFacts, settleMs: number): ProfileS
     facts.ourPools.filter(wanted).map(({ name }) => name);
   const tooWide = facts.givesWay === true ? namesOf((pool) => pool.size > facts.osds) : [];
   if (tooWide.length > 0) {
-    const reason = `only ${facts.osds} OSDs stay`;
+    const reason = `only ${counted(facts.osds, "OSD")} will remain`;
     return { size, minSize: minSizeFor(size), pools: tooWide, most: facts.osds, reason };
   }
   const pools = namesOf((pool) => pool.size < Math.min(size, facts.osds));
   if (size === facts.defaultSize && pools.length === 0) return null;
   if (facts.stableMs < settleMs) return null;
-  const reason = `${facts.members} members with ${facts.osds} OSDs keep ${size} copies`;
+  const reason = `a cluster of ${counted(facts.members, "member")} with ${counted(facts.osds, "OSD")} keeps ${counted(size, "replica")}`;
   return { size, minSize: minSizeFor(size), pools, reason };
 }

@@ -1,3 +1,4 @@
+import { counted } from "../../ids/counted.ts";
 import type { Handle, PeerId } from "../../ids/ids.ts";
 import { type QuorumMember, quorumSize } from "./quorum.ts";
 import type { CountedSpec } from "./service-daemons.ts";
@@ -48,7 +49,8 @@ export function desiredQuorum(
   return {
     members: members.map(spec),
     reasons: [...spared].map(
-      ({ handle }) => `monitors are disabled on ${handle}, but there are too few others for ${target}`,
+      ({ handle }) =>
+        `monitors are disabled on ${handle}, but too few other members are available to run ${counted(target, "monitor")}`,
     ),
   };
 }

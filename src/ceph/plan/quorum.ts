@@ -1,5 +1,7 @@
+import { counted } from "../../ids/counted.ts";
 import type { Handle, PeerId } from "../../ids/ids.ts";
 import { compareRanks } from "./compare-ranks.ts";
+import { spread } from "./quorum-candidates.ts";
 
 /** What the planner of the quorum knows of one member. */
 export interface QuorumMember {
@@ -75,31 +77,6 @@ export function quorumSize(members: number): number {
 const mayServe = ({ leaving, seats }: QuorumMember): boolean => leaving === null && seats !== "away";
 
 /**
- * Candidates in order of preference: who is asked for, zones without one yet, then the longest admitted.
- * Each choice counts for the next.
- */
-function spread(from: Members, incumbents: Members, count: number): QuorumMember[] {
-  const chosen: QuorumMember[] = [];
-  const left = [...from];
-  while (chosen.length < count && left.length > 0) {
-    const taken = [...incumbents, ...chosen];
-    const crowding = (member: QuorumMember): number =>
-      member.zone === null ? 0 : taken.filter((other) => other.zone === member.zone).length;
-    left.sort(
-      (a, b) =>
-        Number(b.seats === "preferred") - Number(a.seats === "preferred") ||
-        crowding(a) - crowding(b) ||
-        Number(b.steady) - Number(a.steady) ||
-        a.admitted - b.admitted ||
-        (a.peer < b.peer ? -1 : 1),
-    );
-    const best = left.shift();
-    if (best) chosen.push(best);
-  }
-  return chosen;
-}
-
-/**
  * The next single change of the voters or the monitors. Both come from one plan (monitors run where voters are). The
  * votes and monitors of the dead go first, because they cost tolerance as long as they count. Then others are given:
  * votes, and monitors to those who have theirs or get it next; growing starts only when enough members are alive to reach
@@ -112,7 +89,7 @@ export function planQuorum(facts: QuorumFacts): QuorumPlan {
   const target = quorumSize(staying.length);
   const reasons: string[] = [];
   for (const { handle, alive, leaving } of facts.members) {
-    if (leaving === "dead" && alive) reasons.push(`${handle} was to be removed as dead, but it is alive`);
+    if (leaving === "dead" && alive) reasons.push(`${handle} was to be removed as dead, but it is online`);
   }
   const planned = (next: QuorumStep | null, beside: QuorumStep | null = null): QuorumPlan => ({
     target,
@@ -132,7 +109,7 @@ export function planQuorum(facts: QuorumFacts): QuorumPlan {
     const [first] = coming;
     if (first) {
       const { peer, handle } = first;
-      const reason = `${staying.length} members need ${target} voters, there are ${incumbents.length}`;
+      const reason = `a cluster of ${counted(staying.length, "member")} needs ${counted(target, "voter")} and has ${incumbents.length}`;
       const beside = monitorBeside(facts, entitled, staying.length, coming, target);
       return planned({ kind: "voter", peer, handle, reason }, beside);
     }
@@ -152,11 +129,13 @@ export function planQuorum(facts: QuorumFacts): QuorumPlan {
   if (monitors) return planned(monitors);
   const voter = voterTooMany(facts, facts.monitors ?? [], target, reasons);
   if (voter?.peer === facts.self) {
-    reasons.push("the holder of the lease loses its vote once another holds the lease");
+    reasons.push("the leader must hand over its lease before it can stop being a voter");
     return { ...planned(null), handOver: true };
   }
   if (!voter && facts.monitors && reasons.length === 0)
-    reasons.push(`${target} voters and monitors are in place`);
+    reasons.push(
+      `the cluster has the ${counted(target, "voter")} and ${counted(target, "monitor")} that it needs`,
+    );
   return planned(voter);
 }
 
@@ -181,7 +160,7 @@ function takeFromDead(facts: QuorumFacts, reasons: string[]): QuorumStep | null 
   const dead = facts.members.filter(({ leaving, alive }) => leaving === "dead" && !alive);
   for (const member of dead) {
     const { peer, handle } = member;
-    const reason = `${handle} is dead and leaves the cluster`;
+    const reason = `${handle} was declared dead and is being removed from the cluster`;
     const roles = [
       { kind: "monitor", has: facts.monitors?.includes(handle) ?? false },
       { kind: "voter", has: facts.voters.includes(peer) },
@@ -189,7 +168,7 @@ function takeFromDead(facts: QuorumFacts, reasons: string[]): QuorumStep | null 
     for (const { kind, has } of roles) {
       if (!has) continue;
       if (decideWithout(facts, kind, member)) return { kind: `${kind}-out`, peer, handle, reason };
-      reasons.push(`the ${kind}s left without ${handle} would be no majority`);
+      reasons.push(`the ${kind} ${handle} cannot be removed: the remaining ${kind}s would have no quorum`);
     }
   }
   return null;
@@ -205,11 +184,16 @@ function takeVoteFromLost(
   for (const member of incumbents.filter(({ lost, alive }) => lost && !alive)) {
     const { peer, handle } = member;
     if (!free.some(({ steady }) => steady)) {
-      reasons.push(`${handle} is lost, and no other member is there to take its vote`);
+      reasons.push(`${handle} is lost, and no other member is available to replace it as a voter`);
     } else if (!decideWithout(facts, "voter", member)) {
-      reasons.push(`the voters left without ${handle} would be no majority`);
+      reasons.push(`the voter ${handle} cannot be removed: the remaining voters would have no quorum`);
     } else {
-      return { kind: "voter-out", peer, handle, reason: `${handle} is lost: its vote goes to another` };
+      return {
+        kind: "voter-out",
+        peer,
+        handle,
+        reason: `${handle} is lost, so another member replaces it as a voter`,
+      };
     }
   }
   return null;
@@ -236,11 +220,12 @@ function takeLostMonitor(
       (one) => isVoter(one) && one.alive && (one.peer === peer || !monitors.includes(one.handle)),
     );
     if (heir === undefined) {
-      reasons.push(`the monitor ${handle} is lost, and no voter without one is there to take its place`);
+      reasons.push(`the monitor ${handle} is lost, and no voter is available to run a replacement`);
     } else if (!decideWithout(facts, "monitor", member)) {
-      reasons.push(`the monitors left without ${handle} would be no majority`);
+      reasons.push(`the monitor ${handle} cannot be removed: the remaining monitors would have no quorum`);
     } else {
-      const place = alive && isVoter(member) ? "it is made anew" : `${heir.handle} gets one in its place`;
+      const place =
+        alive && isVoter(member) ? "it will be recreated" : `a monitor on ${heir.handle} will replace it`;
       return { kind: "monitor-out", peer, handle, reason: `the monitor ${handle} is lost: ${place}` };
     }
   }
@@ -252,7 +237,9 @@ function comingVoters(incumbents: Members, free: Members, target: number, reason
   const needed = missing(incumbents.length, target);
   const chosen = spread(free, incumbents, needed);
   if (chosen.length === needed) return chosen;
-  reasons.push(`${needed} more voters are needed, ${chosen.length} members without a vote are alive`);
+  reasons.push(
+    `the cluster needs ${counted(needed, "more voter")}, but has ${counted(chosen.length, "online member")} to promote`,
+  );
   return [];
 }
 
@@ -303,23 +290,25 @@ function growMonitors(
   const chosen = spread(waiting, incumbents, needed);
   const first = chosen[0];
   if (!first || chosen.length < needed) {
-    reasons.push(`${needed} more monitors are needed, ${chosen.length} voters without one are alive`);
+    reasons.push(
+      `the cluster needs ${counted(needed, "more monitor")}, but has ${counted(chosen.length, "online voter")} without a monitor`,
+    );
     return null;
   }
   const down = monitors.filter(
     (name) => !facts.monitorsInQuorum.includes(name) && !facts.monitorsLost.includes(name),
   );
   if (down.length > 0) {
-    reasons.push(`no monitor is added while ${down.join(", ")} is out of quorum`);
+    reasons.push(`no monitor is added while a monitor is out of quorum: ${down.join(", ")}`);
     return null;
   }
   // A newcomer that fails must not cost the quorum: it would not be made, and nothing else be decided meanwhile.
   const there = facts.monitorsInQuorum.length;
   if (monitors.length > 1 && !isMajority(there, monitors.length + 1)) {
-    reasons.push(`no monitor is added while ${there} of ${monitors.length} are in quorum`);
+    reasons.push(`no monitor is added while too few monitors are in quorum (${there} of ${monitors.length})`);
     return null;
   }
-  const reason = `${members} members need ${target} monitors, there are ${kept.length}`;
+  const reason = `a cluster of ${counted(members, "member")} needs ${counted(target, "monitor")} and has ${kept.length}`;
   return { kind: "monitor", peer: first.peer, handle: first.handle, reason };
 }
 
@@ -357,7 +346,7 @@ function voterTooMany(
   ];
   const step = tooMany(facts, "voter", incumbents, target, rank, reasons);
   if (step === null || !monitors.includes(step.handle)) return step;
-  reasons.push(`${step.handle} keeps its vote until its monitor is gone`);
+  reasons.push(`${step.handle} remains a voter until its monitor is removed`);
   return null;
 }
 
@@ -376,22 +365,24 @@ function tooMany(
   const kept = incumbents.filter(mayServe);
   const going = incumbents.filter((member) => !mayServe(member) && member.leaving !== "dead");
   if (going.length > 0 && kept.length < target) {
-    reasons.push(`${going.map(({ handle }) => handle).join(", ")} keeps its ${kind} until another has one`);
+    reasons.push(
+      `the ${kind} role stays on ${going.map(({ handle }) => handle).join(", ")} until another member takes it over`,
+    );
     return null;
   }
   if (going.length === 0 && kept.length <= target) return null;
   const [last] = [...(going.length > 0 ? going : kept)].sort((a, b) => compareRanks(rank(a), rank(b)));
   if (last === undefined) return null;
   if (!decideWithout(facts, kind, last)) {
-    reasons.push(`the ${kind}s left without ${last.handle} would be no majority`);
+    reasons.push(`the ${kind} ${last.handle} cannot be removed: the remaining ${kind}s would have no quorum`);
     return null;
   }
   const { peer, handle, leaving } = last;
   const why =
     leaving !== null
-      ? `${handle} leaves the cluster`
+      ? `${handle} is leaving the cluster`
       : last.seats === "away"
-        ? `${handle} hands its vote and monitor to others`
-        : `${target} ${kind}s are needed, there are ${kept.length}`;
+        ? `${handle} is handing its voter and monitor roles over to other members`
+        : `the cluster needs ${counted(target, kind)} and has ${kept.length}`;
   return { kind: `${kind}-out`, peer, handle, reason: why };
 }

@@ -1,4 +1,5 @@
 import { isMdsName } from "../../ids/ceph-name.ts";
+import { counted } from "../../ids/counted.ts";
 import type { Handle, PeerId } from "../../ids/ids.ts";
 
 /** Daemons placed by count: managers and metadata servers. */
@@ -70,7 +71,7 @@ export function planDaemons(facts: DaemonFacts): DaemonStep[] {
     for (const member of free.slice(0, wanted)) {
       const reason = isTarget(member)
         ? `${type} is configured on ${member.handle}`
-        : `${facts.limit[type]} of ${type} may run at most, ${have.length} are placed${lost.length === 0 ? "" : `, of which ${lost.map((handle) => `that of ${handle}`).join(" and ")} is lost`}`;
+        : `the cluster runs up to ${counted(facts.limit[type], `${type} daemon`)} and has ${have.length}${lost.length === 0 ? "" : ` (lost: ${lost.join(", ")})`}`;
       steps.push({ type, peer: member.peer, handle: member.handle, reason });
     }
   }
@@ -96,7 +97,13 @@ export function surplusDaemons(facts: DaemonFacts): Pick<DaemonStep, "type" | "h
     const others = running(type).filter((one) => one !== handle);
     if (isAway(facts, handle)) {
       if (others.length < facts.limit[type]) return [];
-      return [{ type, handle, reason: `${handle} gives it up: ${others.length} others run` }];
+      return [
+        {
+          type,
+          handle,
+          reason: `${handle} no longer needs to run ${type}, which runs on ${counted(others.length, "other member")}`,
+        },
+      ];
     }
     if (isOff(facts, type, handle)) {
       return others.length === 0 ? [] : [{ type, handle, reason: `${type} is disabled on ${handle}` }];
@@ -107,7 +114,13 @@ export function surplusDaemons(facts: DaemonFacts): Pick<DaemonStep, "type" | "h
     const chosen = running(type).filter((one) => !named.includes(one));
     const room = Math.max(0, facts.limit[type] - running(type).filter((one) => named.includes(one)).length);
     if (!chosen.slice(room).includes(handle)) return [];
-    return [{ type, handle, reason: `enough of ${type} run on hosts that were named` }];
+    return [
+      {
+        type,
+        handle,
+        reason: `enough ${type} daemons run on the hosts where ${type} was explicitly enabled`,
+      },
+    ];
   });
 }
 

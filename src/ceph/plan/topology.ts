@@ -61,7 +61,9 @@ export function planTopology(facts: TopologyFacts, settleMs: number): TopologyPl
     const wanted = zone === null ? ourRoot : rackOf(zone);
     if (host.parent === wanted) continue;
     if (host.parent !== ourRoot && !isOurRack(host.parent ?? "")) {
-      reasons.push(`${host.name} lies in ${host.parent ?? "no bucket"}, which is not ours`);
+      reasons.push(
+        `${host.name} is not moved: its place in the CRUSH map (${host.parent ?? "no bucket"}) is not managed by MicroCeph Mesh`,
+      );
       continue;
     }
     why.push(zone === null ? `${host.name} has no zone` : `${host.name} is in zone ${zone}`);
@@ -78,7 +80,11 @@ export function planTopology(facts: TopologyFacts, settleMs: number): TopologyPl
 
   function settled(step: TopologyStep): TopologyPlan {
     if (facts.stableMs >= settleMs) return { next: step, moves, reasons: [...reasons, step.reason] };
-    return { next: null, moves, reasons: [...reasons, `${step.reason}; the tree has just changed`] };
+    return {
+      next: null,
+      moves,
+      reasons: [...reasons, `${step.reason}; waiting for the CRUSH map to settle after a recent change`],
+    };
   }
 }
 

@@ -54,10 +54,7 @@ export function warningLines(warnings: readonly string[]): string {
   return warnings.map((warning) => line(`Warning: ${warning}`)).join("");
 }
 
-/** `1 disk`, `3 disks`. */
-export function counted(count: number, one: string, many = `${one}s`): string {
-  return `${count} ${count === 1 ? one : many}`;
-}
+export { counted } from "../../ids/counted.ts";
 
 /** Services as MicroCeph orders them: plain ones, then grouped ones, then osd. */
 export function serviceOrder(services: readonly string[]): string[] {

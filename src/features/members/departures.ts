@@ -77,7 +77,11 @@ export function departuresOf(
     const { generation, revision } = entry.openedNumber;
     const tombstone = signTombstone({ peer, handle, generation, decision: revision }, deps.key());
     const result = { tombstone: { ...tombstone } } as unknown as Json;
-    return { state: "done", result, reason: `removed ${handle} from the cluster: ${reason ?? "it leaves"}` };
+    return {
+      state: "done",
+      result,
+      reason: `removed ${handle} from the cluster: ${reason ?? "its removal was requested"}`,
+    };
   };
 
   async function plan(signal: AbortSignal): Promise<DeparturePlan & { osds: GoingOsd[] }> {

@@ -121,7 +121,7 @@ export class Links {
     const peer = peerId(connection.remotePeer.toString());
     if (!this.#deps.admits(peer)) {
       // The gater let it pass: it was removed while the handshake ran.
-      this.#deps.log.info({ peer }, "A connection was cut: its peer is not a member");
+      this.#deps.log.info({ peer }, "Closed a connection from a peer that is not a member");
       cutConnection(connection, "not a member");
       return;
     }

@@ -318,7 +318,7 @@ export class MeshHost {
       try {
         listener(peer, up);
       } catch (error) {
-        this.#log.error({ peer, up, error: messageOf(error) }, "A listener to connections failed");
+        this.#log.error({ peer, up, error: messageOf(error) }, "A connection event listener failed");
       }
     }
   }

@@ -129,7 +129,10 @@ export class Relay {
     const nonce = nonceFor(this.#memories.get(target) ?? unknownMemory);
     const asked = { author: this.#deps.identity.peerId, target, method, body, nonce };
     const signed = { ...asked, signature: await this.#sign(requestBytes(asked)) };
-    let failure: unknown = unreachable(`${method} to ${target}: no way to it`, { peer: target, method });
+    let failure: unknown = unreachable(`${method} to ${target}: no route to the member`, {
+      peer: target,
+      method,
+    });
     for (const [first, ...via] of routes) {
       const deadlineMs = endsAt - performance.now();
       if (first === undefined || deadlineMs <= 0) break;
@@ -157,7 +160,7 @@ export class Relay {
     if (!request.success) return this.#refuse("it cannot be read");
     const { target, author } = request.data;
     if (!this.#deps.admits(author) || author === this.#deps.identity.peerId) {
-      return this.#refuse("its author is no other member");
+      return this.#refuse("its sender is not another member of the cluster");
     }
     return target === this.#deps.identity.peerId
       ? this.#answer(request.data, signal)
@@ -166,15 +169,15 @@ export class Relay {
 
   async #answer(request: Request, signal: AbortSignal): Promise<Json> {
     const { author, method, body, nonce, deadlineMs } = request;
-    if (method === relayMethod) return this.#refuse("it is a relayed one itself");
+    if (method === relayMethod) return this.#refuse("it contains another relayed request");
     if (!(await isSigned(author, () => requestBytes(request), request.signature))) {
-      return this.#refuse("its signature is wrong");
+      return this.#refuse("its signature is invalid");
     }
     if (memoryOf(nonce) === null && this.#deps.namesMemory(author)) {
-      return this.#refuse("it is from before its author's upgrade");
+      return this.#refuse("it was sent before its sender was upgraded");
     }
     const taken = this.#memory.take(nonce);
-    if (taken === "known") return this.#refuse("it came before");
+    if (taken === "known") return this.#refuse("it is a duplicate");
     const reply =
       taken === "new"
         ? await this.#deps.serve(author, method, body, { deadlineMs, signal })
@@ -186,13 +189,14 @@ export class Relay {
     const [next = request.target, ...via] = request.via;
     const { deadlineMs, author } = request;
     if (next === from || next === author || next === this.#deps.identity.peerId) {
-      return this.#refuse("it goes in a circle");
+      return this.#refuse("its route contains a loop");
     }
     if (!this.#deps.admits(next) || !this.#deps.isConnected(next))
-      throw notCarried("the next has no link here");
+      throw notCarried("the next hop is not connected");
     const all = [...this.#carried.values()].reduce((sum, count) => sum + count, 0);
     const mine = this.#carried.get(from) ?? 0;
-    if (all >= this.#limits.carried || mine >= this.#limits.carriedFor) throw notCarried("too many at once");
+    if (all >= this.#limits.carried || mine >= this.#limits.carriedFor)
+      throw notCarried("too many requests are being relayed");
     this.#carried.set(from, mine + 1);
     this.#counters.carried += 1;
     try {
@@ -212,7 +216,10 @@ export class Relay {
     const isGenuine = async ({ reply, signature }: z.infer<typeof replySchema>): Promise<boolean> =>
       isSigned(target, () => replyBytes(nonce, reply), signature);
     if (!parsed.success || !(await isGenuine(parsed.data))) {
-      throw unreachable(`${method} to ${target}: the reply is not its own`, { peer: target, method });
+      throw unreachable(`${method} to ${target}: the reply did not come from that member`, {
+        peer: target,
+        method,
+      });
     }
     return parsed.data.reply;
   }
@@ -228,7 +235,7 @@ export class Relay {
 }
 
 function forgotten(relayMemory: string): Json {
-  const message = "a relayed request was for a memory of this member that is gone";
+  const message = "the relayed request belongs to an expired relay session of this member";
   return { v: 1, error: { code: "NOT_READY", message, data: { relayMemory } } };
 }
 
@@ -267,7 +274,7 @@ function ofRelay(error: unknown, { target, method }: Asked): unknown {
 
 /** Not even begun: another way may be tried. */
 function notCarried(why: string): MicrocephError {
-  return unreachable(`a request was not carried on: ${why}`, { carried: false });
+  return unreachable(`a request could not be relayed: ${why}`, { carried: false });
 }
 
 function wasNotCarried(error: unknown): boolean {

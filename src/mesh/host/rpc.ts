@@ -191,7 +191,9 @@ export class Rpc {
     try {
       const handler = this.#handlers.get(method);
       if (handler === undefined) {
-        throw new MicrocephError("UNSUPPORTED_BY_PEER", `${method} is not known here`, { data: { method } });
+        throw new MicrocephError("UNSUPPORTED_BY_PEER", `this member does not support ${method}`, {
+          data: { method },
+        });
       }
       const reply = await withDeadline(deadline, method, (signal) => handler(from, body, signal));
       return { v: 1, body: reply ?? null };

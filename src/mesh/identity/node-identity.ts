@@ -60,7 +60,10 @@ async function createFile(directory: string, path: string, text: string): Promis
     const { code } = error as NodeJS.ErrnoException;
     if (code === "EEXIST") return false;
     if (code === "ENOSPC" || code === "EDQUOT") {
-      throw new MicrocephError("DISK_FULL", `no room for ${path}`, { data: { path }, cause: error });
+      throw new MicrocephError("DISK_FULL", `no free space to write ${path}`, {
+        data: { path },
+        cause: error,
+      });
     }
     throw error;
   } finally {
@@ -75,7 +78,10 @@ function parseKey(text: string, path: string): NodeIdentity {
     if (key.type !== "Ed25519") throw new TypeError(`a key of type ${key.type}`);
     return identityOf(key);
   } catch (error) {
-    throw new MicrocephError("STATE_CORRUPT", `${path} holds no node key`, { data: { path }, cause: error });
+    throw new MicrocephError("STATE_CORRUPT", `${path} does not contain a valid node key`, {
+      data: { path },
+      cause: error,
+    });
   }
 }
 

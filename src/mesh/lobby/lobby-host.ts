@@ -171,7 +171,7 @@ export class LobbyHost {
         }
         const peer = connection.remotePeer.toString();
         if (!isPeerId(peer) || (expect !== undefined && peer !== expect)) {
-          const message = `${what}: ${peer} answers there, not ${expect ?? "a node"}`;
+          const message = `${what}: expected ${expect ?? "a node"}, but ${peer} answered`;
           throw new MicrocephError("PEER_UNREACHABLE", message, { data: { address, port, expect, peer } });
         }
         const stream = await connection.newStream(lobbyProtocol, { signal: within });

@@ -100,7 +100,7 @@ function whyAbandoned(
   if (outcome?.outcome === "refused") return `the node refused the claim: ${refusalText(outcome.code)}`;
   if (outcome?.outcome === "accepted") return undefined;
   if (node === undefined) {
-    return facts.now - openedAt >= unseenMs ? "no member has seen it for 10 minutes" : undefined;
+    return facts.now - openedAt >= unseenMs ? "no member has seen the node for 10 minutes" : undefined;
   }
   // What a node was seen as may be older than the reservation: only what can no longer change counts here,
   // for the rest the node's own answer to the claim.
@@ -128,7 +128,7 @@ function planMember(
   if (report.state === "member" && report.proven === null) return;
   draft.conflicts.push({
     kind: "lost-membership",
-    detail: `${nameOf(node)} is a member of this cluster by the journal (${member.handle}) but says it is ${report.state}`,
+    detail: `the journal lists ${nameOf(node)} as a member of this cluster (${member.handle}), but the node reports the state "${report.state}"`,
   });
 }
 
@@ -139,7 +139,7 @@ function planStranger(draft: Draft, facts: AdmissionFacts, node: SeenNode): void
     if (ours) draft.steps.push({ do: "release", peer, via });
     draft.conflicts.push({
       kind: "removed-node",
-      detail: `${nameOf(node)} was removed from this cluster; \`microceph cluster reset\` on it makes it a fresh node`,
+      detail: `${nameOf(node)} was removed from this cluster; run \`microceph cluster reset\` on that node before it joins again`,
     });
     return;
   }
@@ -167,20 +167,21 @@ function whyNot(draft: Draft, facts: AdmissionFacts, node: SeenNode, ours: boole
   const { peer, report } = node;
   const { now, steadyNow, cluster } = facts;
   if (!ours) {
-    if (!report.windowOpen) return "its window is closed: `microceph mesh join` on it opens it";
+    if (!report.windowOpen)
+      return "its join window is closed: run `microceph mesh join` on that node to open it";
     if (report.joining !== null && report.joining !== cluster.id) return "its operator chose another cluster";
     if (!isFreeForUs(node, facts)) {
       draft.conflicts.push({
         kind: "two-clusters",
-        detail: `${nameOf(node)} sees more than one cluster; \`microceph mesh join CLUSTER\` on it decides`,
+        detail: `${nameOf(node)} sees more than one cluster; run \`microceph mesh join CLUSTER\` on that node to choose one`,
       });
-      return "it sees more than one cluster: `microceph mesh join CLUSTER` on it decides";
+      return "it sees more than one cluster: run `microceph mesh join CLUSTER` on that node to choose one";
     }
   }
   if (!isAllowed(facts, peer)) {
     return effectiveMode(facts.admission, now) === "closed"
       ? "admission is closed"
-      : "waits for `microceph mesh approve`";
+      : "waiting for approval: run `microceph mesh approve`";
   }
   const refusal = facts.refusals.get(peer);
   if (
@@ -190,13 +191,15 @@ function whyNot(draft: Draft, facts: AdmissionFacts, node: SeenNode, ours: boole
   ) {
     return `it refused the claim: ${refusalText(refusal.code)}`;
   }
-  if (draft.free <= 0) return "others are being admitted first";
+  if (draft.free <= 0) return "other nodes are being admitted first";
   return undefined;
 }
 
 /** Members claim with good certificates only: one that counts as ended there is good by another clock. */
 function refusalText(code: string): string {
-  return code === "bad-proof" ? `${code}; compare its clock with those of the members` : code;
+  return code === "bad-proof"
+    ? `${code}; check that the node's clock matches the clocks of the members`
+    : code;
 }
 
 /** Its operator has run `mesh join` since. */
@@ -236,7 +239,7 @@ function otherClusters(seen: ReadonlyMap<PeerId, SeenNode>, { cluster }: Admissi
   }
   return [...others].map(([id, name]) => ({
     kind: "other-cluster",
-    detail: `cluster ${name} (${id}) is on this network too; clusters never merge`,
+    detail: `cluster ${name} (${id}) is also on this network; clusters never merge`,
   }));
 }
 

@@ -15,7 +15,9 @@ export async function askInSight(
   signal: AbortSignal,
 ): Promise<Json> {
   if (neighbour === undefined) {
-    throw new MicrocephError("PEER_UNREACHABLE", "the node is not in sight", { data: { peer } });
+    throw new MicrocephError("PEER_UNREACHABLE", "the node is not visible on the network", {
+      data: { peer },
+    });
   }
   const { address, port } = neighbour;
   const call = { deadlineMs: protocolTimes.askMs, signal };

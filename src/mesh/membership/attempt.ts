@@ -101,9 +101,9 @@ function findObstacle(attempt: Attempt, { self, sight }: AttemptFacts): string |
   const sights = [sight, ...[...attempt.participants.values()].flatMap((one) => one.sight ?? [])];
   for (const { clusters, foundings } of sights) {
     const cluster = clusters.find((id) => id !== attempt.cluster);
-    if (cluster !== undefined) return `cluster ${cluster} exists already`;
+    if (cluster !== undefined) return `cluster ${cluster} already exists`;
     const founding = foundings.find((one) => one.cluster !== attempt.cluster && goesBefore(one, self));
-    if (founding !== undefined) return `${founding.founder ?? "another node"} founds a cluster`;
+    if (founding !== undefined) return `${founding.founder ?? "another node"} is creating a cluster`;
   }
   return undefined;
 }
@@ -139,7 +139,7 @@ function shortfall(attempt: Attempt, facts: AttemptFacts): string {
     ({ standing }) => standing === "accepted" || standing === "confirmed",
   );
   const { support, total } = weigh(attempt, holding, facts);
-  return `only ${support} of ${total} fresh nodes agreed in 30 s (${facts.expect} and a majority are needed)`;
+  return `only ${support} of ${total} fresh nodes agreed within 30 s (at least ${facts.expect} must agree, and they must be a majority)`;
 }
 
 function due(

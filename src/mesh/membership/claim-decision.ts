@@ -51,7 +51,7 @@ export function decideClaim(facts: ClaimFacts, claim: HeldClaim): ClaimDecision 
         ? { answer: "repeat" }
         : refuse("not-fresh", "it is a member of a cluster");
     case "founded":
-      return refuse("not-fresh", "it has founded a cluster");
+      return refuse("not-fresh", "it has created a cluster");
     case "removed":
       return refuse("not-fresh", "it was removed from a cluster");
   }
@@ -62,7 +62,7 @@ function decideWhileClaimed(held: HeldClaim, claim: HeldClaim): ClaimDecision {
     if (claim.by === "founder") {
       return held.by === "member" || held.founder === claim.founder
         ? { answer: "repeat" }
-        : refuse("not-fresh", "another node founds the same cluster");
+        : refuse("not-fresh", "another node is creating the same cluster");
     }
     // The cluster exists by now and has reserved an admission: hold that, or its successor.
     if (held.by === "founder" || isLater(claim, held)) return { answer: "hold", claim };
@@ -73,15 +73,15 @@ function decideWhileClaimed(held: HeldClaim, claim: HeldClaim): ClaimDecision {
 
 function decideWhileFounding(facts: ClaimFacts, own: ClusterId, claim: HeldClaim): ClaimDecision {
   if (claim.by === "member") return decideWhileFresh(facts, claim);
-  if (claim.cluster === own) return refuse("not-fresh", "it founds that cluster itself");
+  if (claim.cluster === own) return refuse("not-fresh", "it is creating that cluster itself");
   // Two provisional founders: the higher PeerId yields, by the same write that accepts the claim.
   return claim.founder < facts.self
     ? decideWhileFresh(facts, claim)
-    : refuse("not-fresh", "it founds a cluster with a lower PeerId");
+    : refuse("not-fresh", "it is creating a cluster and has the lower PeerId");
 }
 
 function decideWhileFresh(facts: ClaimFacts, claim: HeldClaim): ClaimDecision {
-  if (!facts.windowOpen) return refuse("window-closed", "its window for claims is closed");
+  if (!facts.windowOpen) return refuse("window-closed", "its join window is closed");
   if (facts.joining !== null) {
     return facts.joining === claim.cluster
       ? { answer: "hold", claim }
@@ -90,15 +90,15 @@ function decideWhileFresh(facts: ClaimFacts, claim: HeldClaim): ClaimDecision {
   const others = facts.clusters.filter((cluster) => cluster !== claim.cluster);
   if (claim.by === "member") {
     if (others.length > 0) {
-      return refuse("two-clusters", "it sees more than one cluster and was not told which to join");
+      return refuse("two-clusters", "it sees more than one cluster, and no operator has chosen one");
     }
     // There may be a second cluster that it has not heard of yet: the quickest to claim it is not to win.
     const left = (facts.lookingSince ?? facts.startedAt) + protocolTimes.lookAroundMs - facts.now;
     if (left <= 0 && facts.untried === 0) return { answer: "hold", claim };
     const retryInMs = Math.min(left, protocolTimes.lookAroundMs);
-    return { ...refuse("listening", "it is still finding out who is there"), ...(left > 0 && { retryInMs }) };
+    return { ...refuse("listening", "it is still discovering other nodes"), ...(left > 0 && { retryInMs }) };
   }
-  if (facts.clusters.length > 0) return refuse("other-cluster", "it sees a cluster that exists already");
+  if (facts.clusters.length > 0) return refuse("other-cluster", "it sees an existing cluster");
   // Its view is the ground of the majority, so it listens before it lends its weight.
   if (facts.now - facts.startedAt < facts.quietMs) return refuse("listening", "it has only just started");
   const other = facts.foundings.find(
@@ -106,7 +106,7 @@ function decideWhileFresh(facts: ClaimFacts, claim: HeldClaim): ClaimDecision {
       cluster !== claim.cluster && (firm || (founder !== null && founder < claim.founder)),
   );
   if (other !== undefined) {
-    return refuse("other-founding", "it sees another founding that goes before");
+    return refuse("other-founding", "it sees another new cluster that takes precedence");
   }
   return { answer: "hold", claim };
 }

@@ -47,7 +47,7 @@ export class ClaimedRole implements Role {
     const claim = state.claim;
     const bound = claim.by === "founder" && !claim.confirmed;
     if (isClaimForsaken(claim, this.#heardAt, now)) {
-      this.#release("its founder has been silent for 30 s");
+      this.#release("the node that was creating the cluster has not answered for 30 s");
       return null;
     }
     if (this.#asking === 0 && now - this.#askedAt >= protocolTimes.pollMs) {
@@ -65,14 +65,14 @@ export class ClaimedRole implements Role {
     const cluster = `cluster ${claim.name} (${claim.cluster})`;
     const silent = Math.round((this.#context.clock.now() - this.#heardAt) / 1000);
     const answer = this.#lastAnswer === null ? "" : `; last answer: ${this.#lastAnswer}`;
-    if (claim.by === "member") return `claimed by ${cluster}: waits to be admitted${answer}`;
+    if (claim.by === "member") return `claimed by ${cluster}: waiting to be admitted${answer}`;
     const founder = this.#context.neighbour(claim.founder)?.greeting.name ?? "?";
     const who = `${founder} (…${claim.founder.slice(-6)})`;
     const silence = silent > 5 ? `, silent for ${silent} s` : "";
-    if (!claim.confirmed) return `claimed by ${who}${silence}, which is founding ${cluster}`;
+    if (!claim.confirmed) return `claimed by ${who}${silence}, which is creating ${cluster}`;
     return (
-      `has promised itself to ${cluster}, founded by ${who}${silence}: waits for it to admit this node${answer}; ` +
-      "if that node is lost for good, `microceph mesh release` sets this one free"
+      `committed to ${cluster}, created by ${who}${silence}: waiting for that node to admit this node${answer}; ` +
+      "if that node is permanently lost, run `microceph mesh release` here"
     );
   }
 
@@ -115,7 +115,7 @@ export class ClaimedRole implements Role {
     if (state.state !== "claimed" || state.claim !== asked) return;
     if (asked.by === "member" || peer === asked.founder) this.heard();
     this.#lastAnswer = reply.status;
-    if (reply.status === "unknown") this.#release("its claim came to nothing");
+    if (reply.status === "unknown") this.#release("the cluster has no record of the claim");
     if (reply.status !== "admitted") return;
     const { self } = this.#context;
     const certificate = verifyCertificate(reply.certificate, { cluster: asked.cluster, peer: self });

@@ -105,5 +105,5 @@ export class Deliveries {
 const notAMember: ClaimOutcome = { outcome: "unreachable", detail: "this node is not a member yet" };
 const hasNoProof: ClaimOutcome = {
   outcome: "unreachable",
-  detail: "the certificate of this member has ended, and is being renewed",
+  detail: "the certificate of this member has expired and is being renewed",
 };

@@ -1,3 +1,4 @@
+import { counted } from "../../ids/counted.ts";
 import type { ClusterId, PeerId } from "../../ids/ids.ts";
 import type { InterfaceFact } from "./cidr.ts";
 import { isEligible, isSeen, type Neighbour, type ProvenCluster, type SeenFounding } from "./neighbours.ts";
@@ -41,21 +42,26 @@ export type Election =
 export function electFounder(facts: ElectionFacts): Election {
   const { self, now, expect } = facts;
   if (facts.joining !== null) {
-    return wait(`waits to be claimed by cluster ${facts.joining}, as \`microceph mesh join\` asked`);
+    return wait(
+      `cluster ${facts.joining}, chosen with \`microceph mesh join\`, has not claimed this node yet`,
+    );
   }
-  if (!facts.windowOpen) return wait("its window is closed: `microceph mesh join` opens it");
+  if (!facts.windowOpen)
+    return wait("the join window of this node is closed: run `microceph mesh join` to open it");
   const [cluster, second] = facts.clusters;
   if (cluster !== undefined && second !== undefined) {
     const list = facts.clusters.map(({ id, name }) => `${name} (${id})`).join(", ");
-    return wait(`sees more than one cluster: ${list}; \`microceph mesh join CLUSTER\` decides`);
+    return wait(
+      `this node sees more than one cluster: ${list}; run \`microceph mesh join CLUSTER\` to choose one`,
+    );
   }
   if (cluster?.members.length === 0)
     return wait(
-      `waits for cluster ${cluster.name} (${cluster.id}), whose members show certificates that have ended: they get others once most of its voters run; if these do, compare the clocks`,
+      `cluster ${cluster.name} (${cluster.id}) has not claimed this node yet, and the certificates of its members have expired; they are renewed when a majority of its voters is running; if the voters are running, check the clocks`,
     );
   if (cluster !== undefined)
     return wait(
-      `waits for cluster ${cluster.name} (${cluster.id}) to claim it; where its admission is by approval, one of its members must approve this node`,
+      `cluster ${cluster.name} (${cluster.id}) has not claimed this node yet; if the cluster requires approval, run \`microceph mesh approve\` on one of its members`,
     );
   const peers = facts.neighbours.filter((one) => isSeen(one, now) && isEligible(one));
   const names = peers.map(nameOf).join(", ");
@@ -63,13 +69,14 @@ export function electFounder(facts: ElectionFacts): Election {
   if (founding !== undefined) {
     const founder = facts.neighbours.find(({ peer }) => peer === founding.founder);
     const who =
-      founder === undefined ? `a node that is not seen here (${founding.founder})` : nameOf(founder);
-    return wait(`a cluster is being founded by ${who}`);
+      founder === undefined ? `a node that this node cannot see (${founding.founder})` : nameOf(founder);
+    return wait(`a cluster is being created by ${who}`);
   }
   if (peers.length + 1 < expect) {
-    const sees = peers.length === 0 ? "no other fresh node" : `${peers.length} (${names})`;
+    const sees =
+      peers.length === 0 ? "no other fresh node" : `${counted(peers.length, "other fresh node")} (${names})`;
     return wait(
-      `sees ${sees}; a cluster forms by itself from ${expect} fresh nodes: start more of them, ` +
+      `this node sees ${sees}; a cluster forms automatically from ${expect} fresh nodes: start more nodes, ` +
         "or run `microceph cluster bootstrap` here",
     );
   }
@@ -78,20 +85,22 @@ export function electFounder(facts: ElectionFacts): Election {
     const places = peers.map((one) => `${nameOf(one)} in ${placesOf(one.greeting.networks)}`).join(", ");
     const own = placesOf(ownNetworks(facts.interfaces));
     return wait(
-      `${expect} fresh nodes share no subnet (this one is in ${own}; seen: ${places}); check their addresses and prefixes, or name a network around all: \`microceph cluster bootstrap --public-network CIDR\``,
+      `no subnet contains ${expect} fresh nodes (this node is in ${own}; seen: ${places}); check their addresses and prefixes, or specify a network that contains them all: \`microceph cluster bootstrap --public-network CIDR\``,
     );
   }
   const group = peers.filter(({ peer }) => choice.nodes.includes(peer));
   const before = group.filter(({ peer, greeting }) => peer < self && greeting.mayFound);
   const [first] = before.sort((a, b) => (a.peer < b.peer ? -1 : 1));
   if (now < facts.restsUntil) {
-    return wait("rests after an attempt to found a cluster that failed", facts.restsUntil);
+    return wait("pausing after a failed attempt to create a cluster", facts.restsUntil);
   }
-  if (facts.untried > 0) return wait(`waits for ${facts.untried} sighted nodes to answer`);
+  if (facts.untried > 0)
+    return wait(`${counted(facts.untried, "discovered node has", "discovered nodes have")} not answered yet`);
   // A lower one that does not found (it may see too few) must not hold up the others for ever.
   const turn = facts.quietSince + facts.quietMs + before.length * protocolTimes.fallbackMs;
   if (now < turn) {
-    const what = first === undefined ? "listens for more nodes" : `waits for ${nameOf(first)} to found`;
+    const what =
+      first === undefined ? "listening for more nodes" : `${nameOf(first)} is expected to create the cluster`;
     return wait(`${what}; fresh nodes seen: ${names}`, turn);
   }
   return { verdict: "found", network: choice.network, nodes: choice.nodes };

@@ -65,7 +65,7 @@ export class FounderRole implements Role {
     const asked = [...(this.#attempt?.participants.values() ?? [])];
     const agreed = asked.filter(({ standing }) => standing === "accepted" || standing === "confirmed").length;
     const phase = this.#lastStep?.step === "confirm" ? "to confirm" : "to agree";
-    return `founds a cluster: ${agreed + 1} of ${asked.length + 1} nodes agree, waits for the others ${phase}`;
+    return `creating a cluster: ${agreed + 1} of ${asked.length + 1} nodes agreed, waiting for the others ${phase}`;
   }
 
   /** Fresh again, on disk first; then the claims are given back. What is lost is asked for by the claimed. */

@@ -51,7 +51,7 @@ export class FreshRole implements Role {
 
   waitingFor(): string | null {
     const election = this.#elect();
-    return election.verdict === "wait" ? election.reason : "founds a cluster now";
+    return election.verdict === "wait" ? election.reason : "creating a cluster now";
   }
 
   #elect(): Election {

@@ -271,7 +271,7 @@ export class Greeter {
     const parsed = greetingSchema.safeParse(reply);
     if (!parsed.success || parsed.data.id !== peer) {
       this.counters.malformed += 1;
-      this.#failed(target, "its greeting makes no sense");
+      this.#failed(target, "its hello message is invalid");
       return;
     }
     const known = this.#neighbours.get(peer);

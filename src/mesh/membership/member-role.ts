@@ -88,7 +88,10 @@ export class MemberRole implements Role {
 
   #bury(tombstone: NonNullable<ReturnType<typeof verifyTombstone>>): void {
     if (this.#context.record.current.state !== "member") return;
-    this.#context.become({ state: "removed", tombstone }, "a member shows its tombstone");
+    this.#context.become(
+      { state: "removed", tombstone },
+      "a member presented proof that this node was removed",
+    );
   }
 }
 

@@ -385,9 +385,9 @@ export class Membership {
 
   #waitingFor(): string | null {
     const state = this.#record.current;
-    if (state.state === "founded") return "has founded the cluster and starts it";
+    if (state.state === "founded") return "this node has created the cluster and is starting it";
     if (state.state === "removed") {
-      return "was removed from its cluster: `microceph cluster reset` makes it a fresh node";
+      return "this node was removed from its cluster: run `microceph cluster reset` before it joins a cluster again";
     }
     return this.#role()?.waitingFor() ?? null;
   }

@@ -60,7 +60,7 @@ export class Operator {
     const publicNetwork = options.publicNetwork ?? networkAlone(interfaces);
     const key = generateClusterKey();
     const name = options.clusterName ?? settings.clusterName;
-    this.#found({ key, name, publicNetwork }, "asked for by an operator");
+    this.#found({ key, name, publicNetwork }, "requested by an operator");
     return key.id;
   }
 
@@ -93,7 +93,10 @@ export class Operator {
     const certificate = cluster === null ? undefined : verifyCertificate(value, { peer: self, cluster });
     if (state.state === "member" && certificate !== undefined) return;
     if (certificate === undefined || (state.state !== "founded" && state.state !== "claimed")) {
-      throw new MicrocephError("INTERNAL", `a certificate does not fit a node that is ${state.state}`);
+      throw new MicrocephError(
+        "INTERNAL",
+        `a node in the state "${state.state}" cannot accept a certificate`,
+      );
     }
     this.#context.become({ state: "member", certificate, clusterName, contacts }, "admitted");
   }
@@ -133,7 +136,10 @@ export class Operator {
     const [cluster] = fitting;
     if (cluster === undefined) {
       const list = clusters.map(({ id, name }) => `${name} (${id})`).join(", ");
-      throw new MicrocephError("NOT_FOUND", `no cluster named ${text} is in sight; seen: ${list || "none"}`);
+      throw new MicrocephError(
+        "NOT_FOUND",
+        `no cluster named ${text} is visible on the network; seen: ${list || "none"}`,
+      );
     }
     if (fitting.length > 1) {
       const ids = fitting.map(({ id }) => id).join(", ");
@@ -146,7 +152,7 @@ export class Operator {
 function alreadyInitialized(state: Lifecycle): MicrocephError {
   const cluster = shownCluster(state);
   const bond =
-    state.state === "member" ? "is a member of" : state.state === "claimed" ? "is claimed by" : "founds";
+    state.state === "member" ? "is a member of" : state.state === "claimed" ? "is claimed by" : "is creating";
   return new MicrocephError(
     "ALREADY_INITIALIZED",
     `this node ${bond} cluster ${cluster?.name} (${cluster?.id})`,
@@ -157,6 +163,6 @@ function alreadyInitialized(state: Lifecycle): MicrocephError {
 function removedNode(): MicrocephError {
   return new MicrocephError(
     "ALREADY_INITIALIZED",
-    "this node was removed from its cluster: `microceph cluster reset` makes it a fresh one",
+    "this node was removed from its cluster: run `microceph cluster reset` first",
   );
 }

@@ -139,7 +139,10 @@ function isOneAddress({ prefix, bytes }: Subnet): boolean {
 export function networkAlone(interfaces: readonly InterfaceFact[]): string {
   const [best, ...others] = candidates(interfaces).sort(compareCandidates);
   if (best === undefined) {
-    throw new MicrocephError("NO_PUBLIC_NETWORK", "no interface of this node has an address for a cluster");
+    throw new MicrocephError(
+      "NO_PUBLIC_NETWORK",
+      "no interface of this node has an address that a cluster can use",
+    );
   }
   const rivals = others.filter(
     ({ hostOnly, subnet, names }) =>
@@ -149,7 +152,7 @@ export function networkAlone(interfaces: readonly InterfaceFact[]): string {
   const list = [best, ...rivals].map(({ subnet, names }) => `${subnet.text} (${[...names].join(", ")})`);
   throw new MicrocephError(
     "USAGE",
-    `this node has no default route and is in several networks: ${list.join(", ")}; say which is Ceph's: --public-network ${best.subnet.text}`,
+    `this node has no default route and is in several networks: ${list.join(", ")}; choose the network for Ceph, for example: --public-network ${best.subnet.text}`,
   );
 }
 
@@ -171,11 +174,11 @@ export function parseNetworks(list: string): string[] {
   const subnets = parts.map((part) => {
     const subnet = subnetOf(part);
     if (subnet?.text === part) return subnet;
-    const hint = subnet === undefined ? "" : ` (${subnet.text}?)`;
-    throw new MicrocephError("USAGE", `"${part.slice(0, 60)}" is no subnet${hint}`);
+    const hint = subnet === undefined ? "" : `; did you mean ${subnet.text}?`;
+    throw new MicrocephError("USAGE", `"${part.slice(0, 60)}" is not a subnet${hint}`);
   });
   if (new Set(subnets.map(({ family }) => family)).size > 1) {
-    throw new MicrocephError("USAGE", `${list}: Ceph's daemons are in IPv4 or in IPv6, not in both`);
+    throw new MicrocephError("USAGE", `${list}: the subnets must be all IPv4 or all IPv6`);
   }
   return parts;
 }
@@ -194,7 +197,7 @@ export function checkNetworks(list: string, own: readonly string[]): void {
   if (!parts.some(holds)) {
     throw new MicrocephError(
       "USAGE",
-      `${list} is no subnet of this node (it has ${own.join(", ") || "none"})`,
+      `this node has no address in ${list} (its subnets are: ${own.join(", ") || "none"})`,
     );
   }
 }

@@ -93,14 +93,19 @@ export function shownNeighbours(neighbours: readonly Neighbour[], now: number): 
 export function conflictsOf(lifecycle: Lifecycle, clusters: readonly ProvenCluster[]): Conflict[] {
   const list = clusters.map(({ id, name }) => `${name} (${id})`).join(", ");
   if (lifecycle.state === "fresh" && clusters.length > 1) {
-    return [{ kind: "two-clusters", detail: `sees ${list}; \`microceph mesh join CLUSTER\` decides` }];
+    return [
+      {
+        kind: "two-clusters",
+        detail: `this node sees ${list}; run \`microceph mesh join CLUSTER\` to choose one`,
+      },
+    ];
   }
   if (lifecycle.state !== "member") return [];
   return clusters
     .filter(({ id }) => id !== lifecycle.certificate.cluster)
     .map(({ id, name }) => ({
       kind: "other-cluster",
-      detail: `cluster ${name} (${id}) is on this network too; clusters never merge`,
+      detail: `cluster ${name} (${id}) is also on this network; clusters never merge`,
     }));
 }
 

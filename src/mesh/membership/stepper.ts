@@ -50,7 +50,7 @@ export class Stepper {
         wakeAt = this.#deps.step();
       } while (this.#again);
     } catch (error) {
-      this.#deps.log.error({ reason: messageOf(error) }, "a step of membership failed");
+      this.#deps.log.error({ reason: messageOf(error) }, "a membership step failed");
       wakeAt = this.#deps.clock.now() + protocolTimes.retryMs;
     } finally {
       this.#stepping = false;

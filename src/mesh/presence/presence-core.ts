@@ -145,7 +145,7 @@ export class PresenceCore {
     member.lastSeen = now;
     const rumour: Rumour = { kind: "left", peer, incarnation, witnesses: [] };
     if (supersedes(rumour, member.told)) this.#tell(member, rumour);
-    return this.#enter(peer, member, "left", now, "it said goodbye");
+    return this.#enter(peer, member, "left", now, "it announced its shutdown");
   }
 
   /** This node is about to end: it no longer refutes that it left. */
@@ -324,7 +324,7 @@ export class PresenceCore {
   #acquit(peer: PeerId, member: PresenceMember, now: number): PresenceChange[] {
     if (!member.isReachedFor(this.#timings.reachedMs)) return [];
     member.told = { kind: "suspect", peer, incarnation: member.incarnation, witnesses: [] };
-    return this.#enter(peer, member, "suspect", now, "another member reaches it");
+    return this.#enter(peer, member, "suspect", now, "another member can reach it");
   }
 
   #call(about: PeerId, member: PresenceMember, possible: readonly PeerId[]): WitnessCall[] {
@@ -350,10 +350,10 @@ export class PresenceCore {
   #believe(peer: PeerId, member: PresenceMember, told: Rumour, now: number): PresenceChange[] {
     const mayRefute = told.kind === "failed" && this.#clock.now - member.accusedAt < this.#timings.refuteMs;
     if (!mayRefute || member.state === "failed") {
-      return this.#enter(peer, member, told.kind, now, "others say so");
+      return this.#enter(peer, member, told.kind, now, "other members report this state");
     }
     this.#mayRefute.add(peer);
-    return this.#enter(peer, member, "suspect", now, "others say that it failed");
+    return this.#enter(peer, member, "suspect", now, "other members report that it failed");
   }
 
   #heardOfJudged(peer: PeerId, member: PresenceMember, told: Rumour, now: number): PresenceChange[] {
@@ -361,7 +361,7 @@ export class PresenceCore {
       case "alive":
         return this.#alive(peer, member, now);
       case "left":
-        return this.#enter(peer, member, "left", now, "it said goodbye");
+        return this.#enter(peer, member, "left", now, "it announced its shutdown");
       case "suspect":
       case "failed":
         // Its own silence decides, at the next tick: who hears it right now knows better.

@@ -292,7 +292,10 @@ export class Presence {
         try {
           listener(about, to);
         } catch (error) {
-          this.#deps.log.error({ peer: about, to, error: messageOf(error) }, "A listener to presence failed");
+          this.#deps.log.error(
+            { peer: about, to, error: messageOf(error) },
+            "A presence event listener failed",
+          );
         }
       }
     }

@@ -1,3 +1,4 @@
+import { counted } from "../../ids/counted.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { PresenceMember } from "./presence-member.ts";
 import type { PresenceTimings } from "./presence-timings.ts";
@@ -25,7 +26,11 @@ export function verdictOn(peer: PeerId, member: PresenceMember, facts: VerdictFa
   const { told, incarnation } = member;
   if (told !== undefined && told.incarnation >= incarnation) {
     if (told.kind === "failed" || told.kind === "left") {
-      return { to: told.kind, reason: "others say so, and it does not answer", rumour: told };
+      return {
+        to: told.kind,
+        reason: "other members report this state, and it does not answer",
+        rumour: told,
+      };
     }
   }
   const accusers = member.accusers(facts.awake, voteMs);
@@ -36,6 +41,8 @@ export function verdictOn(peer: PeerId, member: PresenceMember, facts: VerdictFa
   const alone = member.lastSeen === null || accusers.length === 0;
   if (alone && silence < aloneMs) return undefined;
   const reason =
-    accusers.length === 0 ? "nobody is left to ask" : `${accusers.length} others do not reach it either`;
+    accusers.length === 0
+      ? "it does not answer, and no other member is available to probe it"
+      : `it is also unreachable from ${counted(accusers.length, "other member")}`;
   return { to: "failed", reason, rumour: { kind: "failed", peer, incarnation, witnesses: accusers } };
 }

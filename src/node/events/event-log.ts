@@ -169,7 +169,7 @@ export class EventLog {
       this.#newCursors.clear();
     } catch (error) {
       // A full disk: the stream goes on from memory, the oldest unwritten ones are given up.
-      this.#deps.log.warn({ error: messageOf(error) }, "events cannot be written");
+      this.#deps.log.warn({ error: messageOf(error) }, "could not write events to disk");
       const surplus = events.length - keptInMemory;
       if (surplus > 0) this.#lost += events.splice(0, surplus).length;
     }
@@ -182,7 +182,7 @@ export class EventLog {
     try {
       this.#deps.ring.close(this.#seq);
     } catch (error) {
-      this.#deps.log.warn({ error: messageOf(error) }, "the end of the events cannot be written");
+      this.#deps.log.warn({ error: messageOf(error) }, "could not write the last events to disk");
     }
   }
 

@@ -39,7 +39,8 @@ async function askOnce(
   signal: AbortSignal,
 ): Promise<void> {
   const { holder } = runtime.quorum.report();
-  if (holder === null) throw new MicrocephError("NO_QUORUM", "nobody can decide it now");
+  if (holder === null)
+    throw new MicrocephError("NO_QUORUM", "the cluster has no reachable leader to make this change");
   if (holder === runtime.self) await take(runtime, runtime.self, body);
   else await runtime.mesh.request(holder, method, body, { deadlineMs: askMs, signal });
 }

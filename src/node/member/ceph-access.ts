@@ -22,7 +22,7 @@ export const fetchAccess: Upkeep = (member) => {
   return [
     {
       follows: ["journal"],
-      trouble: "Ceph's configuration is not fetched yet",
+      trouble: "could not fetch Ceph's configuration yet",
       level: "debug",
       run: async (signal) => {
         if (member.cephView.answers) silentSince = steadyNow();

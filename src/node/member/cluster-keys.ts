@@ -62,7 +62,7 @@ export class ClusterKeys {
       const pair = keyPairSchema.safeParse(kept).data ?? null;
       // Without it decisions are still signed: only proofs of membership are the former ones.
       if (pair?.publicKey !== publicKey)
-        this.#member.deps.log.error({ entry }, "the cluster's new key is lost");
+        this.#member.deps.log.error({ entry }, "the cluster's new key is missing from the secret store");
       this.#successor = { entry, pair: pair?.publicKey === publicKey ? pair : null };
     }
     return this.key();
@@ -70,7 +70,8 @@ export class ClusterKeys {
 
   /** Throws NO_QUORUM until it has been read from etcd. */
   key(): ClusterKey {
-    if (this.#first === null) throw new MicrocephError("NO_QUORUM", "the cluster's key is not here yet");
+    if (this.#first === null)
+      throw new MicrocephError("NO_QUORUM", "this node has not received the cluster's key yet");
     const successor = this.#successor?.pair ?? null;
     return successor === null ? this.#first : { ...this.#first, successor };
   }

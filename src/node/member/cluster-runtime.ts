@@ -218,7 +218,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     this.upkeep.start();
     this.#renewal.start();
     this.#pulse.start();
-    log.info({ cluster: this.options.cluster.id, handle: this.handle }, "member of the cluster");
+    log.info({ cluster: this.options.cluster.id, handle: this.handle }, "running as a member of the cluster");
   }
 
   async stop(): Promise<void> {

@@ -82,7 +82,7 @@ export class Detour {
     }
     if (store.get(keys.elections) !== undefined && this.#isCalm("anywhere")) {
       if (await electByRank(ceph, call))
-        this.#deps.log.info("all links are whole: the lowest rank leads again");
+        this.#deps.log.info("all network links work again: the monitor with the lowest rank leads again");
       store.delete(keys.elections);
     }
   }
@@ -92,16 +92,17 @@ export class Detour {
     if (await this.#deps.needsConnectivity()) {
       store.put(keys.elections, true);
       await electByConnectivity(ceph, call);
-      log.info("a link is broken: the monitor that reaches the others leads");
+      log.info("a network link is broken: preferring a monitor that reaches all other monitors as leader");
     }
     const osds = await setAffinity(ceph, await this.#deps.osds(), "least", call);
-    if (osds.length > 0) log.info({ osds }, "a link is broken: OSDs of other hosts are primary");
+    if (osds.length > 0)
+      log.info({ osds }, "a network link is broken: preferring OSDs on other hosts as primaries");
   }
 
   async #takePrimariesBack(ceph: Ceph, call: CallOptions): Promise<void> {
     const osds = await setAffinity(ceph, await this.#deps.osds(), "usual", call);
     this.#deps.store.delete(keys.missed);
-    if (osds.length > 0) this.#deps.log.info({ osds }, "this host's OSDs are primary again");
+    if (osds.length > 0) this.#deps.log.info({ osds }, "the OSDs of this host can be primaries again");
   }
 
   #isCalm(where: "here" | "anywhere"): boolean {

@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { z } from "zod";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import { counted } from "../../ids/counted.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { Entry } from "../../state/journal/types.ts";
@@ -38,7 +39,7 @@ export function requireElectable(
   if (barred === undefined) return;
   throw new MicrocephError(
     "WISH_CONFLICT",
-    `votes and monitors are kept from ${barred.name}: \`microceph mesh setting set ${votersSetting}\` on a voter changes that`,
+    `${barred.name} is not allowed to be a voter or run a monitor; to change that, run \`microceph mesh setting set ${votersSetting}\` on a voter`,
     { data: { node: barred.name } },
   );
 }
@@ -81,7 +82,9 @@ export async function takeElectorate(runtime: MemberContext, from: PeerId, body:
   const { peers } = electorate.parse(body);
   const by = runtime.journal.members().get(from)?.handle ?? "a voter";
   const reason =
-    peers === null ? `any member may vote: ${by} asks` : `${peers.length} members may vote: ${by} asks`;
+    peers === null
+      ? `any member may be a voter, as requested by ${by}`
+      : `${counted(peers.length, "member")} may vote, as requested by ${by}`;
   await runtime.voter.decide({ kind: electorateKind, body: { peers }, agent: null, reason });
 }
 
@@ -90,6 +93,6 @@ function requireVote(runtime: MemberContext, from: PeerId): void {
   const voters = runtime.voters().flatMap((peer) => runtime.journal.members().get(peer)?.handle ?? []);
   throw new MicrocephError(
     "SETTING_REFUSED",
-    `only voters say who may vote: run this on ${voters.sort().join(" or ")}`,
+    `only a voter can change which members may vote: run this command on ${voters.sort().join(" or ")}`,
   );
 }

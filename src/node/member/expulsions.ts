@@ -56,7 +56,7 @@ export async function takeJudgement(runtime: MemberContext, from: PeerId, body: 
   const { peer, leaving } = judgement.parse(body);
   requireSay(runtime, from);
   const member = runtime.journal.members().get(peer);
-  if (member === undefined) throw new MicrocephError("NOT_FOUND", "the journal names no such member");
+  if (member === undefined) throw new MicrocephError("NOT_FOUND", "the journal lists no such member");
   const before = expelledBy(runtime.journal.entries()).get(peer) ?? null;
   if (before === leaving) return;
   const by = runtime.journal.members().get(from)?.handle ?? "a member";
@@ -65,7 +65,9 @@ export async function takeJudgement(runtime: MemberContext, from: PeerId, body: 
     body: { peer, leaving },
     agent: null,
     reason:
-      leaving === null ? `${member.handle} stays: ${by} asks` : `${member.handle} must leave: ${by} asks`,
+      leaving === null
+        ? `the removal of ${member.handle} was cancelled by ${by}`
+        : `the removal of ${member.handle} was requested by ${by}`,
   };
   // Those of all members: it could ask any of them for a token.
   if (before === null) withdrawInvitations(runtime, () => true);

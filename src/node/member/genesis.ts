@@ -70,7 +70,8 @@ export function genesisPlanner(
         v2Only: specOf(runtime).v2Only,
         acceptors: founded.acceptors,
       };
-      const reason = founded.acceptors.length === 0 ? "asked for by an operator" : "found by fresh nodes";
+      const reason =
+        founded.acceptors.length === 0 ? "requested by an operator" : "created automatically by fresh nodes";
       const draft = {
         kind: foundKind,
         body: { ...body, acceptors: [...body.acceptors], ...specOf(runtime).origin } as Json,
@@ -122,7 +123,7 @@ async function admitSelf(
     .openEntries()
     .find(({ kind, body }) => kind === admitKind && fieldsOf(body).peer === runtime.self);
   const body = { peer: runtime.self, name: runtime.options.settings.name, handle: runtime.handle };
-  const draft = { kind: admitKind, body, agent: null, reason: "the founder" };
+  const draft = { kind: admitKind, body, agent: null, reason: "this node created the cluster" };
   const entry = pending ?? (await decider.open(draft, { epoch }));
   const { generation, revision } = entry.openedNumber;
   const until = runtime.deps.now() + certificateMs;
@@ -172,6 +173,6 @@ function deferredProposal(runtime: MemberContext): readonly Proposal[] {
   const handle = journal.members().get(peer)?.handle;
   if (handle === undefined || runtime.isGone(peer)) return [];
   const body = { fsid: randomUUID(), handle, ...settings };
-  const reason = `an operator asks for the first monitor on ${handle}`;
+  const reason = `an operator requested the first monitor on ${handle}`;
   return [{ kind: kinds.bootstrap, body, agent: peer, reason, lane: lanes.monitors }];
 }

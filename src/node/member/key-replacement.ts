@@ -28,7 +28,7 @@ export function keyReplacementPlanner({ journal }: Pick<MemberContext, "journal"
       .slice(0, mostRemoved);
     if (gone.length === 0) return [];
     const removed = gone.map(({ peer }) => peer);
-    const reason = `${gone.map(({ handle }) => handle).join(", ")} had the cluster's key and was removed`;
+    const reason = `the cluster's key was known to ${gone.map(({ handle }) => handle).join(", ")}, which the cluster has removed`;
     return [{ kind: replaceKeyKind, body: { removed }, agent: null, reason, lane: replaceKeyKind }];
   };
 }
@@ -43,6 +43,6 @@ export function keyReplacementExecutor(
 ): Executor {
   return async (entry) => {
     const { publicKey } = await make(entry.id);
-    return done("members prove themselves by another key", { step: succeed(await inUse(), publicKey) });
+    return done("the cluster's key was replaced", { step: succeed(await inUse(), publicKey) });
   };
 }

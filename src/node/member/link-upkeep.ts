@@ -58,7 +58,7 @@ export class LinkUpkeep {
         throw error;
       });
     this.#detour = new TaskRunner(
-      { follows: ["document"], trouble: "Ceph does not follow the links yet", run },
+      { follows: ["document"], trouble: "could not adapt Ceph to the state of the network links yet", run },
       log,
     );
   }
@@ -86,7 +86,7 @@ export class LinkUpkeep {
     const signal = AbortSignal.any([this.#stop.signal, over.signal]);
     electWithout(silent, { ask: this.#askMonitor, isReached: () => presence.isReached(peer), signal })
       .then((called) => {
-        if (called) log.info({ silent }, "the monitors have elected without a host that is silent");
+        if (called) log.info({ silent }, "the monitors held an election without an unresponsive host");
       })
       .catch((error) => log.debug({ error: messageOf(error) }, "no election was called"))
       .finally(() => over.abort());
@@ -116,7 +116,7 @@ export class LinkUpkeep {
     try {
       const addresses = peers.flatMap((peer) => this.#member.addressesOf(peer));
       const stuck = await resetStuckConnections(cephNode.deps, addresses, this.#stop.signal);
-      if (stuck > 0) log.info({ peers, stuck }, "Ceph is to connect anew to hosts that are back");
+      if (stuck > 0) log.info({ peers, stuck }, "making Ceph reconnect to hosts that are back online");
     } catch (error) {
       log.debug({ error: messageOf(error) }, "Ceph waits for TCP to try again");
     }

@@ -24,7 +24,7 @@ export function checkSetting(name: string, value: string): void {
   if (kind === undefined || graceOf(kind, value) === Number(value)) return;
   throw new MicrocephError(
     "USAGE",
-    `${name} takes whole seconds from ${shortest} to ${longest}, not "${value.slice(0, 40)}"`,
+    `${name} must be a whole number of seconds from ${shortest} to ${longest}, not "${value.slice(0, 40)}"`,
   );
 }
 

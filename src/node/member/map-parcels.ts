@@ -61,11 +61,14 @@ export function offerMaps(runtime: MemberContext): () => void {
   const { mesh, deps } = runtime;
   let busy = false;
   return mesh.offerTunnel(service, (from) => {
-    if (busy) throw new MicrocephError("RECOVERY_REFUSED", "another rebuild is being served");
+    if (busy)
+      throw new MicrocephError("RECOVERY_REFUSED", "this node is already serving another monitor rebuild");
     busy = true;
     const [ours, theirs] = duplexPair();
     serve(runtime, from, ours)
-      .catch((error) => deps.log.warn({ from, error: messageOf(error) }, "maps of OSDs not given"))
+      .catch((error) =>
+        deps.log.warn({ from, error: messageOf(error) }, "could not send the cluster maps from the OSDs"),
+      )
       .finally(() => {
         busy = false;
         ours.destroy();
@@ -113,7 +116,10 @@ async function mayAsk(runtime: MemberContext, from: PeerId, id: EntryId, signal:
   const body = entry?.kind === kinds.rebuild ? rebuildBody.parse(entry.body) : undefined;
   const isAsked = body?.hosts.some(({ peer }) => peer === runtime.self) ?? false;
   if (entry === undefined || body?.builder !== from || !isAsked) {
-    throw new MicrocephError("RECOVERY_REFUSED", "no decision lets this member ask for maps of OSDs");
+    throw new MicrocephError(
+      "RECOVERY_REFUSED",
+      "no decision authorises this member to request cluster maps from the OSDs",
+    );
   }
   if (!(await confirmSomewhere(runtime, entry, signal))) {
     throw new MicrocephError("RECOVERY_REFUSED", `decision ${id} is no longer open`);

@@ -53,7 +53,7 @@ export class MemberUpkeep {
   #daemonsAge = 0;
   readonly #publishSoon = sharedLook(() =>
     this.#gatherFacts().catch((error) =>
-      this.#runtime.deps.log.warn({ error: messageOf(error) }, "own facts cannot be published"),
+      this.#runtime.deps.log.warn({ error: messageOf(error) }, "could not publish this node's facts"),
     ),
   );
   readonly #publishInTurn = sharedLook(async () => {
@@ -79,15 +79,17 @@ export class MemberUpkeep {
         // Whoever waited for an OSD to come up may have been killed.
         for (const { osd } of await listLocalOsds({ paths })) await slowDown(paths, "osd", String(osd));
         await endMgrStart(cephNode.deps, runtime.handle);
-        if (told.includes(true)) log.info("no decision for a while: Ceph's daemons have their usual timers");
+        if (told.includes(true))
+          log.info("the cluster is idle: restored the normal timers of Ceph's daemons");
         await giveMemoryBack(this.#stop.signal);
       },
-      onError: (error) => log.warn({ error: messageOf(error) }, "Ceph's timers are not put back"),
+      onError: (error) =>
+        log.warn({ error: messageOf(error) }, "could not restore the normal timers of Ceph's daemons"),
     });
     this.#reports = new OsdReports({
       paths: () => cephNode.deps.paths,
       osds: async () => (await listLocalOsds(cephNode.deps)).map(({ osd }) => osd),
-      onError: (error) => log.warn({ error: messageOf(error) }, "this node's OSDs are not listed"),
+      onError: (error) => log.warn({ error: messageOf(error) }, "could not list this node's OSDs"),
     });
   }
 
@@ -160,7 +162,7 @@ export class MemberUpkeep {
     try {
       this.#runtime.document.flushFacts();
     } catch (error) {
-      this.#runtime.deps.log.warn({ error: messageOf(error) }, "own facts cannot be written yet");
+      this.#runtime.deps.log.warn({ error: messageOf(error) }, "could not write this node's facts yet");
     }
   }
 

@@ -24,7 +24,7 @@ export function monitorOutBy(entries: readonly Entry[], handle: Handle): Decisio
 export const dropMonitor: Upkeep = (member) => [
   {
     follows: ["journal"],
-    trouble: "the former monitor is not cleaned up yet",
+    trouble: "could not clean up the removed monitor yet",
     run: async () => {
       const { cephNode, log } = member.deps;
       const entries = member.journal.entries();
@@ -35,7 +35,7 @@ export const dropMonitor: Upkeep = (member) => [
         ({ kind, number }) => kind === kinds.rebuild && number.revision === out.revision,
       );
       if (!(await cephNode.dropMonitor(out, isRebuilt))) return;
-      log.info("the monitor of this node was taken out");
+      log.info("the monitor of this node was removed");
       member.upkeep.publishFacts();
     },
   },

@@ -1,5 +1,6 @@
 import { z } from "zod";
 import type { Planner } from "../../control/controller.ts";
+import { counted } from "../../ids/counted.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { recoveredKind, recoveryOf } from "./cluster-facts.ts";
@@ -49,8 +50,8 @@ export function recoveryPlanner(runtime: MemberContext): Planner {
     // As long as this etcd still counts the lost among its members, it would say so in their journal, too.
     if (voter.generation < generation) return [];
     const body = { peer: self, generation, lost: [...lost] } as unknown as Json;
-    const who = agreed === null ? "an operator declared" : `${agreed} members, a majority, found`;
-    const reason = `${who} ${lost.length === 1 ? "one voter" : `${lost.length} voters`} lost; ${handle} decides alone`;
+    const who = agreed === null ? "an operator declared" : `a majority of ${agreed} members declared`;
+    const reason = `${who} ${counted(lost.length, "voter")} lost; ${handle} is now the only voter`;
     return [{ kind: recoveredKind, body, agent: null, reason, lane: `${recoveredKind} ${self}` }];
   };
 }

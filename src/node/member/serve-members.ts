@@ -77,7 +77,10 @@ export function serveMembers(runtime: MemberContext): void {
   mesh.handle(methods.eventsPull, async (_from, body) => runtime.relay.answer(body));
   mesh.handle(methods.forward, async (from, body) => {
     if (!runtime.journal.members().has(from)) {
-      throw new MicrocephError("NOT_READY", "this member's journal does not name who asks yet");
+      throw new MicrocephError(
+        "NOT_READY",
+        "this member's copy of the journal does not list the requesting node yet",
+      );
     }
     requireSay(runtime, from);
     const request = forwardBody.parse(body);
@@ -110,7 +113,10 @@ async function requireDecided(
     checkOrder(order, { self, from, entry: journal.entry(order.entry), record });
   } catch (error) {
     if (isMicrocephError(error, "USAGE")) {
-      deps.log.warn({ from, entry: order.entry }, "a member gave an order that nobody decided");
+      deps.log.warn(
+        { from, entry: order.entry },
+        "a member sent a task that matches no decision in the journal",
+      );
     }
     throw error;
   }

@@ -62,7 +62,10 @@ export class Survivor extends Poller {
 
   protected poll(signal: AbortSignal): Promise<void> {
     return this.#look(signal).catch((error) =>
-      this.#deps.log.warn({ error: messageOf(error) }, "this voter does not go on alone yet"),
+      this.#deps.log.warn(
+        { error: messageOf(error) },
+        "this voter could not take over as the only voter yet",
+      ),
     );
   }
 
@@ -83,7 +86,10 @@ export class Survivor extends Poller {
     const agreeing = await this.#agreeing(all, lost, stopped);
     if (!isAgreed(self, all, agreeing) || stopped.aborted) return;
     const agreed = agreeing.size + 1;
-    log.warn({ lost, agreed, members: all.length }, "of two voters one is lost: this one goes on alone");
+    log.warn(
+      { lost, agreed, members: all.length },
+      "one of two voters is lost: this node continues as the only voter",
+    );
     const isStill = (then: OwnEtcd): boolean =>
       lostPartner(self, then, this.#ledTerm) === lost && !then.leads;
     await this.#deps.goOn({ generation: this.#deps.generation() + 1, lost, agreed, isStill });

@@ -267,7 +267,7 @@ export class VoterControl {
 
   #explain(subject: string, planned: readonly string[]): void {
     const voters = subject === "seats" ? votersNamed(this.#runtime) : undefined;
-    const limit = `votes and monitors are kept to ${voters}: microceph mesh setting get ${votersSetting}`;
+    const limit = `only ${voters} may be voters and run monitors; see: microceph mesh setting get ${votersSetting}`;
     const reasons = voters === undefined ? planned : [...planned, limit];
     const before = this.#reasons.get(subject);
     if (before?.join() === reasons.join()) return;

@@ -118,7 +118,7 @@ export class Voter {
 
   /** Linearizable: who holds the lease. */
   async look(signal: AbortSignal): Promise<{ holder: PeerId | null; epoch: number | null }> {
-    if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is no voter");
+    if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is not a voter");
     const [kv] = (await this.#parts.client.range(leaseKey, { signal })).kvs;
     if (kv === undefined) return { holder: null, epoch: null };
     const { holder, epoch } = decodeLease(kv);
@@ -126,20 +126,20 @@ export class Voter {
   }
 
   async confirm(question: { entry: string; number: DecisionNumber }): Promise<boolean> {
-    if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is no voter");
+    if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is not a voter");
     return this.#parts.decider.confirm(question.entry as EntryId, question.number);
   }
 
   /** Decide something at once. Throws NO_QUORUM, LEASE_LOST where this member does not decide. */
   async decide(draft: Draft): Promise<void> {
-    if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is no voter");
+    if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is not a voter");
     await this.#parts.decider.open(draft);
     this.wake();
   }
 
   /** What only voters have, for a backup. Throws NO_QUORUM on any other member. */
   async secrets(signal: AbortSignal): Promise<{ readonly key: ClusterKey; readonly snapshot: Buffer }> {
-    if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is no voter");
+    if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is not a voter");
     const key = await this.#parts.control.keys.read();
     const dir = join(this.#runtime.options.settings.stateDir, "etcd");
     return { key, snapshot: await saveSnapshot(dir, signal) };
@@ -147,12 +147,12 @@ export class Voter {
 
   /** A new certificate for a member. Throws NO_QUORUM where a removal may not have been heard of, NOT_FOUND. */
   async certify(peer: PeerId, signal: AbortSignal): Promise<MemberCertificate> {
-    if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is no voter");
+    if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is not a voter");
     await this.look(signal);
     const key = await this.#parts.control.keys.read();
     const { journal, deps } = this.#runtime;
     const member = journal.members().get(peer);
-    if (member === undefined) throw new MicrocephError("NOT_FOUND", "the journal names no such member");
+    if (member === undefined) throw new MicrocephError("NOT_FOUND", "the journal lists no such member");
     const { handle, certificate } = member;
     const { generation, decision } = certificate;
     return certificateFor({ peer, handle, generation, decision }, key, { journal, now: deps.now() });
@@ -216,7 +216,7 @@ export class Voter {
     const begun = this.#beginVoting(record).catch(async (error) => {
       if (isMicrocephError(error, "UPGRADE_BLOCKED")) {
         this.#refused = messageOf(error);
-        this.#runtime.deps.log.error({ reason: this.#refused }, "this voter's etcd is not started");
+        this.#runtime.deps.log.error({ reason: this.#refused }, "could not start this voter's etcd");
         return;
       }
       if (!isMicrocephError(error, "STATE_CORRUPT")) throw error;
@@ -242,7 +242,7 @@ export class Voter {
     await Promise.all([this.#beginning, this.#ending]);
     const present = recordSchema.safeParse(store.get(recordKey));
     if (!present.success || this.lost !== null) {
-      throw new MicrocephError("NOT_READY", "this node has no vote, or its etcd has lost its data");
+      throw new MicrocephError("NOT_READY", "this node is not a voter, or its etcd has lost its data");
     }
     const record: VoterRecord = {
       mode: "existing",
@@ -265,7 +265,8 @@ export class Voter {
     this.#beginning = made.catch(() => undefined);
     const isAlone = await made;
     await this.#beginVoting(isAlone ? record : present.data);
-    if (!isAlone) throw new MicrocephError("NOT_READY", "the other voter has been there meanwhile");
+    if (!isAlone)
+      throw new MicrocephError("NOT_READY", "the other voter was reachable again during the takeover");
   }
 
   /** What the own etcd says without asking the others; null on a member that has none. */
@@ -289,7 +290,7 @@ export class Voter {
     if (recoveryRequestOf(this.#runtime) !== null) return;
     const isVoter = deps.store.get(recordKey) !== undefined || this.lost !== null;
     if (isVoter && !this.#runtime.voters().includes(self) && votesNoMore(journal.entries(), self)) {
-      this.#endVoting("its vote was taken away");
+      this.#endVoting("its voter role was removed");
     }
   }
 
@@ -301,7 +302,7 @@ export class Voter {
       .then(() => this.#stopParts())
       .then(() => this.#giveUp(reason))
       .catch((error) =>
-        this.#runtime.deps.log.error({ error: messageOf(error) }, "could not give up the vote"),
+        this.#runtime.deps.log.error({ error: messageOf(error) }, "could not give up the voter role"),
       );
   }
 
@@ -309,7 +310,7 @@ export class Voter {
   async #giveUp(reason: string): Promise<void> {
     const { store, log, now } = this.#runtime.deps;
     if (votesNoMore(this.#runtime.journal.entries(), this.#runtime.self)) {
-      log.info("this member no longer votes");
+      log.info("this member is no longer a voter");
       store.transaction(() => {
         store.delete(recordKey);
         store.delete(lostKey);
@@ -317,7 +318,7 @@ export class Voter {
       });
       return this.#clear();
     }
-    log.error({ reason }, "this voter's etcd cannot go on with the data it has");
+    log.error({ reason }, "this voter's etcd cannot continue with its current data");
     store.put(lostKey, reason);
     await this.#etcd?.setDataAside(new Date(now()));
     this.#tellLoss();

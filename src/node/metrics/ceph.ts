@@ -7,17 +7,17 @@ export function cephMetrics({ cephView }: MemberContext): Metric[] {
   return [
     {
       name: "microceph_ceph_reachable",
-      help: "1 when Ceph's monitors answered the last question of this node.",
+      help: "1 if Ceph's monitors answered this node's last status request.",
       read: () => (cephView.answers ? 1 : 0),
     },
     {
       name: "microceph_ceph_looks_total",
-      help: "How often this node has asked Ceph for its status.",
+      help: "Status requests that this node has sent to Ceph.",
       read: () => cephView.looks,
     },
     {
       name: "microceph_ceph_osds",
-      help: "OSDs as last heard.",
+      help: "Number of OSDs in the last known Ceph status.",
       read: () => labelled("state", cephView.health?.osds ?? {}),
     },
   ];

@@ -6,12 +6,12 @@ export function meshMetrics({ mesh, presence, relay }: MemberContext): Metric[] 
   return [
     {
       name: "microceph_members",
-      help: "Other members by presence, as this node finds them.",
+      help: "Other members by presence state, as seen by this node.",
       read: () => countBy(presence.view().values(), ({ state }) => ({ state })),
     },
     {
       name: "microceph_presence_doubt_ratio",
-      help: "By how much this node doubts itself, and so waits longer before it takes others for gone; 1: not at all.",
+      help: "Factor by which this node extends its failure timeouts because of its own poor health; 1 means no extension.",
       read: () => presence.stretch,
     },
     {
@@ -21,7 +21,7 @@ export function meshMetrics({ mesh, presence, relay }: MemberContext): Metric[] 
     },
     {
       name: "microceph_rpc_requests_total",
-      help: "Requests between members, asked by and served on this node.",
+      help: "Requests between members that this node sent or served.",
       read: () => {
         const { asked, served } = mesh.counters().rpc;
         return labelled("direction", { asked, served });
@@ -29,7 +29,7 @@ export function meshMetrics({ mesh, presence, relay }: MemberContext): Metric[] 
     },
     {
       name: "microceph_rpc_errors_total",
-      help: "Those of them that ended in an error.",
+      help: "Requests between members that ended in an error.",
       read: () => {
         const { askedFailed, servedFailed } = mesh.counters().rpc;
         return labelled("direction", { asked: askedFailed, served: servedFailed });
@@ -37,17 +37,17 @@ export function meshMetrics({ mesh, presence, relay }: MemberContext): Metric[] 
     },
     {
       name: "microceph_relayed_requests_total",
-      help: "Requests between two others that this node carried, and relayed ones that it refused.",
+      help: "Requests that this node relayed between two other members, and relayed requests that it refused.",
       read: () => labelled("outcome", mesh.counters().relay),
     },
     {
       name: "microceph_gossip_messages_total",
-      help: "Gossip of this node (sent), of others (heard), and what was not let through (dropped).",
+      help: "Gossip messages that this node sent (sent), received (heard) or discarded (dropped).",
       read: () => labelled("direction", mesh.counters().gossip),
     },
     {
       name: "microceph_told_events_total",
-      help: "Events told to and heard from other members: told, heard, duplicates, gaps, pulls, malformed.",
+      help: "Events exchanged with other members, by outcome: told (sent), heard (received), duplicates, gaps, pulls, malformed.",
       read: () => labelled("outcome", relay.counters()),
     },
   ];

@@ -30,7 +30,7 @@ export function processMetrics({ loop, events, lobby, version, startedAt }: Proc
     {
       name: "microceph_event_loop_delay_seconds",
       kind: "summary",
-      help: "How late the event loop was in the last ten seconds; quantile 1 is the most.",
+      help: "Event loop delay in the last ten seconds; quantile 1 is the maximum.",
       read: (): Sample[] | null => {
         const { delay } = loop;
         if (delay === null) return null;
@@ -66,12 +66,12 @@ export function processMetrics({ loop, events, lobby, version, startedAt }: Proc
     },
     {
       name: "microceph_events_dropped_total",
-      help: "Events that could not be kept on disk.",
+      help: "Events that could not be stored on disk.",
       read: () => events.counters().lost,
     },
     {
       name: "microceph_lobby_requests_total",
-      help: "What came to the lobby, by outcome; dropped ones with their reason.",
+      help: "Requests to the lobby, by outcome; dropped requests are labelled with the reason.",
       read: () => labelled("outcome", lobby.counters()),
     },
   ];

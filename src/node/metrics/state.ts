@@ -7,12 +7,12 @@ export function stateMetrics(member: MemberContext): Metric[] {
   return [
     {
       name: "microceph_leader_changes_total",
-      help: "Leases taken, by whomever, since the daemon started.",
+      help: "Times that any member acquired the leader lease since the daemon started.",
       read: () => clusterEvents.leaseChanges,
     },
     {
       name: "microceph_lease_epoch",
-      help: "Epoch of the lease as last heard.",
+      help: "Last known epoch of the leader lease.",
       read: () => quorum.report().epoch,
     },
     {
@@ -37,7 +37,7 @@ export function stateMetrics(member: MemberContext): Metric[] {
     },
     {
       name: "microceph_journal_lag_records",
-      help: "Records that a fellow member is known to have beyond that.",
+      help: "Records that another member is known to have and that this node's copy of the journal lacks.",
       read: () => Math.max(0, journalSync.heard - (journal.head()?.revision ?? 0)),
     },
     {

@@ -57,8 +57,10 @@ function earliest(specs: readonly AdmissionRequest[]): string | null {
 }
 
 function reasonOf(specs: readonly AdmissionRequest[], mode: AdmissionMode): string {
-  if (specs.length === 0) return "nobody set it yet";
-  if (specs.length > 1) return `the strictest of ${specs.length} settings made apart from each other`;
+  if (specs.length === 0) return "the admission mode has not been set";
+  if (specs.length > 1) return `the strictest of ${specs.length} conflicting settings applies`;
   const spec = specs[0];
-  return spec !== undefined && spec.mode !== mode ? "its time of auto is over" : "as set";
+  return spec !== undefined && spec.mode !== mode
+    ? "the period of automatic admission has ended"
+    : "as configured";
 }

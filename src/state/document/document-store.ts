@@ -82,7 +82,7 @@ export class DocumentStore {
     this.#factsWriter = new FactsWriter<NodeFacts>({
       write: (facts) => this.#writeFacts(facts),
       now: deps.now,
-      onError: (error) => deps.log.warn({ error: messageOf(error) }, "own facts cannot be written"),
+      onError: (error) => deps.log.warn({ error: messageOf(error) }, "could not write this node's facts"),
     });
   }
 
@@ -102,7 +102,7 @@ export class DocumentStore {
     try {
       this.#factsWriter.stop();
     } catch (error) {
-      this.#deps.log.warn({ error: messageOf(error) }, "own facts cannot be written");
+      this.#deps.log.warn({ error: messageOf(error) }, "could not write this node's facts");
     }
     this.#raw = undefined;
     this.#entries = undefined;
@@ -118,7 +118,8 @@ export class DocumentStore {
   problems(): DocumentProblem[] {
     const problems = [...resolveView(this.#read(), this.#deps.now()).problems];
     const changes = this.#document().changeCount();
-    if (changes > manyChanges) problems.push({ path: "", text: `${changes} changes: it is time to compact` });
+    if (changes > manyChanges)
+      problems.push({ path: "", text: `the document has ${changes} changes and should be compacted` });
     return problems;
   }
 
@@ -302,7 +303,7 @@ export class DocumentStore {
       try {
         listener({ local });
       } catch (error) {
-        this.#deps.log.error({ error: messageOf(error) }, "a listener to document changes failed");
+        this.#deps.log.error({ error: messageOf(error) }, "a document change listener failed");
       }
     }
   }

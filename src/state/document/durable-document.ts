@@ -154,7 +154,10 @@ export class DurableDocument {
               return next;
             } catch (error) {
               // E.g. two different changes under one number of one actor.
-              this.#log.warn({ error: messageOf(error) }, "changes of another node cannot be merged");
+              this.#log.warn(
+                { error: messageOf(error) },
+                "could not merge document changes from another node",
+              );
               refused = true;
               throw error;
             }

@@ -157,7 +157,7 @@ function byKind(keys: readonly string[], problems: DocumentProblem[]): Map<Kind,
   }
   for (const [kind, group] of groups) {
     if (group.length <= maxEntries) continue;
-    problems.push({ path: kind, text: `${group.length} entries, only ${maxEntries} are looked at` });
+    problems.push({ path: kind, text: `${group.length} entries, of which only ${maxEntries} are read` });
     group.length = maxEntries;
   }
   return groups;

@@ -14,7 +14,10 @@ export const maxEntries = 2048;
 
 export const settingName = z
   .string()
-  .regex(/^[a-z][a-z0-9._-]{0,95}$/, "it takes up to 96 small letters, digits, '.', '_' and '-'");
+  .regex(
+    /^[a-z][a-z0-9._-]{0,95}$/,
+    "must be at most 96 lowercase letters, digits, '.', '_' or '-', and must start with a letter",
+  );
 export const settingValue = z.string().max(4096);
 export const serviceName = z.string().regex(/^[a-z][a-z0-9._-]{0,95}$/);
 export const labelValue = label;

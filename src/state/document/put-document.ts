@@ -14,7 +14,7 @@ export function putDocument(store: LocalStore, cluster: ClusterId, saved: Uint8A
     throw new MicrocephError("BACKUP_REFUSED", "the document in the backup cannot be read", { cause: error });
   }
   if (!Automerge.hasHeads(doc, [initialHead])) {
-    throw new MicrocephError("BACKUP_REFUSED", "the document in the backup is of another kind");
+    throw new MicrocephError("BACKUP_REFUSED", "the document in the backup has an incompatible format");
   }
   new DocumentStorage(store, cluster).replace({
     ...{ epoch: firstEpoch, refetching: false },

@@ -85,7 +85,7 @@ export class SyncLink {
       const parts = await this.#rest(session.id, reply, signal);
       if (session.sync.receive(join(parts)) === "refused") throw new Refused("damaged");
     }
-    throw new MicrocephError("DEADLINE_EXCEEDED", "the documents do not become equal");
+    throw new MicrocephError("DEADLINE_EXCEEDED", "the documents did not converge");
   }
 
   async #say(

@@ -20,7 +20,7 @@ export function resolveView(
     if (resolved.state === "ahead") {
       problems.push({
         path: keyOf.approval(peer),
-        text: "approved at a time that has not come: check the clocks",
+        text: "the approval is dated in the future: check the clocks",
       });
     }
   }

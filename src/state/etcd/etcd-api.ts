@@ -123,7 +123,7 @@ export class WatchCompacted extends Error {
   readonly compactRevision: number;
 
   constructor(compactRevision: number) {
-    super(`etcd keeps changes from revision ${compactRevision} on only`);
+    super(`etcd has compacted all changes before revision ${compactRevision}`);
     this.name = "WatchCompacted";
     this.compactRevision = compactRevision;
   }

@@ -47,7 +47,7 @@ export function handleOfPeerUrl(url: string): string | undefined {
 export function checkSocketPath(path: string): string {
   const length = Buffer.byteLength(path);
   if (length > socketPathLimit) {
-    throw new MicrocephError("PATH_TOO_LONG", `${path} has ${length} bytes`, {
+    throw new MicrocephError("PATH_TOO_LONG", `the socket path ${path} is too long (${length} bytes)`, {
       data: { path, limit: socketPathLimit },
     });
   }

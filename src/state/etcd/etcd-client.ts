@@ -231,7 +231,7 @@ function decoded<T>(decode: (reply: unknown) => T, reply: unknown, call: string)
   try {
     return decode(reply);
   } catch (error) {
-    throw new MicrocephError("INTERNAL", `etcd ${call} answered in a form that is not understood`, {
+    throw new MicrocephError("INTERNAL", `etcd ${call} answered in an unexpected format`, {
       cause: error,
     });
   }

@@ -9,10 +9,11 @@ const leap = "install etcd 3.5.26, or a later 3.5, and start this node with it o
 export function refusedEtcd(before: string | undefined, installed: string): string | null {
   const [from, to] = [numbersOf(before ?? ""), numbersOf(installed)];
   if (from === undefined || to === undefined) return null;
-  const said = `etcd ${installed} is installed, and this voter's data are of ${before}`;
-  if (to.minor < from.minor) return `${said}: etcd cannot go back`;
-  if (to.minor > from.minor + 1) return `${said}: etcd goes one minor version at a time: ${leap}`;
-  if (to.minor >= 6 && from.minor === 5 && from.patch < 26) return `${said}: it may lose its votes: ${leap}`;
+  const said = `etcd ${installed} is installed, but this voter's data was written by etcd ${before}`;
+  if (to.minor < from.minor) return `${said}: etcd cannot be downgraded`;
+  if (to.minor > from.minor + 1) return `${said}: etcd must be upgraded one minor version at a time: ${leap}`;
+  if (to.minor >= 6 && from.minor === 5 && from.patch < 26)
+    return `${said}: a direct upgrade could corrupt etcd's list of voters: ${leap}`;
   return null;
 }
 

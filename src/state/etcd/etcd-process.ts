@@ -233,7 +233,7 @@ export class EtcdProcess {
     const restartInMs = cause === "crashed" ? this.#pauseMs : null;
     const report: ExitReport = { cause, code, signal, restartInMs, detail: lastWords(tail.split("\n")) };
     if (cause !== "stopped") {
-      this.#log.warn({ cause, code, signal, restartInMs }, "etcd ended by itself");
+      this.#log.warn({ cause, code, signal, restartInMs }, "etcd exited unexpectedly");
     }
     if (restartInMs === null) this.#final = report;
     else this.#restartLater(restartInMs);
@@ -245,7 +245,7 @@ export class EtcdProcess {
     this.#restartTimer = setTimeout(() => {
       if (this.#stopping) return;
       this.#spawn().catch((error: unknown) => {
-        this.#log.error({ error: messageOf(error) }, "etcd could not be started again");
+        this.#log.error({ error: messageOf(error) }, "etcd could not be restarted");
         if (!this.#stopping) this.#restartLater(this.#pauseMs);
       });
     }, pauseMs);
@@ -260,7 +260,7 @@ export class EtcdProcess {
       const joined = this.#options.mode === "existing" && data === "unfinished";
       if (joined || data === "present") await this.#leftOver.recordStarted(this.#version?.text ?? "");
     } catch (error) {
-      this.#log.warn({ error: messageOf(error) }, "housekeeping of etcd failed");
+      this.#log.warn({ error: messageOf(error) }, "etcd maintenance failed");
     }
   }
 
@@ -269,7 +269,7 @@ export class EtcdProcess {
     const status = await new EtcdClient({ socketPath: this.clientSocket }).status({
       deadlineMs: foundDeadlineMs,
     });
-    if (status.leader === "0") throw new MicrocephError("NOT_READY", "the new etcd elects no leader");
+    if (status.leader === "0") throw new MicrocephError("NOT_READY", "the new etcd did not elect a leader");
     await this.#leftOver.recordStarted(this.#version?.text ?? "");
   }
 
@@ -291,7 +291,7 @@ export class EtcdProcess {
       if (await servesPeers(this.peerSocketPath(this.#options.name), probeMs)) return;
       await sleep(20);
     }
-    this.#log.warn("etcd does not run yet");
+    this.#log.warn("etcd is not running yet");
   }
 }
 

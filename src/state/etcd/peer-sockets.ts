@@ -71,7 +71,10 @@ export class PeerSockets {
     const path = join(this.#options.dir, peerSocketName(this.#options.self));
     return new Promise((resolve, reject) => {
       if (!this.#deps.isVoter(from)) {
-        throw new MicrocephError("USAGE", "the journal here does not list this member among the voters");
+        throw new MicrocephError(
+          "USAGE",
+          "this node's copy of the journal does not list the member as a voter",
+        );
       }
       const socket = new RaftSocket().connect(path);
       socket.once("connect", () => {

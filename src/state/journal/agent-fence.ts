@@ -71,7 +71,7 @@ export class AgentFence {
       const memory = this.#memory(entry);
       if (memory?.state === "done" && !reverted) return false;
       if (memory && compareNumbers(number, memory) < 0) {
-        throw new MicrocephError("STALE_DECISION", `decision ${entry} was given again under a later number`, {
+        throw new MicrocephError("STALE_DECISION", `decision ${entry} was reissued with a later number`, {
           data: { entry },
         });
       }

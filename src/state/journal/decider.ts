@@ -83,7 +83,10 @@ export class Decider<Key = unknown> {
     const known = this.#openedLate;
     return this.#inTurn(async () => {
       if (planned.epoch !== undefined && planned.epoch !== this.#lease().epoch) {
-        throw new MicrocephError("LEASE_LOST", `planned under the lease of epoch ${planned.epoch}`);
+        throw new MicrocephError(
+          "LEASE_LOST",
+          `the decision was planned under an earlier leader lease (epoch ${planned.epoch})`,
+        );
       }
       const { kind, body, agent, reason } = draft;
       const record: RecordDraft = { event: "open", entry: null, kind, body, agent, result: null, reason };
@@ -101,7 +104,9 @@ export class Decider<Key = unknown> {
 
   /** Give one open entry a new number: its agent has obeyed a later one. */
   restamp(id: EntryId): Promise<Entry> {
-    return this.#change(id, (entry) => change(entry, "restamp", null, "its agent has obeyed a later number"));
+    return this.#change(id, (entry) =>
+      change(entry, "restamp", null, "the responsible node has already accepted a later decision number"),
+    );
   }
 
   /**
@@ -114,15 +119,19 @@ export class Decider<Key = unknown> {
         if (!entry) throw unknownEntry(id);
         if (entry.state === state) return entry;
         if (entry.state !== "open") {
-          throw new MicrocephError("STALE_DECISION", `decision ${id} is ${entry.state} already`);
+          throw new MicrocephError("STALE_DECISION", `decision ${id} is already ${entry.state}`);
         }
         if (state === "done") return change(entry, "done", ending.result ?? null, ending.reason);
         const cancelAcknowledged = ending.cancelAcknowledged ?? false;
         const agentGone = ending.agentGone ?? false;
         if (mustBeAcknowledged(entry) && !cancelAcknowledged && !agentGone) {
-          throw new MicrocephError("CANCEL_NOT_ACKNOWLEDGED", `decision ${id} is in its agent's hands`, {
-            data: { entry: id, agent: entry.agent },
-          });
+          throw new MicrocephError(
+            "CANCEL_NOT_ACKNOWLEDGED",
+            `decision ${id} was sent to the responsible node, which has not acknowledged the cancellation`,
+            {
+              data: { entry: id, agent: entry.agent },
+            },
+          );
         }
         const result = { cancelAcknowledged, ...(agentGone ? { agentGone } : {}) };
         return change(entry, "abandoned", result, ending.reason);
@@ -198,7 +207,7 @@ export class Decider<Key = unknown> {
   ): Promise<Entry> {
     const lease = this.#lease();
     if (this.#readyEpoch !== lease.epoch) {
-      throw new MicrocephError("NOT_READY", "open decisions have not been re-stamped under this lease yet");
+      throw new MicrocephError("NOT_READY", "the new leader has not taken over the open decisions yet");
     }
     for (let round = 0; round < rounds; round += 1) {
       const view = await this.#writer.read(lease, id);
@@ -211,7 +220,7 @@ export class Decider<Key = unknown> {
       const written = await this.#writer.write(lease, view, planned);
       if (written !== "overtaken") return written;
     }
-    throw new MicrocephError("NO_QUORUM", "the head of the journal moved under every try to continue it");
+    throw new MicrocephError("NO_QUORUM", "the journal changed during every attempt to append to it");
   }
 
   async #openedBefore(late: JournalRecord, draft: Draft): Promise<Entry> {
@@ -220,9 +229,13 @@ export class Decider<Key = unknown> {
       const { entry } = await this.#writer.read(this.#lease(), late.entry);
       if (entry) return entry;
     }
-    throw new MicrocephError("STALE_DECISION", `decision ${late.entry} was made after all: plan again`, {
-      data: { entry: late.entry },
-    });
+    throw new MicrocephError(
+      "STALE_DECISION",
+      `decision ${late.entry} was recorded after a timeout, so the plan must be recomputed`,
+      {
+        data: { entry: late.entry },
+      },
+    );
   }
 
   async #restampUnder(lease: Lease, stored: StoredEntry): Promise<Entry> {
@@ -232,7 +245,7 @@ export class Decider<Key = unknown> {
       const { entry } = view;
       if (entry?.state !== "open") throw unknownEntry(id);
       if (view.stampedUnder === lease.epoch) return entry;
-      const draft = change(entry, "restamp", null, "taken up under a new lease");
+      const draft = change(entry, "restamp", null, "taken over by a new leader");
       const written = await this.#writer.write(lease, view, draft);
       if (written !== "overtaken") return written;
     }

@@ -93,7 +93,7 @@ export class JournalCopy implements RecordSink {
     }
     store.put(clusterRow, cluster);
     const { dropped } = this.#table.dropDamaged();
-    if (dropped > 0) log.warn({ dropped }, "damaged records of the journal dropped");
+    if (dropped > 0) log.warn({ dropped }, "dropped damaged journal records");
     this.#refold();
   }
 
@@ -254,14 +254,14 @@ export class JournalCopy implements RecordSink {
     switch (verdict) {
       case "continues":
         this.#counters.badSignature += 1;
-        this.#deps.log.warn({ revision, generation }, "record of the journal with a wrong signature");
+        this.#deps.log.warn({ revision, generation }, "a journal record has an invalid signature");
         return;
       case "gap":
         this.#counters.outOfOrder += 1;
         return;
       case "forked":
         this.#counters.forked += 1;
-        this.#deps.log.error({ revision, generation }, "record of the journal that contradicts the copy");
+        this.#deps.log.error({ revision, generation }, "a journal record contradicts the local copy");
         return;
     }
   }
@@ -299,7 +299,7 @@ export class JournalCopy implements RecordSink {
 
   #badFold(problem: string): void {
     this.#counters.badFold += 1;
-    this.#deps.log.error({ problem }, "record of the journal that fits no entry");
+    this.#deps.log.error({ problem }, "a journal record matches no journal entry");
   }
 
   #members(): Membership {

@@ -162,7 +162,7 @@ export class JournalWriter {
       if (event === "open") {
         throw new MicrocephError(
           "STALE_DECISION",
-          "planned by a copy of the journal that was behind: plan again",
+          "the plan was based on an outdated copy of the journal and must be recomputed",
         );
       }
     }
@@ -232,7 +232,10 @@ export class JournalWriter {
       if ((copy.head()?.revision ?? 0) < record.revision - 1) await catchUp(etcd, copy);
       copy.append([record]);
     } catch (error) {
-      log.warn({ error: messageOf(error), revision: record.revision }, "record not copied yet");
+      log.warn(
+        { error: messageOf(error), revision: record.revision },
+        "could not add a record to the local copy of the journal yet",
+      );
     }
   }
 }

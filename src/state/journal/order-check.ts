@@ -31,7 +31,10 @@ export interface OrderFacts {
 export function checkOrder(order: GivenOrder, { self, from, entry, record }: OrderFacts): void {
   const { number } = order;
   if (record === undefined || record.generation < number.generation) {
-    throw new MicrocephError("NOT_READY", `the journal here does not have decision ${order.entry} yet`);
+    throw new MicrocephError(
+      "NOT_READY",
+      `this node's copy of the journal does not have decision ${order.entry} yet`,
+    );
   }
   if (record.generation > number.generation) throw overtaken(order);
   const gaveNumber = record.event === "open" || record.event === "restamp";
@@ -40,15 +43,15 @@ export function checkOrder(order: GivenOrder, { self, from, entry, record }: Ord
   if (!isItsOwn || entry === undefined) throw refused(order, "the sender did not decide it");
   if (entry.agent !== null && entry.agent !== self) throw refused(order, "it is for another member");
   if (entry.kind !== order.kind || canonicalJson(entry.body) !== canonicalJson(order.body)) {
-    throw refused(order, "something else was decided");
+    throw refused(order, "it differs from the recorded decision");
   }
   if (entry.state !== "open" || !sameNumber(entry.number, number)) throw overtaken(order);
 }
 
 function overtaken({ entry }: GivenOrder): MicrocephError {
-  return new MicrocephError("STALE_DECISION", `decision ${entry} was overtaken by a later one`);
+  return new MicrocephError("STALE_DECISION", `decision ${entry} was superseded by a later decision`);
 }
 
 function refused({ entry }: GivenOrder, why: string): MicrocephError {
-  return new MicrocephError("USAGE", `an order about decision ${entry} was refused: ${why}`);
+  return new MicrocephError("USAGE", `a task for decision ${entry} was refused: ${why}`);
 }

@@ -280,7 +280,7 @@ export class LeaseKeeper {
     own.shakySaid = true;
     this.#deps.log.warn(
       { epoch: own.lease.epoch },
-      "leader lease not renewed in time, or a gap in the clock",
+      "the leader lease was not renewed in time, or the clock jumped",
     );
     this.#emit("shaky", own.lease);
     return true;

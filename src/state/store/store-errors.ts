@@ -18,7 +18,10 @@ export function storeError(error: unknown, path: string): unknown {
   if (code === sqliteCorrupt || code === sqliteNotADatabase) return corrupt(path, text, error);
   const system = (error as { code?: unknown } | null)?.code;
   if (code === sqliteFull || system === "ENOSPC" || system === "EDQUOT") {
-    return new MicrocephError("DISK_FULL", `no room to write ${path}`, { data: { path }, cause: error });
+    return new MicrocephError("DISK_FULL", `no free space to write ${path}`, {
+      data: { path },
+      cause: error,
+    });
   }
   return error;
 }

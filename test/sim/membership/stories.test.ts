@@ -33,7 +33,7 @@ describe("two fresh nodes", () => {
       neighbours: [{ name: "n2", state: "fresh" }],
     });
     membership(list[0]).bootstrapAlone({ clusterName: "lab" });
-    expect(() => membership(list[0]).bootstrapAlone()).toThrow(/already|founds/);
+    expect(() => membership(list[0]).bootstrapAlone()).toThrow(/already|is creating/);
     await run(world, 15_000);
     expect(list.map((one) => status(one).state)).toEqual(["member", "member"]);
     expect(status(list[1]).cluster?.name).toBe("lab");
@@ -97,7 +97,7 @@ describe("a node whose window is shut", () => {
     for (const node of list) world.start(node);
     await run(world, 60_000);
     expect(list.map((one) => status(one).state)).toEqual(["member", "member", "member", "fresh"]);
-    expect(status(list[3]).waitingFor).toMatch(/window is closed/);
+    expect(status(list[3]).waitingFor).toMatch(/window of this node is closed/);
     membership(list[3]).join();
     await run(world, 20_000);
     expect(status(list[3]).state).toBe("member");
@@ -117,7 +117,7 @@ describe("a cluster that was off for longer than its certificates are good", () 
     for (const node of list) world.start(node);
     await run(world, 60_000);
     expect(others.map((one) => status(one).state)).toEqual(["fresh", "fresh", "fresh"]);
-    expect(status(others[0]).waitingFor).toMatch(/cluster old .*have ended.*clocks/);
+    expect(status(others[0]).waitingFor).toMatch(/cluster old .*have expired.*clocks/);
     const { lifecycle } = membership(first);
     const [journal] = world.journals.values();
     if (lifecycle.state !== "member" || journal === undefined) throw new TypeError("it is no member");

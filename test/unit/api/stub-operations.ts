@@ -857,7 +857,7 @@ export class StubOperations implements Partial<Handlers> {
   async plan() {
     const open = {
       id: "7-ceph.mon",
-      reason: "3 members need 3 monitors, there are 2",
+      reason: "a cluster of 3 members needs 3 monitors and has 2",
       node: "n3",
       openedAt: at,
     };
@@ -869,7 +869,7 @@ export class StubOperations implements Partial<Handlers> {
   }
   async history(input: { readonly of?: string | undefined; readonly limit: number }) {
     this.#note("history", input);
-    const reason = "monitor n2 is in quorum: 3 members need 3 monitors, there are 1";
+    const reason = "monitor n2 is in quorum: a cluster of 3 members needs 3 monitors and has 1";
     return [{ id: "6-ceph.mon", state: "done" as const, reason, holder: "n1", openedAt: at, closedAt: at }];
   }
   async s3Users() {

@@ -84,7 +84,7 @@ describe("why, what next, what happened", () => {
       [
         "Leader: n1",
         "In progress:",
-        "  3 members need 3 monitors, there are 2 (on n3); not done yet: n3 does not answer",
+        "  a cluster of 3 members needs 3 monitors and has 2 (on n3); not done yet: n3 does not answer",
         "Planned:",
         "  rgw: 2 are configured in all: n1, n2\n",
       ].join("\n"),
@@ -776,13 +776,13 @@ describe("services", () => {
       clients: ["192.168.1.0/24", "10.0.0.0/8", "172.16.0.0/12", "fd00::/64", "192.0.2.7"],
     });
     for (const [path, client, says] of [
-      ["home", "10.0.0.1", "it takes a path from the root: /home"],
+      ["home", "10.0.0.1", "must be an absolute path, such as /home"],
       ["/", "10.0.0.1", "must be a path below /"],
-      ["/a/../b", "10.0.0.1", "no folders that are called . or .."],
-      ['/a"b', "10.0.0.1", "no quotation marks"],
-      ["/home", "n1.example", "names would be looked up"],
-      ["/home", "10.*.1.*", "it takes addresses and networks"],
-      ["/home", "10.0.0.0/255.0.255.0", "it takes addresses and networks"],
+      ["/a/../b", "10.0.0.1", "'.' or '..' path component"],
+      ['/a"b', "10.0.0.1", "must not contain quotation marks"],
+      ["/home", "n1.example", "host names are not supported"],
+      ["/home", "10.*.1.*", "must be IP addresses or networks"],
+      ["/home", "10.0.0.0/255.0.255.0", "must be IP addresses or networks"],
     ] as const) {
       const { stderr } = await run(api, [
         "nfs",

@@ -174,7 +174,7 @@ describe("adding disks", () => {
     const inspect = async () => ({ path: "/stable/a", bytes: gib, disk: "a", backingFile: null });
     const { report } = await add([device("/dev/a"), device("/dev/disk/a")], true, { inspect });
     expect(report).toEqual([
-      { path: "/dev/disk/a", report: "Failure", error: "/dev/disk/a is named twice [DISK_IN_USE]" },
+      { path: "/dev/disk/a", report: "Failure", error: "/dev/disk/a is specified twice [DISK_IN_USE]" },
       success("/dev/a"),
     ]);
     expect(asked.filter((what) => what.startsWith("wipe"))).toEqual(["wipe /stable/a"]);

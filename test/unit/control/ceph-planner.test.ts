@@ -294,7 +294,7 @@ describe("seats", () => {
     entries.push(entry(kinds.monitor, monitorOf("n1")), entry(kinds.monitor, monitorOf("n2")));
     expect(await plan("seats")).toEqual([]);
     expect(asked).toEqual([]);
-    expect(reasons.get("seats")).toEqual(["3 voters and monitors are in place"]);
+    expect(reasons.get("seats")).toEqual(["the cluster has the 3 voters and 3 monitors that it needs"]);
   });
 
   it("asks again when one of those that have seats is to give them to another", async () => {
@@ -304,7 +304,11 @@ describe("seats", () => {
     entries.push(...[1, 2, 3].map((n) => entry(kinds.monitor, monitorOf(`n${n}`))));
     seatSpecs = new Map([[1, "away"]]);
     expect(await plan("seats")).toMatchObject([
-      { kind: kinds.monitorOut, body: { handle: "n1" }, reason: "n1 hands its vote and monitor to others" },
+      {
+        kind: kinds.monitorOut,
+        body: { handle: "n1" },
+        reason: "n1 is handing its voter and monitor roles over to other members",
+      },
     ]);
   });
 
@@ -322,9 +326,7 @@ describe("seats", () => {
     nodes = 3;
     services = { mon: { targets: [], off: [peer(1)] } };
     expect(await plan("seats")).toEqual([]);
-    expect(reasons.get("seats")?.join()).toContain(
-      "monitors are disabled on n1, but there are too few others",
-    );
+    expect(reasons.get("seats")?.join()).toContain("monitors are disabled on n1, but too few other members");
     services = { mon: { targets: "all", off: 7 } };
     expect(await plan("seats")).toEqual([]);
   });
@@ -411,7 +413,9 @@ describe("monitors whose hosts have moved", () => {
     addresses.set(2, "10.0.0.77");
     silent = true;
     expect(await later(100_000)).toEqual([]);
-    expect(reasons.get("seats")?.join()).toContain("n2 moved; the other monitors are enough to decide");
+    expect(reasons.get("seats")?.join()).toContain(
+      "the address of n2 changed; enough other monitors are left",
+    );
   });
 
   it("are all those that the journal has, whichever of them this node has heard of", async () => {
@@ -420,7 +424,9 @@ describe("monitors whose hosts have moved", () => {
     addresses.set(0, "10.9.0.0");
     silent = true;
     expect(await later(100_000)).toEqual([]);
-    expect(reasons.get("seats")?.join()).toContain("n0 moved; the other monitors are enough to decide");
+    expect(reasons.get("seats")?.join()).toContain(
+      "the address of n0 changed; enough other monitors are left",
+    );
   });
 
   it("are nothing to act on when the monitors are merely silent", async () => {
@@ -575,7 +581,7 @@ describe("NFS gateways", () => {
       ingress: { vip: "10.0.0.9", prefix: 24, port: 80, targets: [], count: 2, nfsPort: 2049 },
     };
     await shown();
-    expect(reasons.get("nfs")).toEqual(["2 are configured in all: n0, n1"]);
+    expect(reasons.get("nfs")).toEqual(["2 instances are configured in total; chosen automatically: n0, n1"]);
     dead = ["n1", "n2"];
     expect(await shown()).toEqual([]);
     expect(reasons.get("nfs")?.at(-1)).toMatch(/^no spare member is available/);
@@ -718,7 +724,7 @@ describe("failure domain and pool profile", () => {
   ])("leaves a default rule alone that a user has chosen: %s", async (_what, choose) => {
     choose();
     expect(await settled()).toEqual([]);
-    expect(reasons.get("failure-domain")?.[0]).toMatch(/is not ours$/);
+    expect(reasons.get("failure-domain")?.[0]).toMatch(/is not managed by MicroCeph Mesh$/);
   });
 
   it("looks once in a burst of events", async () => {

@@ -225,7 +225,7 @@ describe("a monitor", () => {
 
   it("whose host went away before it was sent there is for another one", async () => {
     isAway = true;
-    const outcome = { state: "abandoned", reason: "n1 went away before it had its monitor" };
+    const outcome = { state: "abandoned", reason: "n1 went offline before its monitor was created" };
     expect(await run(kinds.monitor, body)).toMatchObject(outcome);
     expect(calls).toEqual([]);
     // Its agent may have started it: when the host is back, it is asked.
@@ -308,7 +308,7 @@ describe("a voter", () => {
 
   it("whose host goes away before it sits is out of etcd again, so that another can have the seat", async () => {
     isAway = true;
-    const outcome = { state: "abandoned", reason: "n1 went away before it had its vote" };
+    const outcome = { state: "abandoned", reason: "n1 went offline before it became a voter" };
     expect(await run(kinds.voter, { peer: agent, handle: "n1" })).toMatchObject(outcome);
     expect(calls).toEqual(["learner n1", "take out n1"]);
     // Also while its agent works on it.

@@ -128,21 +128,26 @@ describe("a certificate that people hand over", () => {
   made("below", "weak");
 
   it.each<[string, { certificate: string; key: string }, number, string]>([
-    ["another's key", { certificate: other, key }, now, "not that of the certificate"],
-    ["no PEM", { certificate: "hello", key }, now, "neither PEM nor base64 of it; the path of a file begins"],
+    ["another's key", { certificate: other, key }, now, "does not match the certificate"],
+    [
+      "no PEM",
+      { certificate: "hello", key },
+      now,
+      "neither PEM nor base64-encoded PEM; a file path must begin",
+    ],
     [
       "a certificate as key",
       { certificate: leaf, key: leaf },
       now,
-      "private key cannot be read: the file has only: CERT",
+      "private key cannot be read: the file contains only: CERT",
     ],
     [
       "a key as certificate",
       { certificate: key, key },
       now,
-      "certificate cannot be read: the file has only: PRIVATE",
+      "certificate cannot be read: the file contains only: PRIVATE",
     ],
-    ["one that has run out", pair, now + 31 * 86_400_000, "has run out"],
+    ["one that has run out", pair, now + 31 * 86_400_000, "expired on"],
     [
       "a block that is damaged",
       { certificate: `${leaf}${middle.replace("MII", "XXX")}`, key },
@@ -156,12 +161,22 @@ describe("a certificate that people hand over", () => {
       "block 2 of the file",
     ],
     ["a key with a passphrase", { certificate: leaf, key: text("locked.key") }, now, "`openssl pkey -in KEY"],
-    ["the same in the older form", { certificate: leaf, key: text("locked.old") }, now, "has a passphrase"],
-    ["the same in DER", { certificate: leaf, key: binary("locked.der") }, now, "has a passphrase"],
+    [
+      "the same in the older form",
+      { certificate: leaf, key: text("locked.old") },
+      now,
+      "is protected by a passphrase",
+    ],
+    [
+      "the same in DER",
+      { certificate: leaf, key: binary("locked.der") },
+      now,
+      "is protected by a passphrase",
+    ],
     ["PKCS#12", { certificate: binary("both.p12"), key }, now, "`openssl pkcs12 -in FILE -nodes"],
     ["PKCS#7", { certificate: text("leaf.p7b"), key }, now, "`openssl pkcs7 -print_certs"],
     ["PKCS#7 in DER", { certificate: binary("leaf.p7c"), key }, now, "`openssl pkcs7 -inform der"],
-    ["a request for one", { certificate: text("leaf.csr"), key }, now, "this is the request for one"],
+    ["a request for one", { certificate: text("leaf.csr"), key }, now, "is a certificate signing request"],
     [
       "a key that is too weak",
       { certificate: text("weak.crt"), key: text("weak.key") },

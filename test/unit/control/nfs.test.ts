@@ -189,7 +189,7 @@ describe("the NFS gateway of a node", () => {
         isDone = true;
       });
     });
-    expect(await waits).toBe("clients claim their locks again");
+    expect(await waits).toBe("waiting for clients to reclaim their locks");
     expect(await nfs.follow([])).toBe(true);
     expect(isDone).toBe(false);
     written = Date.now() + 1000;

@@ -129,14 +129,17 @@ describe("the decision to rebuild the monitors", () => {
 
   it("does nothing while the monitors answer", async () => {
     answers = "n3";
-    expect(await run()).toMatchObject({ state: "abandoned", reason: "the monitors answer" });
+    expect(await run()).toMatchObject({ state: "abandoned", reason: "the monitors are answering again" });
     expect(ordered).toEqual([]);
     expect(secrets.monKey).toBe(keyAt(2));
   });
 
   it("does nothing without a host whose OSDs were to be asked", async () => {
     alive = ["n1"];
-    expect(await run()).toMatchObject({ state: "abandoned", reason: "n2 failed meanwhile" });
+    expect(await run()).toMatchObject({
+      state: "abandoned",
+      reason: "n2 went offline before the rebuild started",
+    });
     expect(ordered).toEqual([]);
   });
 
@@ -149,7 +152,7 @@ describe("the decision to rebuild the monitors", () => {
 
   it("is given up when the builder refuses, and only with its promise", async () => {
     order = async () => {
-      throw new MicrocephError("RECOVERY_REFUSED", "the monitor n2 runs");
+      throw new MicrocephError("RECOVERY_REFUSED", "the monitor n2 is running");
     };
     expect(await run()).toMatchObject({ state: "abandoned", cancelAcknowledged: true });
     promise = false;

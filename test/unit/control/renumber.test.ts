@@ -135,7 +135,7 @@ describe("the decision that renumbers all monitors", () => {
     entry = decided("open", true);
     expect(await carryOut()).toMatchObject({
       state: "abandoned",
-      reason: "hosts of monitors have moved again",
+      reason: "the monitor hosts changed again",
     });
     promises = false;
     maps = [null, ranked("10.9.0")];

@@ -164,7 +164,7 @@ it("says that nobody answers as soon as that is so, not what was well before", a
   await vi.advanceTimersByTimeAsync(1);
   expect(view.health).toMatchObject({
     ...{ status: "HEALTH_ERR", answers: false, monitors: { inQuorum: 0 } },
-    checks: [{ code: "NO_ANSWER", summary: expect.stringContaining("HEALTH_OK was") }],
+    checks: [{ code: "NO_ANSWER", summary: expect.stringContaining("last known health was HEALTH_OK") }],
   });
   expect(view.osds).toBeNull();
   expect(changes, "and tells of it").toBe(before + 1);

@@ -33,9 +33,11 @@ const tools = (memory: Json = null) => ({
 it("a job that has done nothing yet says what helps while Ceph is silent, and ends", async () => {
   await expect(untilCephAnswers(clusterWithout(), tools())).rejects.toMatchObject({
     code: "CEPH_UNREACHABLE",
-    message: expect.stringContaining("nothing was done"),
+    message: expect.stringContaining("nothing was changed"),
   });
-  expect([...steps]).toEqual(["waiting for Ceph's monitors; who is away: microceph mesh status"]);
+  expect([...steps]).toEqual([
+    "waiting for Ceph's monitors; to see which nodes are offline, run: microceph mesh status",
+  ]);
 });
 
 it("a job that was begun before is completed, however long Ceph stays away", async () => {

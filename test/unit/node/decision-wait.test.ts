@@ -28,12 +28,12 @@ it("a job says when nothing can be decided and what helps, and ends when that la
     now += ms;
   }
   const lost =
-    "no majority of the voters is there, so nothing can be decided; if they are gone for good: microceph cluster recover --dry-run";
+    "a majority of the voters is not reachable, so the cluster cannot make changes; if they are permanently lost, run: microceph cluster recover --dry-run";
   expect(steps).toEqual(["moving its monitor", lost, "moving its monitor", lost]);
   await wait.next();
   now += 1;
   await expect(wait.next()).rejects.toMatchObject({
     code: "NO_QUORUM",
-    message: expect.stringContaining("the removal of n4 goes on once one is there"),
+    message: expect.stringContaining("the removal of n4 continues when a majority is back"),
   });
 });

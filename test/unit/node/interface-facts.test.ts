@@ -82,5 +82,7 @@ describe("nearestFirst", () => {
 it("an address of this node is known in whatever form it is typed", () => {
   const own = [{ name: "eth0", address: "fd00::1", cidr: "fd00::1/64", defaultRoute: true }];
   expect(() => assertOwnAddress(own, "FD00:0::0001")).not.toThrow();
-  expect(() => assertOwnAddress(own, "fd00::2")).toThrow("no address of this node (it has fd00::1)");
+  expect(() => assertOwnAddress(own, "fd00::2")).toThrow(
+    "not assigned to any interface of this node (its addresses are: fd00::1)",
+  );
 });

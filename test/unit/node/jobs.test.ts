@@ -260,7 +260,7 @@ it("tells a job that it was cancelled, also after a restart, and refuses kinds t
   const first = jobsWith(() => new Promise(() => undefined));
   const [stops, other] = [first.start("stops", null), first.start("other", null)];
   first.cancel(stops);
-  expect(() => first.cancel(other)).toThrow("cannot stop half-way");
+  expect(() => first.cancel(other)).toThrow("cannot be cancelled while it is running");
   const second = jobsWith(async (_, { isCancelled }) => isCancelled?.() ?? null);
   second.resume();
   expect((await second.wait(stops.id, 1000))?.result).toBe(true);

@@ -24,7 +24,7 @@ it.each<[string, Partial<OsdFacts>, object]>([
   [
     "went with its host for long",
     { alive: false, seen: { up: false, in: false } },
-    { state: "down", reason: "n3 does not answer; Ceph keeps its data elsewhere (out)" },
+    { state: "down", reason: "n3 does not answer; Ceph has marked it out and places no data on it" },
   ],
   ["runs and holds nothing", { seen: { up: true, in: false } }, { state: "out" }],
   ["runs where nobody reaches it", { seen: { up: false, in: true } }, { state: "down" }],

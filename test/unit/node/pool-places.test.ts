@@ -48,22 +48,17 @@ it.each<[string, Facts, WantedPools, string]>([
     "ten copies on four hosts",
     { osds: [...three, "n4"] },
     one({ size: 10 }),
-    "there are 4. (`--size` is the",
+    "the cluster has 4. (`--size` is the",
   ],
   [
     "three copies on two hosts",
     { osds: ["n1", "n1", "n2"] },
     one({ size: 3 }),
-    "disks on 3 hosts, there are 2",
+    "disks on 3 hosts, but the cluster has 2",
   ],
   ["no OSD that runs", { osds: ["n1!"] }, one(), "no running OSD"],
-  ["a pool that would take no data", { osds: ["n1"] }, one(), "before 2 hosts have running OSDs"],
-  [
-    "more placement groups than have room",
-    { osds: three },
-    one({ pgNum: 256 }),
-    "768 are needed: add a disk",
-  ],
+  ["a pool that would take no data", { osds: ["n1"] }, one(), "only when OSDs are running on 2 hosts"],
+  ["more placement groups than have room", { osds: three }, one({ pgNum: 256 }), "needs 768: add a disk"],
 ])("refuses %s", async (_what, facts, wanted, message) => {
   await expect(placeable(ceph(facts), wanted, {})).rejects.toMatchObject({
     ...{ code: "OSD_NEEDED", message: expect.stringContaining(message) },
@@ -76,7 +71,7 @@ it("lets the first gateway come only where all pools of S3 have room", async () 
   await expect(checkGatewayRoom(ceph({ osds: three, pgNum: 187 }), {})).rejects.toMatchObject({
     ...{
       code: "OSD_NEEDED",
-      message: expect.stringContaining("room for 189 more copies of placement groups, and 192"),
+      message: expect.stringContaining("capacity for 189 more placement group replicas, but needs 192"),
     },
   });
 });

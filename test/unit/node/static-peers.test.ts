@@ -19,7 +19,7 @@ describe("addresses given by hand", () => {
   it.each(["", "n1", "10.0.0", "10.0.0.7:0", "10.0.0.7:70000", "10.0.0.7:", "[10.0.0.7", "::g", "fd00::7:x"])(
     '"%s" is none',
     (text) => {
-      expect(() => parsePeer(text, 7443)).toThrow(/is no address/);
+      expect(() => parsePeer(text, 7443)).toThrow(/is not a valid address/);
     },
   );
 

@@ -60,14 +60,14 @@ export function parseMatch(text: string): Expression {
         return { kind: "value", value: token.text };
       case "number": {
         const value = parseSize(token.text);
-        if (value === undefined) refuse(`"${token.text}" is no number and no size`, token.at);
+        if (value === undefined) refuse(`"${token.text}" is not a number or a size`, token.at);
         return { kind: "value", value };
       }
       case "@": {
         const name = take();
         const found = variables.find((one) => one === name.text.toLowerCase());
         if (name.kind !== "word" || found === undefined) {
-          refuse(`there is no variable @${name.text}; there are @${variables.join(", @")}`, token.at);
+          refuse(`unknown variable @${name.text}; the variables are @${variables.join(", @")}`, token.at);
         }
         return { kind: "variable", name: found };
       }
@@ -78,7 +78,7 @@ export function parseMatch(text: string): Expression {
           // Bare words are texts, as in in(@type, nvme, sata).
           if (peek().kind !== "(") return { kind: "value", value: token.text };
           refuse(
-            `there is no function ${token.text}; there are ${Object.keys(arities).join(", ")}`,
+            `unknown function ${token.text}; the functions are ${Object.keys(arities).join(", ")}`,
             token.at,
           );
         }
@@ -97,9 +97,9 @@ export function parseMatch(text: string): Expression {
         return { kind: "call", name: word, arguments: list, at: token.at };
       }
       case "end":
-        return refuse("it ends where an expression should stand", token.at);
+        return refuse("expected an expression, but the input ends", token.at);
       default:
-        return refuse(`"${token.text}" stands where an expression should`, token.at);
+        return refuse(`expected an expression, but found "${token.text}"`, token.at);
     }
   }
 
@@ -119,7 +119,7 @@ export function parseMatch(text: string): Expression {
 
   const parsed = expression(0);
   const rest = take();
-  if (rest.kind !== "end") refuse(`"${rest.text}" stands after the end of the expression`, rest.at);
+  if (rest.kind !== "end") refuse(`unexpected "${rest.text}" after the end of the expression`, rest.at);
   return parsed;
 }
 

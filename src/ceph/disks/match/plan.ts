@@ -1,4 +1,5 @@
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { counted } from "../../../ids/counted.ts";
 
 /** What a partition of ours holds of its OSD. */
 export type AuxKind = "wal" | "db";
@@ -123,7 +124,7 @@ function noRoom(kind: AuxKind, osds: number, spec: AuxSource, bytes: number): Mi
   const where = spec.carriers.length === 0 ? "no disk" : spec.carriers.map(({ path }) => path).join(", ");
   return new MicrocephError(
     "DISK_FULL",
-    `${osds} OSDs need a ${kind.toUpperCase()} partition of ${bytes / mib} MiB each, which do not fit on ${where}`,
+    `cannot fit ${counted(osds, `${kind.toUpperCase()} partition`)} of ${bytes / mib} MiB, one for each OSD, on ${where}`,
     { data: { kind, osds, bytes, carriers: spec.carriers.map(({ path }) => path) } },
   );
 }

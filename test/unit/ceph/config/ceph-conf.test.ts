@@ -199,6 +199,6 @@ describe("socket paths", () => {
   );
 
   it("counts bytes, not characters", () => {
-    expect(() => checkSocketPaths(cephPaths(`/${"ü".repeat(40)}`), "n1")).toThrow("Linux allows 107");
+    expect(() => checkSocketPaths(cephPaths(`/${"ü".repeat(40)}`), "n1")).toThrow("Linux allows at most 107");
   });
 });

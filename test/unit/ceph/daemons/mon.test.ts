@@ -77,7 +77,7 @@ describe("a monitor's store", () => {
 
   it("is no store when mkfs says nothing and makes nothing", async () => {
     makesStore = false;
-    await expect(bootstrapMon(node.deps, mon)).rejects.toThrow("inside the public network");
+    await expect(bootstrapMon(node.deps, mon)).rejects.toThrow("is in the public network");
     expect(await names()).toEqual([]);
   });
 

@@ -224,7 +224,7 @@ describe("planning an OSD", () => {
     await plan(device);
     await plan(device, refuse);
     uuid = randomUUID();
-    await expect(plan(device)).rejects.toThrow("being made an OSD already");
+    await expect(plan(device)).rejects.toThrow("being set up as an OSD already");
   });
 });
 
@@ -237,6 +237,6 @@ describe("room for loop files", () => {
     const check = (): void =>
       checkLoopSpace({ freeBytes: 10 * gib, promisedBytes: 2 * gib }, Math.floor(wanted * gib));
     if (fits) expect(check).not.toThrow();
-    else expect(check).toThrow("loop files of 7.6 GiB do not fit: 7.5 GiB are free");
+    else expect(check).toThrow("the loop files need 7.6 GiB, but only 7.5 GiB are available");
   });
 });

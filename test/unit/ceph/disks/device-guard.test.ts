@@ -113,9 +113,7 @@ describe.skipIf(!hasLoopDevices)("before a device is written to", () => {
     const disk = devices.add("sda");
     devices.write(disk, Buffer.from("LABELONE"), 512);
     has("/dev/mapper/ceph-osd3");
-    await expect(wipe(disk)).rejects.toThrow(
-      "may hold osd.3, whose volume /dev/mapper/ceph-osd3 is not there",
-    );
+    await expect(wipe(disk)).rejects.toThrow("may hold osd.3, whose volume /dev/mapper/ceph-osd3 is missing");
     owners = [];
     await wipe(disk);
   });
@@ -135,11 +133,11 @@ describe.skipIf(!hasLoopDevices)("before a device is written to", () => {
 
   it("what an earlier run left of the same OSD is filled again, and nothing else", async () => {
     const disk = devices.add("sda");
-    has(disk, "being made an OSD");
+    has(disk, "being set up as an OSD");
     await guard.toFill(disk, own);
     devices.write(disk, bluestoreLabel(uuid));
     await guard.toFill(disk, own);
-    await expect(guard.toFill(disk)).rejects.toThrow("being made an OSD");
+    await expect(guard.toFill(disk)).rejects.toThrow("being set up as an OSD");
     // The names changed in between.
     devices.write(disk, bluestoreLabel(other));
     await expect(guard.toFill(disk, own)).rejects.toThrow(

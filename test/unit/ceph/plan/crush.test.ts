@@ -33,11 +33,15 @@ describe("planFailureDomain", () => {
   });
 
   it.each([
-    ["two hosts are not enough", { osds: hosts(2) }, "2 hosts have OSDs, 3 are needed"],
+    [
+      "two hosts are not enough",
+      { osds: hosts(2) },
+      "OSDs are running on 2 hosts, but at least 3 are needed",
+    ],
     ["hosts that have just appeared", { stableMs: 100 }, "just changed"],
-    ["a user's own default rule", { defaultRule: "custom" }, "not ours"],
-    ["no default rule", { defaultRule: null }, "not ours"],
-    ["host rule with no racks", { defaultRule: "microceph_auto_host", pools: [] }, "0 racks have OSDs"],
+    ["a user's own default rule", { defaultRule: "custom" }, "not managed by MicroCeph Mesh"],
+    ["no default rule", { defaultRule: null }, "not managed by MicroCeph Mesh"],
+    ["host rule with no racks", { defaultRule: "microceph_auto_host", pools: [] }, "running on 0 racks"],
   ] as const)("stays: %s", (_why, change, reason) => {
     const plan = planFailureDomain(crush(change), limits);
     expect(plan.next).toBeNull();
@@ -85,7 +89,7 @@ describe("planFailureDomain", () => {
       "confirmation",
     ],
     ["at the level that was asked for, though more would be possible", { ...spec("osd") }, "an operator set"],
-    ["a wider level for which there is too little", { ...spec("rack") }, "0 racks have OSDs"],
+    ["a wider level for which there is too little", { ...spec("rack") }, "running on 0 racks"],
     [
       "racks, while a host is in no zone",
       {
@@ -93,7 +97,7 @@ describe("planFailureDomain", () => {
         pools: [],
         osds: hosts(4).map((osd, n) => ({ ...osd, rack: n === 3 ? null : `az.${n}` })),
       },
-      "n4 is in no zone",
+      "n4 has no zone",
     ],
   ] as const)("stays: %s", (_what, change, reason) => {
     const plan = planFailureDomain(crush(change), limits);

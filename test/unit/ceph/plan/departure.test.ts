@@ -36,11 +36,11 @@ describe("members that leave", () => {
   });
 
   it.each<[RegExp, Partial<QuorumMember>, Partial<DepartureFacts>]>([
-    [/has a vote still/, { leaving: "moving" }, { etcd: ["n3"] }],
-    [/has a monitor still/, { leaving: "moving" }, { monitors: ["n1", "n3"] }],
+    [/is still a voter/, { leaving: "moving" }, { etcd: ["n3"] }],
+    [/still has a monitor/, { leaving: "moving" }, { monitors: ["n1", "n3"] }],
     [/monitors do not answer/, { leaving: "moving" }, { monitors: null }],
-    [/has osd.2, osd.5 still/, { leaving: "moving" }, { osds: new Map([["n3", [2, 5]]]) }],
-    [/but it is alive/, { leaving: "dead", alive: true }, {}],
+    [/still has osd.2, osd.5/, { leaving: "moving" }, { osds: new Map([["n3", [2, 5]]]) }],
+    [/but it is online/, { leaving: "dead", alive: true }, {}],
   ])("wait: %s", (why, leaver, change) => {
     const { ready, reasons } = planDepartures(facts(leaver, change));
     expect(ready).toEqual([]);
@@ -50,6 +50,9 @@ describe("members that leave", () => {
   it("never leave nobody behind", () => {
     const members = [member("n1", { leaving: "moving" }), member("n2", { alive: false })];
     const { ready, reasons } = planDepartures(facts({}, { members }));
-    expect([ready, reasons]).toEqual([[], ["n1 is the last member"]]);
+    expect([ready, reasons]).toEqual([
+      [],
+      ["n1 cannot be removed because no other member that stays is online"],
+    ]);
   });
 });

@@ -45,7 +45,7 @@ describe("gateways", () => {
     expect(plan({ spec: spec({ count: 2, targets: [peer(3)] }) }).place).toEqual(["n3", "n1"]);
     const few = plan({ spec: spec({ count: 5 }) });
     expect(few.place).toEqual(["n1", "n2", "n3"]);
-    expect(few.reasons).toContain("2 more would be placed");
+    expect(few.reasons).toContain("2 instances cannot be placed");
   });
 
   it("are spread over zones, and come last where they were refused", () => {
@@ -59,7 +59,12 @@ describe("gateways", () => {
   it("are only in the zone that was asked for, where nobody names them", () => {
     const hosts = [host(1, { zone: "a" }), host(2, { zone: "b" }), host(3)];
     expect(plan({ hosts, spec: spec({ count: 2, zone: "b" }) })).toMatchObject({
-      ...{ place: ["n2"], reasons: expect.stringContaining("2 are configured in all, in zone b: n2") },
+      ...{
+        place: ["n2"],
+        reasons: expect.stringContaining(
+          "2 instances are configured in total, in zone b; chosen automatically: n2",
+        ),
+      },
     });
     expect(plan({ hosts, spec: spec({ count: 2, zone: "b", targets: [peer(3)] }) }).place).toEqual([
       "n3",

@@ -83,13 +83,13 @@ describe("all monitors at new addresses", () => {
   });
 
   it.each<[string, Host[], { stableMs?: number; networks?: string[] }, RegExp]>([
-    ["addresses have not settled", all, { stableMs: 9_999 }, /moved just now/],
-    ["no majority of the hosts is there", all.slice(0, 1), {}, /1 of 3 monitors' hosts are there/],
+    ["addresses have not settled", all, { stableMs: 9_999 }, /has just changed/],
+    ["no majority of the hosts is there", all.slice(0, 1), {}, /online: 1 of 3/],
     [
       "the others are a majority where they were",
       [all[0] as Host, host("b", "10.0.0.2"), host("c", "10.0.0.3")],
       {},
-      /are enough/,
+      /enough other monitors/,
     ],
     ["they share no network", all, { networks: ["10.0.0."] }, /no subnet of this node/],
     [
@@ -124,7 +124,12 @@ describe("a map of those who are left", () => {
 
   it.each<[string, Host[], ReadonlySet<PeerId>, RegExp]>([
     ["nobody was declared lost", alone, new Set(), /^$/],
-    ["one is away that was not declared lost", alone, new Set(["peer-b" as PeerId]), /are waited for/],
+    [
+      "one is away that was not declared lost",
+      alone,
+      new Set(["peer-b" as PeerId]),
+      /waiting for the other monitor hosts/,
+    ],
     [
       "those declared lost are back",
       [host("a", "10.0.0.1"), host("b", "10.0.0.2"), host("c", "10.0.0.3")],
@@ -141,7 +146,7 @@ describe("a map of those who are left", () => {
       "no monitor's host is left",
       alone.map(({ handle }) => host(handle, "10.0.0.1", false)),
       new Set([...lost, "peer-a" as PeerId]),
-      /no host with a monitor/,
+      /no monitor host is left/,
     ],
     [
       "those left share no subnet with this node",

@@ -58,7 +58,7 @@ describe("planSeats", () => {
   it("starts to grow only when both new seats can be filled", () => {
     const one = planQuorum(facts({ members: members(3, (n) => ({ alive: n !== 3 })) }));
     expect(one.next).toBeNull();
-    expect(one.reasons.join()).toContain("2 more voters are needed, 1 members");
+    expect(one.reasons.join()).toContain("needs 2 more voters, but has 1 online member");
     expect(planQuorum(facts({ members: members(3) })).next).toMatchObject({ kind: "voter", peer: peer(2) });
   });
 
@@ -77,7 +77,7 @@ describe("planSeats", () => {
       }),
     );
     expect(next).toMatchObject({ kind: "monitor-out", handle: name(2) });
-    expect(reasons).toContain("no monitor is added while 2 of 3 are in quorum");
+    expect(reasons).toContain("no monitor is added while too few monitors are in quorum (2 of 3)");
   });
 
   it("finishes a growth that was begun: two voters want the third", () => {
@@ -140,7 +140,7 @@ describe("planSeats", () => {
       }),
     );
     expect(plan.next).toBeNull();
-    expect(plan.reasons.join()).toContain("n2 is out of quorum");
+    expect(plan.reasons.join()).toContain("out of quorum: n2");
   });
 
   it("waits for Ceph before it plans monitors", () => {
@@ -206,7 +206,9 @@ describe("seats of those who are lost", () => {
       }),
     );
     expect(three.next).toBeNull();
-    expect(three.reasons.join()).toContain("n2 is lost, and no other member is there to take its vote");
+    expect(three.reasons.join()).toContain(
+      "n2 is lost, and no other member is available to replace it as a voter",
+    );
     const flapping = members(4, (n) => (n === 2 ? lost : n === 4 ? { steady: false } : {}));
     expect(planQuorum(facts({ members: flapping, ...seats(1, 2, 3), monitors: null })).next).toBeNull();
   });
@@ -214,7 +216,7 @@ describe("seats of those who are lost", () => {
   it("stay while the others could not decide without them", () => {
     const plan = planQuorum(facts({ members: away(2, 3), ...seats(1, 2, 3), monitors: null }));
     expect(plan.next).toBeNull();
-    expect(plan.reasons.join()).toContain("would be no majority");
+    expect(plan.reasons.join()).toContain("would have no quorum");
   });
 
   it("are made anew where the host is there and only its monitor is lost", () => {
@@ -227,7 +229,7 @@ describe("seats of those who are lost", () => {
       }),
     );
     expect(plan.next).toMatchObject({ kind: "monitor-out", handle: "n3" });
-    expect(plan.next?.reason).toContain("made anew");
+    expect(plan.next?.reason).toContain("will be recreated");
   });
 
   it("are spread over zones: the heir comes from a zone without a seat", () => {
@@ -291,14 +293,16 @@ describe("seats of those who leave", () => {
     const two = members(3, (n) => (n > 1 ? { leaving: n === 3 ? "dead" : null, alive: false } : {}));
     const stuck = planQuorum(facts({ members: two, ...seated(three), monitorsInQuorum: [name(1)] }));
     expect(stuck.next).toBeNull();
-    expect(stuck.reasons.join()).toContain("the voters left without n3 would be no majority");
+    expect(stuck.reasons.join()).toContain(
+      "the voter n3 cannot be removed: the remaining voters would have no quorum",
+    );
   });
 
   it("stay with one that was called dead and is alive", () => {
     const alive = members(3, (n) => ({ leaving: n === 3 ? "dead" : null }));
     const plan = planQuorum(facts({ members: alive, ...seated(three) }));
     expect(plan.next).toMatchObject({ kind: "monitor-out", handle: "n2" });
-    expect(plan.reasons.join()).toContain("n3 was to be removed as dead, but it is alive");
+    expect(plan.reasons.join()).toContain("n3 was to be removed as dead, but it is online");
   });
 
   it("are never all gone at once, and never held by the lease holder for good", () => {
@@ -411,7 +415,7 @@ describe("a member whose seats are to go to another", () => {
     expect(planQuorum(five({ self: peer(2), voters, monitors })).next).toMatchObject({
       kind: "monitor-out",
       peer: peer(1),
-      reason: "n1 hands its vote and monitor to others",
+      reason: "n1 is handing its voter and monitor roles over to other members",
     });
     expect(planQuorum(five({ self: peer(2), voters, monitors: monitors.slice(1) })).next).toMatchObject({
       kind: "voter-out",
@@ -432,7 +436,7 @@ describe("a member whose seats are to go to another", () => {
       facts({ members: members(3, spec), voters: three, monitors: [1, 2, 3].map(name) }),
     );
     expect([plan.next, plan.handOver]).toEqual([null, false]);
-    expect(plan.reasons.join()).toContain("n1 keeps its monitor until another has one");
+    expect(plan.reasons.join()).toContain("the monitor role stays on n1 until another member takes it over");
   });
 
   it("moves the only seat of two members", () => {

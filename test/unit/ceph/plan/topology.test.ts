@@ -75,7 +75,7 @@ describe("planTopology", () => {
   it("leaves a host where somebody put it, and says so", () => {
     const plan = planTopology(facts({ buckets: [root, host("n1", "row7")], zones: zones("a", null) }), 5_000);
     expect(plan.next).toBeNull();
-    expect(plan.reasons.join()).toContain("row7, which is not ours");
+    expect(plan.reasons.join()).toContain("(row7) is not managed");
   });
 
   it("waits while the tree changes, and names everything that is due", () => {

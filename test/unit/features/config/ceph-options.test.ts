@@ -108,7 +108,7 @@ describe("the log level", () => {
   });
 
   it("is refused when there is none of that name", () => {
-    expect(() => setLogLevel(deps, "loud")).toThrow("no log level");
+    expect(() => setLogLevel(deps, "loud")).toThrow("is not a log level");
     store.set("log-level", "garbage");
     deps.log.level = "info";
     restoreLogLevel(deps);

@@ -231,7 +231,10 @@ describe("a file system", () => {
     // Ceph's default is 250 for each of three OSDs: 750 copies, of which these have 747.
     ceph.pools.push({ id: 99, name: "images", applications: ["rbd"], size: 3, pgNum: 249 });
     await expect(createFileSystem(clusterOf(ceph), asked, signal)).rejects.toMatchObject({
-      ...{ code: "OSD_NEEDED", message: expect.stringContaining("room for 3 more copies") },
+      ...{
+        code: "OSD_NEEDED",
+        message: expect.stringContaining("capacity for 3 more placement group replicas"),
+      },
     });
     expect(ceph.changes).toBe(0);
     ceph.pools = [{ id: 99, name: "images", applications: ["rbd"], size: 3, pgNum: 225 }];

@@ -136,7 +136,7 @@ describe("a node that joins by a token", () => {
 
   it("has the address that it is said to have", () => {
     expect(() => checkTokenJoin(daemon(), { token, microcephIp: "192.0.2.99" })).toThrow(
-      /192\.0\.2\.99 is no address of this node/,
+      /192\.0\.2\.99 is not assigned to any interface of this node/,
     );
   });
 

@@ -113,7 +113,7 @@ describe("Ceph's networks", () => {
 
   it("are of one family, also those of the OSDs", () => {
     addresses = { n1: ["10.0.0.1", "fd00::1"], n2: ["10.0.0.2"] };
-    expect(() => check({ clusterNetwork: "fd00::/64" })).toThrow(/in IPv4 or in IPv6/);
+    expect(() => check({ clusterNetwork: "fd00::/64" })).toThrow(/all IPv4 or all IPv6/);
   });
 
   it("are decided once for each wish, once there is Ceph", async () => {

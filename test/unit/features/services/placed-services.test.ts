@@ -97,7 +97,7 @@ describe("the common address", () => {
     await want({ services: ["rgw"] });
     await expect(want({ services: ["nfs"] })).rejects.toMatchObject({
       code: "NFS_CLIENTS_HIDDEN",
-      message: expect.stringMatching(/^\/few is for some clients only/),
+      message: expect.stringMatching(/^access to \/few is restricted to certain clients/),
     });
     expect(services.ingress).not.toHaveProperty("nfsPort");
   });

@@ -43,7 +43,7 @@ it.each([
 });
 
 it("names the cause where the passphrase is wrong or missing", async () => {
-  await expect(given("s3.crt", "locked.key", "wrong")).rejects.toThrow("has a passphrase");
+  await expect(given("s3.crt", "locked.key", "wrong")).rejects.toThrow("is protected by a passphrase");
   await expect(given("locked.pfx", "locked.pfx")).rejects.toThrow("PKCS#12");
 });
 

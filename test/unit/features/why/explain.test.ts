@@ -71,7 +71,11 @@ beforeEach(() => {
 
 describe("why something is as it is", () => {
   it("a member: whether it answers, the last decision about each of its parts, and its OSDs", async () => {
-    decided(kinds.voter, { peer: n2, handle: "n2" }, "n2 is a voter: 3 members need 3 voters, there are 1");
+    decided(
+      kinds.voter,
+      { peer: n2, handle: "n2" },
+      "n2 is a voter: a cluster of 3 members needs 3 voters and has 1",
+    );
     decided(kinds.monitor, { handle: "n1" }, "of another");
     decided(kinds.daemon, { type: "mds", handle: "n2" }, "mds.n2 runs");
     decided(kinds.daemon, { type: "rgw", handle: "n2" }, "withdrawn", "abandoned");
@@ -79,7 +83,7 @@ describe("why something is as it is", () => {
     const reasons = [
       "attic answers",
       "its name in Ceph is n2, which was assigned at admission and does not change",
-      "2026-12-23 08:11 UTC: n2 is a voter: 3 members need 3 voters, there are 1",
+      "2026-12-23 08:11 UTC: n2 is a voter: a cluster of 3 members needs 3 voters and has 1",
       "2026-12-23 08:15 UTC: mds.n2 is taken off",
       "osd.3 on /dev/vdb: running",
     ];
@@ -94,9 +98,9 @@ describe("why something is as it is", () => {
       ["the monitors do not respond to n1: an election is in progress, or too few are running"],
     ],
   ] as const)("the monitors: beside their plan, those that are missed (%j)", async (said, more) => {
-    planned.set("seats", ["3 voters and monitors are in place"]);
+    planned.set("seats", ["the cluster has the 3 voters and 3 monitors that it needs"]);
     health = said;
-    expect(await why("mon")).toEqual(["3 voters and monitors are in place", ...more]);
+    expect(await why("mon")).toEqual(["the cluster has the 3 voters and 3 monitors that it needs", ...more]);
   });
 
   it("an OSD: where it is, and what was decided of it; one that is gone, too", async () => {

@@ -156,9 +156,9 @@ describe("a relayed request", () => {
     let lies = 1;
     net.spoilReply = (reply) => {
       if (lies-- <= 0) return reply;
-      throw new MicrocephError("PEER_UNREACHABLE", "no link here", { data: { carried: false } });
+      throw new MicrocephError("PEER_UNREACHABLE", "next hop is not connected", { data: { carried: false } });
     };
-    await expect(net.ask()).rejects.toMatchObject(refused("came before"));
+    await expect(net.ask()).rejects.toMatchObject(refused("is a duplicate"));
     expect(net.served).toHaveLength(1);
   });
 });
@@ -175,13 +175,17 @@ describe("a relay that lies", () => {
       "sig",
     ],
     ["another nonce", (request) => ({ ...request, nonce: crypto.randomUUID() }), "signature"],
-    ["another target", (request, net) => ({ ...request, target: net.ids[0] as PeerId }), "circle"],
+    ["another target", (request, net) => ({ ...request, target: net.ids[0] as PeerId }), "loop"],
     ["a stranger as author", (request) => ({ ...request, author: "12D3KooWStranger" }), "read"],
     ["a nonce that is none", (request) => ({ ...request, nonce: "x".repeat(1e6) }), "read"],
     ["a longer way", (request, net) => ({ ...request, via: net.ids.slice(0, 3) }), "read"],
     ["a method that is too long", (request) => ({ ...request, method: "m".repeat(129) }), "read"],
     ["a deadline without end", (request) => ({ ...request, deadlineMs: 1e12 }), "read"],
-    ["a relayed request in it", (request) => ({ ...request, method: relayMethod }), "relayed one"],
+    [
+      "a relayed request in it",
+      (request) => ({ ...request, method: relayMethod }),
+      "another relayed request",
+    ],
   ];
   it.each(changes)("cannot deliver %s", async (_, change, why) => {
     const net = await row(3);
@@ -215,7 +219,7 @@ describe("a relay that lies", () => {
     await net.ask();
     const sent = net.requests.at(-1) as Record<string, Json>;
     const again = (net.relays[2] as Relay).handle(net.ids[1] as PeerId, sent, never);
-    await expect(again).rejects.toThrow("came before");
+    await expect(again).rejects.toThrow("is a duplicate");
     // Nor elsewhere.
     const other = (net.relays[1] as Relay).handle(
       net.ids[2] as PeerId,
@@ -238,7 +242,7 @@ describe("a relay that lies", () => {
   it.each(replies)("cannot answer with %s", async (_, change) => {
     const net = await row(3);
     net.spoilReply = (reply) => change(reply as Record<string, Json>);
-    await expect(net.ask()).rejects.toMatchObject(refused("not its own"));
+    await expect(net.ask()).rejects.toMatchObject(refused("did not come from that member"));
   });
 
   it("cannot answer with the reply to another request", async () => {
@@ -246,7 +250,7 @@ describe("a relay that lies", () => {
     let first: Json;
     net.spoilReply = (reply) => (first ??= reply);
     expect(await net.ask()).toEqual({ echo: "hello" });
-    await expect(net.ask("again")).rejects.toMatchObject(refused("not its own"));
+    await expect(net.ask("again")).rejects.toMatchObject(refused("did not come from that member"));
   });
 
   it("cannot pass off an error of its own as the target's", async () => {
@@ -266,17 +270,17 @@ describe("a relay", () => {
     const sent = net.requests[0] as Record<string, Json>;
     const carry = (from: PeerId, via: PeerId[]): Promise<Json> =>
       (net.relays[1] as Relay).handle(from, { ...sent, via }, never);
-    await expect(carry(two, [two])).rejects.toThrow("circle");
-    await expect(carry(author, [author])).rejects.toThrow("circle");
-    await expect(carry(author, [one])).rejects.toThrow("circle");
-    await expect(carry(author, [target])).rejects.toThrow("no link");
+    await expect(carry(two, [two])).rejects.toThrow("loop");
+    await expect(carry(author, [author])).rejects.toThrow("loop");
+    await expect(carry(author, [one])).rejects.toThrow("loop");
+    await expect(carry(author, [target])).rejects.toThrow("next hop is not connected");
     net.cut.add(two);
-    await expect(carry(author, [two])).rejects.toThrow("no link");
+    await expect(carry(author, [two])).rejects.toThrow("next hop is not connected");
     net.cut.clear();
     net.removed.add(two);
-    await expect(carry(author, [two])).rejects.toThrow("no link");
+    await expect(carry(author, [two])).rejects.toThrow("next hop is not connected");
     net.removed.add(author);
-    await expect(carry(author, [two])).rejects.toThrow("no other member");
+    await expect(carry(author, [two])).rejects.toThrow("not another member");
     expect(net.served).toHaveLength(1);
   });
 
@@ -335,7 +339,7 @@ describe("a target that has started again", () => {
     const net = new Row(all);
     const sent = await oldRequest(author, target.peerId);
     await repeat(net, sent);
-    await expect(repeat(net, sent)).rejects.toThrow("came before");
+    await expect(repeat(net, sent)).rejects.toThrow("is a duplicate");
     expect(net.served).toMatchObject([{ author: author.peerId, body: "old" }]);
     // Without the guard it could be repeated after each start, for ever.
     net.restart(target);
@@ -343,7 +347,7 @@ describe("a target that has started again", () => {
     expect(net.served).toHaveLength(2);
     net.upgraded.add(author.peerId);
     net.restart(target);
-    await expect(repeat(net, sent)).rejects.toThrow("before its author's upgrade");
+    await expect(repeat(net, sent)).rejects.toThrow("before its sender was upgraded");
     expect(net.served).toHaveLength(2);
   });
 

@@ -233,7 +233,7 @@ describe("planAdmission, step by step", () => {
         ...reserved,
         outcomes: new Map([[reservation.entry, { outcome: "refused", code: "bad-proof" }]]),
       }),
-      /compare its clock/,
+      /check that the node's clock matches/,
     ],
     [
       "is a member elsewhere",
@@ -274,7 +274,7 @@ describe("planAdmission", () => {
     expect(plan.steps).toHaveLength(8);
     expect(plan.pending.at(-1)).toMatchObject({
       stage: "waiting",
-      reason: expect.stringContaining("others"),
+      reason: expect.stringContaining("other nodes"),
     });
   });
 

@@ -34,11 +34,11 @@ describe("networks that are asked for", () => {
   });
 
   it.each([
-    ["10.9.0.0/24", "is no subnet of this node"],
-    ["10.0.0.1/24", "(10.0.0.0/24?)"],
-    ["10.0.0.0/24,nonsense", "is no subnet"],
-    ["10.0.0.0/24,", "is no subnet"],
-    ["10.0.0.0/24,fd10::/64", "in IPv4 or in IPv6"],
+    ["10.9.0.0/24", "this node has no address in 10.9.0.0/24"],
+    ["10.0.0.1/24", "did you mean 10.0.0.0/24?"],
+    ["10.0.0.0/24,nonsense", "is not a subnet"],
+    ["10.0.0.0/24,", "is not a subnet"],
+    ["10.0.0.0/24,fd10::/64", "all IPv4 or all IPv6"],
   ])("may not be %s", (list, why) => {
     expect(() => checkNetworks(list, own)).toThrow(why);
   });
@@ -151,7 +151,7 @@ describe("the network of a node alone", () => {
 
   it("is asked for where nothing tells which is meant", () => {
     expect(() => networkAlone([lan, face("eth1", "10.0.0.5/24"), ...bridges(1)])).toThrow(
-      "in several networks: 10.0.0.0/24 (eth1), 192.168.1.0/24 (eth0); say which is Ceph's: --public-network 10.0.0.0/24",
+      "in several networks: 10.0.0.0/24 (eth1), 192.168.1.0/24 (eth0); choose the network for Ceph, for example: --public-network 10.0.0.0/24",
     );
   });
 });

@@ -21,7 +21,7 @@ let now = 0;
 const pass = (): void => {
   now += 300;
 };
-const refused = { code: "SETTING_REFUSED", message: expect.stringContaining("run this on n1 or n2") };
+const refused = { code: "SETTING_REFUSED", message: expect.stringContaining("run this command on n1 or n2") };
 let entries: Entry[];
 let runtime: ClusterRuntime;
 
@@ -51,7 +51,7 @@ describe("who may vote", () => {
     expect(settingsOf(runtime)).toEqual({ "grace.monitor": "300", voters: "n1,n2" });
     const named = (id: PeerId) => [{ id, name: "it" }];
     expect(() => requireElectable(runtime, named(n2))).not.toThrow();
-    expect(() => requireElectable(runtime, named(n3))).toThrow("kept from it");
+    expect(() => requireElectable(runtime, named(n3))).toThrow("it is not allowed to be a voter");
     await expect(limitVoters(runtime, "n9", signal)).rejects.toMatchObject({ code: "NOT_FOUND" });
     await limitVoters(runtime, null, signal);
     expect(electorateOf(entries)).toBeNull();

@@ -69,10 +69,10 @@ describe("a member that is shown out for cause", () => {
     labels = {};
     expect(leavingNow(runtime)(n3)).toBe("moving");
     await takeJudgement(runtime, n2, { peer: n3, leaving: "moving" });
-    expect(entries.map(({ reason }) => reason)).toEqual(["n3 must leave: n1 asks"]);
+    expect(entries.map(({ reason }) => reason)).toEqual(["the removal of n3 was requested by n1"]);
     await takeJudgement(runtime, n2, { peer: n3, leaving: null });
     expect(leavingNow(runtime)(n3)).toBeNull();
-    expect(entries.at(-1)?.reason).toBe("n3 stays: n2 asks");
+    expect(entries.at(-1)?.reason).toBe("the removal of n3 was cancelled by n2");
   });
 
   it("goes as dead also when it answers", async () => {

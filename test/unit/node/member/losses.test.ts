@@ -72,6 +72,6 @@ describe("grace times", () => {
   it("are refused when they could not be followed; other settings are not ours", () => {
     checkSetting("grace.monitor", "300");
     checkSetting("something.else", "60s");
-    expect(() => checkSetting("grace.service", "5")).toThrow(/whole seconds from 10/);
+    expect(() => checkSetting("grace.service", "5")).toThrow(/whole number of seconds from 10/);
   });
 });

@@ -193,8 +193,8 @@ describe("etcd's command line", () => {
     [undefined, "3.6.6", null],
     ["garbage", "3.6.6", null],
     ["3.4.23", "3.6.6", "one minor version at a time"],
-    ["3.5.25", "3.6.6", "may lose its votes"],
-    ["3.5.16", "3.4.23", "cannot go back"],
+    ["3.5.25", "3.6.6", "could corrupt etcd's list of voters"],
+    ["3.5.16", "3.4.23", "cannot be downgraded"],
   ] as const)("data of etcd %s under %s: %s", (before, installed, refusal) => {
     const said = refusedEtcd(before, installed);
     if (refusal === null) expect(said).toBeNull();

@@ -57,7 +57,7 @@ describe("a plan of partitions", () => {
         wal: { carriers: smaller, bytes: 512 * mib },
         db: { carriers: smaller, bytes: 512 * mib },
       }),
-    ).toThrow("1 OSDs need a DB partition of 512 MiB each, which do not fit on /dev/n");
+    ).toThrow("cannot fit 1 DB partition of 512 MiB, one for each OSD, on /dev/n");
   });
 
   it("uses gaps, keeps what is there, and the carrier with the fewest comes first", () => {
@@ -94,7 +94,7 @@ describe("a plan of partitions", () => {
     const wal = { carriers: [carrier("/dev/n", { bytes: 3 * gib })], bytes: gib };
     expect(planPartitions(["/dev/a", "/dev/b"], { wal, db: null })).toHaveLength(2);
     expect(() => planPartitions(["/dev/a", "/dev/b", "/dev/c"], { wal, db: null })).toThrow(
-      "3 OSDs need a WAL partition of 1024 MiB each",
+      "cannot fit 3 WAL partitions of 1024 MiB",
     );
   });
 });
