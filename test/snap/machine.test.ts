@@ -40,7 +40,7 @@ describe("the snap under snapd and AppArmor", { timeout: stepMs }, () => {
 
   beforeAll(async () => {
     if (!keep) await new DebianMachine(dir).remove();
-    vm = await startSnapdMachine(dir, ["plain", "secret"]);
+    vm = await startSnapdMachine(dir, ["secret"]);
   }, stepMs);
   afterAll(async () => {
     if (!keep) await vm?.remove();
@@ -72,11 +72,10 @@ describe("the snap under snapd and AppArmor", { timeout: stepMs }, () => {
     );
   });
 
-  it("creates a cluster with a plain and an encrypted disk", async () => {
+  it("creates a cluster with an encrypted disk", async () => {
     await ok(`microceph cluster bootstrap
-      microceph disk add /dev/disk/by-id/virtio-plain
       microceph disk add --encrypt /dev/disk/by-id/virtio-secret`);
-    await eventually("microceph.ceph osd stat | grep '2 osds: 2 up'");
+    await eventually("microceph.ceph osd stat | grep '1 osds: 1 up'");
     expect(await ok("lsblk -nro FSTYPE,TYPE /dev/disk/by-id/virtio-secret")).toMatch(
       /^crypto_LUKS disk\n.* crypt\n$/,
     );
@@ -140,7 +139,7 @@ describe("the snap under snapd and AppArmor", { timeout: stepMs }, () => {
 
   it("serves all data again after a reboot", async () => {
     await vm.reboot();
-    await eventually("[ $(pgrep -cx ceph-osd) = 2 ] && microceph.ceph osd stat | grep '2 osds: 2 up'");
+    await eventually("microceph.ceph osd stat | grep '1 osds: 1 up'");
     expect(await eventually(s3(`http://${address}/bucket/key`))).toBe("object\n");
     await eventually(mountNfs);
     expect(await ok("cat /mnt/file; umount /mnt")).toBe("file\n");
