@@ -18,6 +18,7 @@ export function stagePrograms(root: string, tree: string, runtimePackages: reado
   const doc = "usr/share/doc/microceph-mesh";
   const node = `node_modules/node-linux-${process.arch}/bin/node`;
   for (const { path, mode } of [...programs, { path: node, mode: 0o755 }]) copy(path, join(lib, path), mode);
+  copy("packaging/deb/ceph-tool", join(lib, "bin/ceph-tool"));
   copy("LICENSE", join(doc, "copyright"));
   copy("CHANGELOG.md", join(doc, "CHANGELOG.md"));
   writeFileSync(join(tree, doc, "THIRD-PARTY-LICENSES"), licenceTexts(root, packages));
