@@ -29,7 +29,7 @@ describe("two fresh nodes", () => {
     expect(status(list[0])).toMatchObject({
       state: "fresh",
       cluster: null,
-      waitingFor: expect.stringMatching(/sees 1 \(n2 .*cluster bootstrap/),
+      waitingFor: expect.stringMatching(/sees 1 other fresh node \(n2 .*cluster bootstrap/),
       neighbours: [{ name: "n2", state: "fresh" }],
     });
     membership(list[0]).bootstrapAlone({ clusterName: "lab" });
