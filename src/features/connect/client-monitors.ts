@@ -36,8 +36,8 @@ export function listClients(cluster: MemberContext): ClientRow[] {
   return clientRecords(cluster).map((record) => clientRow(record, monitors));
 }
 
-const refresh = ({ kind, name }: Pick<ClientRecord, "kind" | "name">): string =>
-  `run \`microceph connect ${kind} ${name}\` and paste its output on the client`;
+const commandFor = ({ kind, name }: Pick<ClientRecord, "kind" | "name">): string =>
+  `\`microceph connect ${kind} ${name}\``;
 
 /** Warn about each client that knows no monitor, or only one of several. */
 export function clientConditions(clients: readonly ClientRow[]): Condition[] {
@@ -48,7 +48,12 @@ export function clientConditions(clients: readonly ClientRow[]): Condition[] {
       known === 0
         ? `the client ${name} knows the address of no current monitor, so it cannot connect after its next restart`
         : `the client ${name} knows the address of only 1 of the ${monitors} monitors, so it cannot connect if that monitor stops or moves`;
-    return [warning("CLIENT_MONITORS_OUTDATED", `${problem}; ${refresh(client)}`)];
+    return [
+      warning(
+        "CLIENT_MONITORS_OUTDATED",
+        `${problem}; run ${commandFor(client)} and paste the output on the client`,
+      ),
+    ];
   });
 }
 
@@ -79,8 +84,11 @@ function refuseStranding({ daemon: { cluster } }: Call, nodes: readonly string[]
   const names = stranded.map(({ name }) => name);
   throw new MicrocephError(
     "CLIENT_NEEDS_MONITOR",
-    `without ${vacating.map(({ name }) => name).join(", ")}, the monitors may all run at addresses that are unknown to ${names.join(", ")}: first ${stranded.map(refresh).join(", and ")}`,
-    { data: { clients: names } },
+    `without ${vacating.map(({ name }) => name).join(", ")}, the monitors may all run at addresses that are unknown to ${names.join(", ")}`,
+    {
+      data: { clients: names },
+      hint: `Run ${stranded.map(commandFor).join(", ")} and paste the output on each client. If a client no longer exists, remove it with \`microceph connect remove NAME\`.`,
+    },
   );
 }
 
@@ -93,6 +101,14 @@ export const monitorGuards: Guards = {
   planRemoval: beforeRemoval,
   removeMember: beforeRemoval,
   migrate: ({ source }, call) => refuseStranding(call, [source], false),
+  setPlacement: ({ members }, call) => {
+    const excluded = Object.entries(members ?? {}).filter(([, { control }]) => control === false);
+    refuseStranding(
+      call,
+      excluded.map(([node]) => node),
+      false,
+    );
+  },
   disableCounted: ({ daemon, targets }, call) => {
     if (daemon === "mon") refuseStranding(call, targets.length > 0 ? targets : [call.cluster.self], false);
   },

@@ -1,5 +1,6 @@
 import { z } from "zod";
 import { ciphersOf } from "../../ceph/command/ciphers.ts";
+import { type AskDaemon, monitorSessions } from "../../ceph/command/client-sessions.ts";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { parseAnswer } from "../../ceph/command/schemas.ts";
 import { tolerate } from "../../ceph/command/words.ts";
@@ -42,7 +43,8 @@ export const connectClient: Handler<"connectClient"> = async (request, { cluster
   if (user !== undefined && previous === undefined) {
     throw new MicrocephError(
       "NAME_TAKEN",
-      `Ceph already has a user ${entity} that microceph connect did not create; choose another name`,
+      `Ceph already has a user ${entity} that microceph connect did not create`,
+      { hint: "Choose another name for the client." },
     );
   }
   const older = user === undefined ? !request.newer_key : cephKeyKind(user.key) === olderKind;
@@ -55,7 +57,8 @@ export const connectClient: Handler<"connectClient"> = async (request, { cluster
   if (request.newer_key && older) {
     throw new MicrocephError(
       "USAGE",
-      `${name} already has a key of the older type, and connect never replaces a key; first run: microceph client rekey ${entity}`,
+      `${name} already has a key of the older type, and connect never replaces a key`,
+      { hint: `Run \`microceph client rekey ${entity}\` first, or omit \`--newer-key\`.` },
     );
   }
 
@@ -80,17 +83,12 @@ export const connectClient: Handler<"connectClient"> = async (request, { cluster
   };
 };
 
-const sessions = z.array(z.object({ entity_name: z.string().optional() }));
-
-/** Every mounted or running client holds a session with one monitor. */
-async function isConnected(ceph: CephCommands, entity: string, call: CallOptions): Promise<boolean> {
+/** The addresses from which an entity is connected. Every mounted or running client holds a session with one monitor. */
+async function connectedFrom(ceph: CephCommands, entity: string, call: CallOptions): Promise<string[]> {
+  const tell: AskDaemon = (type, id, command) => ceph.run(["tell", `${type}.${id}`, command], call);
   const { quorum } = await ceph.quorumStatus(call);
-  const answers = await Promise.all(
-    quorum.map((name) => ceph.run(["tell", `mon.${name}`, "sessions"], call)),
-  );
-  return answers
-    .flatMap((answer) => parseAnswer("sessions", sessions, answer))
-    .some((session) => session.entity_name === entity);
+  const sessions = (await Promise.all(quorum.map((name) => monitorSessions(tell, name)))).flat();
+  return [...new Set(sessions.filter((session) => session.entity === entity).map(({ address }) => address))];
 }
 
 /** The key is removed before the record, so an interrupted run never leaves a key that nobody lists. */
@@ -98,15 +96,21 @@ export const disconnectClient: Handler<"disconnectClient"> = async (request, { c
   const { name } = request;
   const record = clientRecords(cluster).find((one) => one.name === name);
   if (record === undefined) {
-    throw new MicrocephError("NOT_FOUND", `no client is named ${name}; see: microceph connect list`);
+    throw new MicrocephError("NOT_FOUND", `no client is named ${name}`, {
+      hint: "Run `microceph connect list` to see the clients.",
+    });
   }
   const script = undoScript({ ...record, fsid: accessOf(cluster).fsid });
   if (request.dry_run) return { name, removed: false, script };
   const call = { deadlineMs: callMs, signal };
-  if (!request.force && (await isConnected(commandsOf(cluster), entityOf(name), call))) {
+  const addresses = request.force ? [] : await connectedFrom(commandsOf(cluster), entityOf(name), call);
+  if (addresses.length > 0) {
     throw new MicrocephError(
       "CLIENT_CONNECTED",
-      `${name} is connected to Ceph and could lose unwritten data; first paste the output of \`microceph connect remove ${name} --dry-run\` on the client`,
+      `${name} is connected from ${addresses.join(", ")} and could lose unwritten data`,
+      {
+        hint: `Paste the output of \`microceph connect remove ${name} --dry-run\` on the client first, or add \`--force\`.`,
+      },
     );
   }
   await removeClientKey(cluster, entityOf(name), call);

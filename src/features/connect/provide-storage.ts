@@ -82,7 +82,7 @@ export async function provideStorage(
       notes.push(`Created the file system ${fs}.`);
     }
     // A recorded client must get its script even while the file system is down.
-    const { metadata } = await waitUntil(
+    const { metadata, active } = await waitUntil(
       `the start of a metadata server for ${fs}`,
       async () =>
         (await fileSystemsOf(ceph, call)).find(
@@ -90,7 +90,7 @@ export async function provideStorage(
         ),
       { deadlineMs: mdsTimeoutMs, intervalMs: 500, signal: call.signal },
     );
-    if (folder !== null && record === undefined) await createFolder(ceph, { name: fs, folder }, call.signal);
+    if (folder !== null && active.length > 0) await createFolder(ceph, { name: fs, folder }, call.signal);
     const metadataPool = (await ceph.pools(call)).find(({ id }) => id === metadata)?.name;
     if (metadataPool === undefined)
       throw new MicrocephError("NOT_FOUND", `the file system ${fs} was removed`);
@@ -109,7 +109,9 @@ async function readImage(
 }
 
 const missingImage = (spec: string): MicrocephError =>
-  new MicrocephError("NOT_FOUND", `the image ${spec} does not exist; to create it, add --size 10GiB`);
+  new MicrocephError("NOT_FOUND", `the image ${spec} does not exist`, {
+    hint: "To create the image, add its size, such as `--size 10GiB`.",
+  });
 
 function checkImage(
   spec: string,

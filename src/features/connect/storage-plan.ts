@@ -42,14 +42,22 @@ export function planStorage(
   if (record !== undefined) checkUnchanged(request, record);
   const named = record ?? request;
   if (named.fs != null && !existing.fileSystems.includes(named.fs)) {
-    const message = `the file system ${named.fs} does not exist; create it with: microceph fs create ${named.fs}`;
-    throw new MicrocephError("NOT_FOUND", message);
+    throw new MicrocephError("NOT_FOUND", `the file system ${named.fs} does not exist`, {
+      hint: `Check the name, or run \`microceph fs create ${named.fs}\` first.`,
+    });
   }
   if (named.pool != null && !existing.pools.some(({ name }) => name === named.pool)) {
-    const message = `the pool ${named.pool} does not exist; create it with: microceph pool create ${named.pool}`;
-    throw new MicrocephError("NOT_FOUND", message);
+    throw new MicrocephError("NOT_FOUND", `the pool ${named.pool} does not exist`, {
+      hint: `Check the name, or run \`microceph pool create ${named.pool}\` first.`,
+    });
   }
   const { fs, folder, mount, pool, image } = record ?? chooseStorage(request, existing);
+  if (kind === "proxmox" && fs !== null && !/^[a-z][\w-]+$/i.test(fs)) {
+    throw new MicrocephError(
+      "USAGE",
+      `Proxmox does not accept ${fs} as the name of a file system; choose another with --fs, or connect only a pool with --pool`,
+    );
+  }
   const chosen = existing.pools.find(({ name }) => name === pool);
   if (chosen?.erasure || chosen?.applications.some((application) => application !== "rbd")) {
     const reason = chosen.erasure ? "is erasure-coded" : `is used for ${chosen.applications.join(", ")}`;
@@ -68,10 +76,9 @@ function checkUnchanged(request: ConnectRequest, record: ClientRecord): void {
       : record[changed] === null
         ? `without --${changed}`
         : `with --${changed} ${record[changed]}`;
-  throw new MicrocephError(
-    "NAME_TAKEN",
-    `${record.name} is already connected ${difference}; choose another name, or first run: microceph connect remove ${record.name}`,
-  );
+  throw new MicrocephError("NAME_TAKEN", `${record.name} is already connected ${difference}`, {
+    hint: `Choose another name, or run \`microceph connect remove ${record.name}\` first.`,
+  });
 }
 
 function chooseStorage(request: ConnectRequest, existing: ExistingStorage): ClientStorage {

@@ -46,7 +46,7 @@ function madeText({ name, active, standby }: FileSystemRow, env: CliIo["env"]): 
       : "";
   // A snap cannot mount, and the host's ceph-fuse has neither its ceph.conf nor a key.
   if (env.SNAP_NAME === "microceph") {
-    return `Created file system ${name}. To mount it, even on this host, a client needs the output of these commands:\n  microceph.ceph config generate-minimal-conf\n  microceph.ceph fs authorize ${name} client.NAME / rw\n${served}`;
+    return `Created file system ${name}. To mount it, even on this host, run:\n  microceph connect linux NAME --fs ${name}\n${served}`;
   }
-  return `Created file system ${name}. Mount it with:\n  ceph-fuse --client_fs ${name} /mnt    # apt-get install ceph-fuse\n${served}`;
+  return `Created file system ${name}. Mount it with:\n  ceph-fuse --client_fs ${name} /mnt    # apt-get install ceph-fuse\nTo mount it on another machine, run:\n  microceph connect linux NAME --fs ${name}\n${served}`;
 }

@@ -1117,11 +1117,11 @@ describe("file systems", () => {
       "home,cephfs.home.meta,cephfs.home.data,n1,2,7B\n",
     );
     expect((await run(api, "fs create work --size 2")).stdout).toBe(
-      "Created file system work. Mount it with:\n  ceph-fuse --client_fs work /mnt    # apt-get install ceph-fuse\n",
+      "Created file system work. Mount it with:\n  ceph-fuse --client_fs work /mnt    # apt-get install ceph-fuse\nTo mount it on another machine, run:\n  microceph connect linux NAME --fs work\n",
     );
     expect(api.operations.inputOf("createFileSystem")).toEqual({ name: "work", size: 2, confirmed: false });
     const inSnap = await run(api, "fs create work", new TestIo({ env: { SNAP_NAME: "microceph" } }));
-    expect(inSnap.stdout).toContain("microceph.ceph fs authorize work client.NAME / rw\n");
+    expect(inSnap.stdout).toContain("microceph connect linux NAME --fs work\n");
     expect((await run(api, "fs create a/b")).code).toBe(2);
     const refused = await run(api, "fs remove home");
     expect([refused.code, refused.stderr]).toEqual([4, expect.stringContaining("[DATA_LOSS_UNCONFIRMED]")]);

@@ -72,7 +72,7 @@ function imagePart(client: KeyedClient): Part {
   const protocol = isV2Only(client) ? " --options ms_mode=prefer-crc" : "";
   return {
     check: `[ ! -e ${deviceOf(client)} ] || ours ${units}/${serviceOf(client)} ||
-  fail "${deviceOf(client)} is already mapped by another setup. Unmap it first."`,
+  fail "${deviceOf(client)} is in use. Unmap it, or remove this client on the cluster and connect it again with another --image."`,
     write: `write ${units}/${serviceOf(client)} 644 <<EOF
 [Unit]
 Description=RBD image ${pool}/${image}

@@ -45,9 +45,14 @@ describe("the storage of a new client", () => {
     );
   });
 
+  it("is refused if Proxmox would reject the name of the file system", () => {
+    const dotted = { ...existing, fileSystems: ["my.files"] };
+    expect(() => plan({ kind: "proxmox" }, undefined, dotted)).toThrow(refusal("USAGE", "my.files"));
+  });
+
   it.each<[Partial<ConnectRequest>, string, string]>([
-    [{ fs: "hom" }, "NOT_FOUND", "microceph fs create hom"],
-    [{ pool: "vm" }, "NOT_FOUND", "microceph pool create vm"],
+    [{ fs: "hom" }, "NOT_FOUND", "file system hom does not exist"],
+    [{ pool: "vm" }, "NOT_FOUND", "pool vm does not exist"],
     [{ pool: "coded" }, "USAGE", "erasure-coded"],
     [{ pool: "cephfs.home.data" }, "USAGE", "is used for cephfs"],
     [{ kind: "libvirt", fs: "home" }, "USAGE", "--fs does not apply"],
