@@ -26,7 +26,7 @@ interface Part {
 }
 
 const enable = (unit: string): string =>
-  `systemctl enable --quiet --now "${unit}" || fail "See: journalctl -u '${unit}'; dmesg | tail"`;
+  `systemctl enable --quiet --now "${unit}" || fail "Cannot start ${unit}. For the reason, run: journalctl -u '${unit}'; dmesg | tail"`;
 
 /**
  * The automount covers a client that boots before the cluster: the next access tries again, and no file can land in the
@@ -60,7 +60,8 @@ Where=${mount}
 WantedBy=remote-fs.target
 EOF`,
     start: `systemctl enable --quiet "$unit.automount"
-mountpoint -q ${mount} || systemctl start "$unit.automount"
+mountpoint -q ${mount} || systemctl start "$unit.automount" ||
+  echo "Warning: without automount support, a mount that fails at boot is not retried." >&2
 ${enable("$unit.mount")}
 echo "The file system ${fs} is mounted on ${mount}."`,
   };
