@@ -3,6 +3,7 @@ import type { CliIo } from "../../cli/io.ts";
 import { confirmOption, numberFromOne } from "../../cli/option-values.ts";
 import type { Table } from "../../cli/render/table.ts";
 import { bytes as bytesText } from "../../cli/render/words.ts";
+import { packagedRuntime } from "../../process/runtime.ts";
 import type { FileSystemRow } from "./contract.ts";
 
 export const commands: CliCommand[] = [
@@ -48,5 +49,6 @@ function madeText({ name, active, standby }: FileSystemRow, env: CliIo["env"]): 
   if (env.SNAP_NAME === "microceph") {
     return `Created file system ${name}. To mount it, even on this host, run:\n  microceph connect linux NAME --fs ${name}\n${served}`;
   }
-  return `Created file system ${name}. Mount it with:\n  ceph-fuse --client_fs ${name} /mnt    # apt-get install ceph-fuse\nTo mount it on another machine, run:\n  microceph connect linux NAME --fs ${name}\n${served}`;
+  const install = packagedRuntime() === null ? "    # apt-get install ceph-fuse" : "";
+  return `Created file system ${name}. Mount it with:\n  ceph-fuse --client_fs ${name} /mnt${install}\nTo mount it on another machine, run:\n  microceph connect linux NAME --fs ${name}\n${served}`;
 }
