@@ -1,4 +1,4 @@
-import { mkdirSync, writeFileSync } from "node:fs";
+import { globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "./run.ts";
 
@@ -45,6 +45,13 @@ export class Archive {
   /** Download the current package lists. */
   update(): void {
     this.#apt("update", "-qq");
+  }
+
+  /** When Debian published the package lists, as YYYYMMDDHHMM in UTC. */
+  publishedAt(): string {
+    const [release = ""] = globSync(join(this.#folder, "lists", "*Release"));
+    const date = /^Date: (.+)$/m.exec(readFileSync(release, "utf8"))?.[1] ?? "";
+    return new Date(date).toISOString().replace(/\D/g, "").slice(0, 12);
   }
 
   /** The sorted file names, such as `ceph-mon_20.2.4+ds-2_amd64.deb`, of these packages and all their dependencies. */

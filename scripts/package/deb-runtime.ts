@@ -23,10 +23,8 @@ export function addRuntime(checkout: string, tree: string, runtime: Runtime): vo
   writeFileSync(place(join(lib, "tools")), `${userTools.join("\n")}\n`);
   copy("install-runtime", join(lib, "install-runtime"), 0o755);
   copy("ceph-tool", join(lib, "bin/ceph-tool"), 0o755);
-  // mount(8) searches /sbin and then /sbin/fs.d, so these do not conflict with the helpers of Debian's packages.
-  for (const helper of ["mount.ceph", "mount.fuse.ceph"]) {
-    symlinkSync(`/${lib}/bin/ceph-tool`, place(join("usr/sbin/fs.d", helper)));
-  }
+  // mount(8) searches /sbin and then /sbin/fs.d, so this does not conflict with the helper in Debian's ceph-common.
+  symlinkSync(`/${lib}/bin/ceph-tool`, place("usr/sbin/fs.d/mount.ceph"));
   copy("rbd.rules", "usr/lib/udev/rules.d/50-microceph-mesh-rbd.rules");
   copy("sysctl.conf", "usr/lib/sysctl.d/30-microceph-mesh.conf");
   for (const tool of ["ceph", "rados", "radosgw-admin", "rbd"]) {

@@ -57,7 +57,10 @@ const distributionRelations = [
 ];
 
 /** Of `packaging/deb`: what an administrator may change, and keeps. */
-const conffiles = [["microcephd.apparmor", "etc/apparmor.d/microcephd"]] as const;
+const conffiles = [
+  ["microcephd.apparmor", "etc/apparmor.d/microcephd"],
+  ["needrestart.conf", "etc/needrestart/conf.d/microceph-mesh.conf"],
+] as const;
 
 /** Build the Debian package. The same sources and epoch give the same bytes. */
 export function buildDeb(options: DebOptions): void {

@@ -1,9 +1,9 @@
 import { existsSync } from "node:fs";
-import { readlink, rename, rm, symlink } from "node:fs/promises";
+import { readdir, readlink, rename, rm, symlink } from "node:fs/promises";
 import { join } from "node:path";
 import type { Logger } from "pino";
 import { cephPaths } from "../ceph/config/ceph-paths.ts";
-import { messageOf } from "../errors/microceph-error.ts";
+import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../files/atomic-file.ts";
 import { activateRuntime, packagedRuntime, readManifest, systemRuntime } from "../process/runtime.ts";
 import { type CephInstallation, chooseRuntime, type RuntimeFacts } from "../version/runtime-choice.ts";
@@ -48,7 +48,7 @@ export class CephRuntime {
     return this.#pending;
   }
 
-  /** Select the runtime. This must finish before any program is started. */
+  /** Select the runtime. This must finish before any program is started. Throws MISSING_PROGRAM. */
   async open(): Promise<void> {
     const packaged = packagedRuntime();
     const linked = await readlink(this.#link).catch(() => null);
@@ -56,8 +56,18 @@ export class CephRuntime {
     const installed =
       packaged === null
         ? { runtime: systemRuntime, ceph: await cephVersionIn(systemRuntime) }
-        : { runtime: packaged.prefix, ceph: packaged.ceph };
-    const { active, pending } = chooseRuntime({ installed, previous: await this.#previous(linked) });
+        : { runtime: packaged.prefix, ceph: packaged.ceph, etcd: packaged.etcd };
+    const previous = await this.#previous(linked);
+    const choice = chooseRuntime({ installed, previous });
+    if (choice === null) {
+      const found = installed.ceph === "" ? "no Ceph" : `Ceph ${installed.ceph}`;
+      throw new MicrocephError(
+        "MISSING_PROGRAM",
+        `This node's data was written by Ceph ${previous?.ceph}, which is no longer installed, and the node now has ${found}. Nothing was started, and the data is unchanged`,
+        { hint: `Install Ceph ${previous?.ceph} again, or the package that contained it.` },
+      );
+    }
+    const { active, pending } = choice;
     this.#pending = pending;
     activateRuntime(active.runtime);
     // A full disk must not keep Ceph from starting. The next start makes the same choice.
@@ -82,9 +92,26 @@ export class CephRuntime {
     if (!existsSync(cephPaths(this.#stateDir).cephConf)) return null;
     // Without a link, an earlier version of microcephd has run the distribution's Ceph.
     const runtime = linked ?? systemRuntime;
-    const found = readManifest(runtime)?.ceph ?? (await cephVersionIn(runtime));
-    const ceph = found || ((await readFileIfPresent(this.#versionFile)) ?? "").trim();
-    return ceph === "" ? null : { runtime, ceph, exists: found !== "" };
+    const manifest = readManifest(runtime);
+    if (manifest !== null) return { runtime, ceph: manifest.ceph, etcd: manifest.etcd, exists: true };
+    // A Ceph that is installed but does not answer, as in the middle of an upgrade of the system, still exists.
+    const exists = existsSync(join(runtime, "bin/ceph-mon"));
+    const ceph = (await cephVersionIn(runtime)) || (await this.#recordedVersion());
+    return { runtime, ceph, exists };
+  }
+
+  /** The version of the last runtime, or else the release that this node's monitor recorded; empty if neither is known. */
+  async #recordedVersion(): Promise<string> {
+    const monitors = join(cephPaths(this.#stateDir).data, "mon");
+    const stores = await readdir(monitors).catch(() => []);
+    for (const path of [
+      this.#versionFile,
+      ...stores.map((name) => join(monitors, name, "min_mon_release")),
+    ]) {
+      const version = (await readFileIfPresent(path))?.trim();
+      if (version) return version;
+    }
+    return "";
   }
 
   async #persist({ runtime, ceph }: CephInstallation): Promise<void> {
@@ -95,7 +122,7 @@ export class CephRuntime {
       await rename(next, this.#link);
       await syncDirectory(this.#stateDir);
     }
-    if ((await readFileIfPresent(this.#versionFile)) !== `${ceph}\n`) {
+    if (ceph !== "" && (await readFileIfPresent(this.#versionFile)) !== `${ceph}\n`) {
       await writeFileAtomic(this.#versionFile, `${ceph}\n`, 0o644);
     }
   }

@@ -24,7 +24,7 @@ let clients: Clients;
 beforeAll(async () => {
   const trees = new Map<string, string>();
   for (const suite of new Set(suites)) {
-    trees.set(suite, await stockTree(suite, [builtPackage(), "ceph-common", ...Clients.packages]));
+    trees.set(suite, await stockTree(suite, [builtPackage(), "ceph-common", "fuse3", ...Clients.packages]));
   }
   network = await StockNetwork.create();
   machines = await Promise.all(suites.map((suite) => network.add(trees.get(suite) ?? "")));
@@ -34,6 +34,7 @@ beforeAll(async () => {
 afterAll(() => network?.remove());
 
 it("installs with one command, also beside ceph-common, and starts no other service", async () => {
+  await n1.ok("apt-get install -y fuse3");
   await n2.ok("apt-get install -y --no-install-recommends ceph-common");
   await Promise.all(
     machines.map(async (machine) => {

@@ -29,7 +29,7 @@ export interface Runtime {
   readonly tree: string;
   readonly manifest: RuntimeManifest;
   readonly packages: readonly RuntimePackage[];
-  /** The date of its newest package, as YYYYMMDD. */
+  /** When Debian published the archive that it was built from, as YYYYMMDDHHMM. */
   readonly date: string;
   readonly runTool: RunTool;
 }
@@ -62,18 +62,14 @@ export function buildRuntime(checkout: string, architecture: string): Runtime {
     const work = `${tree}.new`;
     archive.fetch(runtimePackages(architecture));
     archive.unpack(files, work);
-    const date = newestFileDate(work);
     assemble(work, manifest.prefix, runTool);
     const packages = files.map((file) => describePackage(archive.path(file)));
-    writeFileSync(join(work, "packages.json"), `${JSON.stringify({ date, packages }, null, 2)}\n`);
+    writeFileSync(join(work, "packages.json"), `${JSON.stringify(packages, null, 2)}\n`);
     writeFileSync(join(work, "manifest.json"), `${JSON.stringify(manifest)}\n`);
     renameSync(work, tree);
   }
-  const listed = JSON.parse(readFileSync(join(tree, "packages.json"), "utf8")) as Pick<
-    Runtime,
-    "date" | "packages"
-  >;
-  return { tree, manifest, runTool, ...listed };
+  const packages = JSON.parse(readFileSync(join(tree, "packages.json"), "utf8")) as RuntimePackage[];
+  return { tree, manifest, runTool, packages, date: archive.publishedAt() };
 }
 
 /** The prefix depends on every package and on the build's own code, so two different runtimes never share one. */
@@ -118,12 +114,6 @@ function assemble(tree: string, prefix: string, runTool: RunTool): void {
   const modules = globSync(["usr/lib/python3*", "usr/share/ceph/mgr"], { cwd: tree }).sort();
   const options = ["-q", "--invalidation-mode", "unchecked-hash", "-s", tree, "-p", prefix];
   runTool("python3", ["-m", "compileall", ...options, ...modules.map((path) => join(tree, path))]);
-}
-
-/** Debian dates a package's files no later than its changelog entry. */
-function newestFileDate(tree: string): string {
-  const dates = run("find", [tree, "-type", "f", "-printf", "%TY%Tm%Td\n"], { TZ: "UTC" });
-  return dates.split("\n").sort().at(-1) ?? "";
 }
 
 function describePackage(path: string): RuntimePackage {

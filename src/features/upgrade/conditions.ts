@@ -8,6 +8,7 @@ import { placedKeys } from "../services/placed-keys.ts";
 import { info } from "../status/condition.ts";
 import type { Condition } from "../status/contract.ts";
 import { keyConditions } from "./key-conditions.ts";
+import { mixedReleaseConditions } from "./mixed-releases.ts";
 import { gatewayFaultConditions, tooOldConditions, versionConditions } from "./version-conditions.ts";
 
 /** Versions that are due, and keys of the older kind. */
@@ -29,6 +30,7 @@ export function upgradeConditions(node: NodeContext): Condition[] {
     etcd: nodes[id]?.etcdVersion ?? "",
   }));
   found.push(...versionConditions(programs, node.now()));
+  found.push(...mixedReleaseConditions(programs));
   const gateways = placedDaemons(cluster.journal.entries()).filter(({ type }) => type === "rgw");
   found.push(
     ...gatewayFaultConditions(programs.filter(({ handle }) => gateways.some((one) => one.handle === handle))),

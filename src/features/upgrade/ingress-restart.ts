@@ -4,14 +4,14 @@ import type { RollingStep } from "../../ceph/plan/rolling.ts";
 import { defineJob, type MemberWork } from "../../node/define-job.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import { finishOn } from "../../node/member-job.ts";
-import type { MemberPrograms } from "./member-programs.ts";
+import type { MemberInstallation } from "./member-programs.ts";
 
 const restartTimeoutMs = 120_000;
 
 type IngressStep = Omit<RollingStep, "type"> & { readonly type: "ingress" };
 
 /** The ingresses whose haproxy or keepalived is from an earlier package. Ceph's maps do not list them. */
-export function outdatedIngresses(members: readonly MemberPrograms[]): IngressStep[] {
+export function outdatedIngresses(members: readonly MemberInstallation[]): IngressStep[] {
   return members
     .filter(({ programs }) => programs?.outdated_units.some((unit) => unit.startsWith("ingress")))
     .map(({ handle }) => ({
@@ -25,7 +25,7 @@ export function outdatedIngresses(members: readonly MemberPrograms[]): IngressSt
 
 /** Restart the outdated ingresses one at a time, and return their names. */
 export async function restartIngresses(
-  members: readonly MemberPrograms[],
+  members: readonly MemberInstallation[],
   { cluster, signal, report }: MemberWork,
 ): Promise<string[]> {
   const restarted: string[] = [];

@@ -6,7 +6,7 @@ import { type InstalledPrograms, installedPrograms } from "./contract.ts";
 
 const requestTimeoutMs = 10_000;
 
-export interface MemberPrograms {
+export interface MemberInstallation {
   readonly name: string;
   readonly handle: string;
   /** Null if the member did not answer. */
@@ -16,9 +16,12 @@ export interface MemberPrograms {
 }
 
 /** Ask every member what it has installed. */
-export function programsOfMembers(cluster: MemberContext, signal: AbortSignal): Promise<MemberPrograms[]> {
+export function programsOfMembers(
+  cluster: MemberContext,
+  signal: AbortSignal,
+): Promise<MemberInstallation[]> {
   return Promise.all(
-    namedMembers(cluster).map(async ({ id, name, handle, alive }): Promise<MemberPrograms> => {
+    namedMembers(cluster).map(async ({ id, name, handle, alive }): Promise<MemberInstallation> => {
       if (!alive) return { name, handle, programs: null, problem: "the member is unreachable" };
       try {
         const reply = await readFrom(cluster, id, "/1.0/programs", { deadlineMs: requestTimeoutMs, signal });

@@ -2,13 +2,13 @@ import { shortVersion } from "../../ceph/plan/rolling.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { MemberWork } from "../../node/define-job.ts";
 import { majorOf } from "../../version/runtime-choice.ts";
-import { type MemberPrograms, programsOfMembers } from "./member-programs.ts";
+import { type MemberInstallation, programsOfMembers } from "./member-programs.ts";
 import { approvedReleaseSetting } from "./runtime-switch.ts";
 
 const switchTimeoutMs = 120_000;
 
 /** The newest Ceph release that waits for approval on any member; null if none does. */
-export function pendingRelease(members: readonly MemberPrograms[]): number | null {
+export function pendingRelease(members: readonly MemberInstallation[]): number | null {
   const releases = members.flatMap(({ programs }) =>
     programs?.pending_ceph ? [majorOf(shortVersion(programs.pending_ceph))] : [],
   );
@@ -16,7 +16,7 @@ export function pendingRelease(members: readonly MemberPrograms[]): number | nul
 }
 
 /** Why the pending release must not be approved yet; null if it may be. All monitors must upgrade before any OSD. */
-export function refusedApproval(members: readonly MemberPrograms[]): string | null {
+export function refusedApproval(members: readonly MemberInstallation[]): string | null {
   const release = pendingRelease(members);
   if (release === null) return null;
   const behind = members.flatMap(({ name, programs, problem }) => {

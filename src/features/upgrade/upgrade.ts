@@ -32,7 +32,7 @@ import {
 } from "./contract.ts";
 import { outdatedIngresses, restartIngresses } from "./ingress-restart.ts";
 import { keysFromPercent, olderKeys, renewKeys } from "./key-renewal.ts";
-import { type MemberPrograms, programsOfMembers } from "./member-programs.ts";
+import { type MemberInstallation, programsOfMembers } from "./member-programs.ts";
 import { severalRanks } from "./metadata-ranks.ts";
 import { rollingKinds, untilTurn } from "./restart-turn.ts";
 import { rollingOf } from "./rolling-restart.ts";
@@ -50,7 +50,7 @@ const osdMap = z.object({
 
 interface Gathered extends RollingFacts {
   readonly nodes: UpgradePlan["nodes"];
-  readonly members: readonly MemberPrograms[];
+  readonly members: readonly MemberInstallation[];
   readonly names: ReadonlyMap<string, NamedMember>;
 }
 

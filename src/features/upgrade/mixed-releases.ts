@@ -1,0 +1,29 @@
+import { majorOf } from "../../version/runtime-choice.ts";
+import { warning } from "../status/condition.ts";
+import type { Condition } from "../status/contract.ts";
+import type { MemberPrograms } from "./version-conditions.ts";
+
+/** Warn if members start their daemons from different Ceph releases, which Ceph supports only during an upgrade. */
+export function mixedReleaseConditions(members: readonly MemberPrograms[]): Condition[] {
+  const byRelease = Map.groupBy(
+    members.filter(({ ceph }) => ceph !== ""),
+    ({ ceph }) => majorOf(ceph),
+  );
+  if (byRelease.size < 2) return [];
+  const releases = [...byRelease.keys()].sort((a, b) => a - b);
+  const list = releases
+    .map(
+      (release) =>
+        `Ceph ${release} on ${byRelease
+          .get(release)
+          ?.map(({ name }) => name)
+          .sort()
+          .join(", ")}`,
+    )
+    .join("; ");
+  const advice =
+    Math.max(...releases) - Math.min(...releases) > 2
+      ? "Releases this far apart cannot work together, so daemons on the newer members will not start. Upgrade the older members by two releases at a time, or install their release on the others."
+      : "Install the same package on every member, then run: microceph cluster upgrade run";
+  return [warning("CEPH_RELEASES_DIFFER", `Members have different Ceph releases: ${list}. ${advice}`)];
+}
