@@ -46,7 +46,7 @@ describe("the snap under snapd and AppArmor", { timeout: stepMs }, () => {
     if (!keep) await vm?.remove();
   });
 
-  it("installs with preset settings, confined", async () => {
+  it("installs and connects every plug", async () => {
     await ok(`snap wait system seed.loaded
       snap install --dangerous --no-wait ${delivery}/snapd.snap
       # After restarting itself, snapd would wait five minutes before it continues the installation.
@@ -62,6 +62,9 @@ describe("the snap under snapd and AppArmor", { timeout: stepMs }, () => {
       for plug in ${plugs.join(" ")}; do snap connect microceph:$plug; done
       snap restart microceph`);
     expect(await ok("snap connections microceph")).not.toMatch(/ microceph:\S+ +- +-$/m);
+  });
+
+  it("runs confined, with the preset settings", async () => {
     expect(await ok("snap get microceph admission 2>/dev/null")).toBe("closed\n");
     expect((await status()).self.state).toBe("fresh");
     expect(
