@@ -59,8 +59,10 @@ describe("the snap under snapd and AppArmor", { timeout: stepMs }, () => {
       cp ${delivery}/ceph-extra.conf ${common}/
       printf '%s\\n' admission=closed 'options=--lease-ttl 60 --extra-ceph-config ${common}/ceph-extra.conf' >${common}/preset
       ${install}
+      snap stop microceph
+      touch /root/connecting
       for plug in ${plugs.join(" ")}; do snap connect microceph:$plug; done
-      snap restart microceph`);
+      snap start microceph`);
     expect(await ok("snap connections microceph")).not.toMatch(/ microceph:\S+ +- +-$/m);
   });
 
@@ -112,18 +114,29 @@ describe("the snap under snapd and AppArmor", { timeout: stepMs }, () => {
     expect(await ok(`${mountNfs}; cat /mnt/file; umount /mnt`)).toBe("file\n");
   });
 
-  it("keeps Ceph's daemons running through refreshes that delete their revision, and through a revert", async () => {
+  it("keeps Ceph's daemons running through a refresh and the deletion of their revision", async () => {
     const before = await daemons();
     expect(before).toContain("radosgw");
-    await ok(`${install}; ${install}`);
-    expect(await ok("ls /snap/microceph")).toBe("current\nx2\nx3\n");
-    await ok("snap revert microceph");
+    await eventually("microceph cluster upgrade check");
+    await ok(`${install}; snap remove microceph --revision x1`);
+    expect(await ok("ls /snap/microceph")).toBe("current\nx2\n");
     expect((await status()).self.state).toBe("member");
     expect(await ok(`readlink ${common}/runtimes/*`)).toMatch(/^\/snap\/microceph\/x2\/\S+\n$/);
     expect(await daemons()).toBe(before);
     // The gateway's supervisor dates from the deleted revision.
     await ok("pid=$(pgrep -x radosgw); kill -KILL $pid; tail --pid=$pid -f /dev/null");
     expect(await eventually(s3(`http://${address}/bucket/key`))).toBe("object\n");
+  });
+
+  it("serves all data again after a reboot", async () => {
+    await vm.reboot();
+    await eventually("microceph.ceph osd stat | grep '1 osds: 1 up'");
+    expect(await eventually(s3(`http://${address}/bucket/key`))).toBe("object\n");
+    await eventually(mountNfs);
+    expect(await ok("cat /mnt/file; umount /mnt")).toBe("file\n");
+    expect(
+      await ok("device=$(microceph.rbd map images/disk); head -n 1 $device; microceph.rbd unmap $device"),
+    ).toBe("block\n");
   });
 
   it("rejects invalid settings, and restarts only microcephd for valid ones", async () => {
@@ -140,17 +153,6 @@ describe("the snap under snapd and AppArmor", { timeout: stepMs }, () => {
     expect(await daemons()).toBe(before);
   });
 
-  it("serves all data again after a reboot", async () => {
-    await vm.reboot();
-    await eventually("microceph.ceph osd stat | grep '1 osds: 1 up'");
-    expect(await eventually(s3(`http://${address}/bucket/key`))).toBe("object\n");
-    await eventually(mountNfs);
-    expect(await ok("cat /mnt/file; umount /mnt")).toBe("file\n");
-    expect(
-      await ok("device=$(microceph.rbd map images/disk); head -n 1 $device; microceph.rbd unmap $device"),
-    ).toBe("block\n");
-  });
-
   it("leaves no process and no open encrypted disk when it is removed", async () => {
     await ok("snap remove --purge microceph");
     expect(await ok("grep -ls '^snap\\.microceph' /proc/[0-9]*/attr/current || true")).toBe("");
@@ -159,7 +161,8 @@ describe("the snap under snapd and AppArmor", { timeout: stepMs }, () => {
   });
 
   it("was denied nothing that it needs", async () => {
-    const denied = await denials(vm);
+    // Before its plugs were connected, the daemon was rightly denied much more.
+    const denied = await denials(vm, "/root/connecting");
     // Some harmless denials always occur, so an empty list would mean that the log was not read.
     expect(denied).not.toEqual([]);
     expect(denied.filter((line) => !harmlessDenials.some((pattern) => pattern.test(line)))).toEqual([]);

@@ -46,10 +46,10 @@ export async function startSnapdMachine(dir: string, emptyDisks: readonly string
   return machine;
 }
 
-/** What AppArmor and seccomp have refused in all boots so far, as sorted lines such as `open /dev/sr0 r`. */
-export async function denials(machine: DebianMachine): Promise<string[]> {
+/** What AppArmor and seccomp have refused since the guest's file `marker` was written, as sorted lines such as `open /dev/sr0 r`. */
+export async function denials(machine: DebianMachine, marker: string): Promise<string[]> {
   const log = await machine.ok(
-    `journalctl -o cat _TRANSPORT=kernel + _TRANSPORT=audit | grep -E 'apparmor="DENIED"|type=1326|^SECCOMP' |
+    `journalctl -o cat --since @$(stat -c %Y ${marker}) _TRANSPORT=kernel + _TRANSPORT=audit | grep -E 'apparmor="DENIED"|type=1326|^SECCOMP' |
       sed -E 's/audit\\([^)]*\\)//; s/ pid=[0-9]+//; s/ ip=\\S+//; s,/proc/[0-9]+/,/proc/PID/,' | sort -u`,
   );
   const described = log

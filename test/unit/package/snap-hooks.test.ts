@@ -185,12 +185,9 @@ describe("the hook check-health", () => {
     ["mesh", "daemon-silent"],
     ["cluster", "cluster-silent"],
   ])("answers before snapd's limit of 30 seconds if `microceph %s` hangs", (command, code) => {
-    // The clock jumps by 18 seconds after the hook has first read it.
-    program(
-      "bin/date",
-      `if [ -e ${folder}/started ]; then echo 18; else touch ${folder}/started; echo 0; fi`,
-    );
-    program("bin/microceph", `[ "$1" != ${command} ] || exec sleep 30`);
+    // The clock jumps to the deadline when the command hangs.
+    program("bin/date", `if [ -e ${folder}/hangs ]; then echo 20; else echo 0; fi`);
+    program("bin/microceph", `[ "$1" != ${command} ] || { touch ${folder}/hangs; exec sleep 30; }`);
     expect(hook("check-health").calls.at(-1)).toMatch(new RegExp(`set-health waiting .* --code=${code}$`));
   });
 
