@@ -6,6 +6,8 @@ import { afterAll, expect, it } from "vitest";
 import { LabHosts } from "../../scripts/lab/lab-hosts.ts";
 import { checkout } from "../../scripts/lab/layout.ts";
 import { capture } from "../../scripts/lab/run.ts";
+import { buildImage, clientRecipe } from "../../scripts/vm/image.ts";
+import { clientObstacle } from "../lab/support/kernel-lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 import { shownLines, type Typed, typeLines } from "../lab/support/manual.ts";
 
@@ -19,7 +21,7 @@ labSuite("the page on development", () => {
     });
   /** The machine has npm; the hosts' tree, in which this runs, has what npm starts. */
   const started = (line: string): string =>
-    line.replace(/^npm run (?:-s )?(lab|sim) -- /, (_, name) => `sh scripts/${name}.sh `);
+    line.replace(/\bnpm run (?:-s )?(lab|sim) -- /, (_, name) => `sh scripts/${name}.sh `);
 
   afterAll(async () => {
     await new LabHosts("0", { root }).down();
@@ -43,15 +45,21 @@ labSuite("the page on development", () => {
       [lab("pause n1")]: after("heal --all"),
       [lab("kill n1 daemon")]: after("resume n1"),
       [lab("kill n1 all")]: after("start n1"),
+      // The image takes longer to build than a typed line may run.
+      [lab("client up")]: { first: () => buildImage(clientRecipe) },
       "npm run sim -- --nodes 100 --hours 1 --loss 10 --partitions 2 --crashes 5": {
         left: "takes minutes; test/sim has the same faults",
       },
       "npm run sim -- --curve 10,30,100,300,1000": { left: "takes minutes; test/sim has a shorter one" },
     };
+    const leftOut = (text: string): Typed =>
+      clientObstacle !== undefined && text.includes(lab("client")) ? { left: clientObstacle } : {};
     const faults = await typeLines(
       { exec: async (_host, [, , line = ""]) => shell(line) },
       lines,
-      Object.fromEntries(lines.map(({ text }) => [text, { as: started(text), ...own[text] }])),
+      Object.fromEntries(
+        lines.map(({ text }) => [text, { as: started(text), ...own[text], ...leftOut(text) }]),
+      ),
     );
     expect(faults).toEqual([]);
   });
