@@ -102,8 +102,9 @@ apps:
     plugs: [home, network]
   rbd:
     command: usr/bin/rbd
-    # `rbd map` gives the key to the kernel (dm-crypt) and listens for the device's udev event (network-bind).
-    plugs: [dm-crypt, home, microceph-support, network, network-bind]
+    # `rbd map` gives the key to the kernel (dm-crypt), and waits for the device's udev event (hardware-observe
+    # and network-bind).
+    plugs: [dm-crypt, hardware-observe, home, microceph-support, network, network-bind]
   radosgw-admin:
     command: usr/bin/radosgw-admin
     plugs: [home, network]

@@ -1,6 +1,6 @@
 // The snap's image, mounted and run on three hosts of the lab: its programs and libraries with a base in which
 // nothing else is, its layouts and its environment.
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { checkout } from "../../scripts/lab/layout.ts";
 import type { ExecOptions } from "../../scripts/lab/node-exec.ts";
@@ -19,7 +19,7 @@ labSuite("the snap's image on three hosts", () => {
   const cephPids = (node: string): number[] =>
     lab
       .processes(node)
-      .filter(({ args }) => /^ceph-(?:mon|mgr|mds|osd)$/.test(args[0] ?? ""))
+      .filter(({ args }) => /^ceph-(?:mon|mgr|mds|osd)$/.test(basename(args[0] ?? "")))
       .map(({ pid }) => pid)
       .sort();
 

@@ -15,13 +15,29 @@ const plugs =
   process-control removable-media system-observe`.split(/\s+/);
 
 /** Denials that stop nothing. Any other denial fails the test. */
-const harmlessDenials: readonly RegExp[] = [];
+const harmlessDenials: readonly RegExp[] = [
+  // At its start, Node tries io_uring_setup(2) and reads its memory limit and resolver settings.
+  /^syscall 425$/,
+  /^open \/sys\/fs\/cgroup\/\S+\/memory\.(?:high|max) r$/,
+  /^open \/etc\/resolv\.conf r$/,
+  // microcephd tries to change a daemon's scheduling priority, and its service tries to raise the limit of open files.
+  /^open \/proc\/PID\/autogroup wc$/,
+  /^capable sys_resource$/,
+  // modprobe may not call init_module(2), but the kernel loads dm-crypt on demand.
+  /^syscall 175$/,
+  /^open \/sys\/module\//,
+];
 
 describe("the snap under snapd and AppArmor", { timeout: stepMs }, () => {
   const dir = join(snapWork, "machine");
   const keep = process.env.MICROCEPH_KEEP_VM === "1";
   let vm: DebianMachine;
   const ok = (script: string): Promise<string> => vm.ok(`set -eo pipefail\n${script}`, stepMs);
+  /** Runs a command that may stop waiting for its daemon under emulation. The caller then waits for the daemon. */
+  const request = async (command: string): Promise<void> => {
+    const { code, output } = await vm.run(command, stepMs);
+    if (code !== 0) expect(output).toContain("[DEADLINE_EXCEEDED]");
+  };
   /** Repeats a command until it succeeds, for at most ten minutes. Returns its standard output. */
   const eventually = (command: string): Promise<string> =>
     ok(`until output=$({ ${command}; } 2>/run/last-error); do
@@ -78,8 +94,8 @@ describe("the snap under snapd and AppArmor", { timeout: stepMs }, () => {
   });
 
   it("creates a cluster with an encrypted disk", async () => {
-    await ok(`microceph cluster bootstrap
-      microceph disk add --encrypt /dev/disk/by-id/virtio-secret`);
+    await ok("microceph cluster bootstrap");
+    await request("microceph disk add --encrypt /dev/disk/by-id/virtio-secret");
     await eventually("microceph.ceph osd stat | grep '1 osds: 1 up'");
     expect(await ok("lsblk -nro FSTYPE,TYPE /dev/disk/by-id/virtio-secret")).toMatch(
       /^crypto_LUKS disk\n.* crypt\n$/,
@@ -96,7 +112,8 @@ describe("the snap under snapd and AppArmor", { timeout: stepMs }, () => {
   });
 
   it("serves S3", async () => {
-    await ok("microceph enable rgw");
+    await request("microceph enable rgw");
+    await eventually(`curl -fsS http://${address}/`);
     const user = await ok("microceph s3 user create alice --format json");
     const key = ["access", "secret"].map((part) => new RegExp(`"${part}_key": *"([^"]+)"`).exec(user)?.[1]);
     await ok(`printf '%s\\n' 'aws-sigv4 aws:amz:default:s3' 'user ${key.join(":")}' >/root/s3.curl`);
@@ -106,9 +123,9 @@ describe("the snap under snapd and AppArmor", { timeout: stepMs }, () => {
   });
 
   it("serves NFS", async () => {
-    await ok(`microceph fs create home
-      microceph enable nfs --cluster-id share
-      microceph nfs export create /home --fs home`);
+    await request("microceph fs create home");
+    await request("microceph enable nfs --cluster-id share");
+    await request("microceph nfs export create /home --fs home");
     await eventually(mountNfs);
     await ok("echo file >/mnt/file; umount /mnt");
     expect(await ok(`${mountNfs}; cat /mnt/file; umount /mnt`)).toBe("file\n");

@@ -46,10 +46,11 @@ export async function startSnapdMachine(dir: string, emptyDisks: readonly string
   return machine;
 }
 
-/** What AppArmor and seccomp have refused since the guest's file `marker` was written, as sorted lines such as `open /dev/sr0 r`. */
+/** What AppArmor and seccomp have refused the snap since the guest's file `marker` was written, as sorted lines such as `open /dev/sr0 r`. */
 export async function denials(machine: DebianMachine, marker: string): Promise<string[]> {
   const log = await machine.ok(
     `journalctl -o cat --since @$(stat -c %Y ${marker}) _TRANSPORT=kernel + _TRANSPORT=audit | grep -E 'apparmor="DENIED"|type=1326|^SECCOMP' |
+      grep -E '(profile|subj)="?snap\\.microceph' |
       sed -E 's/audit\\([^)]*\\)//; s/ pid=[0-9]+//; s/ ip=\\S+//; s,/proc/[0-9]+/,/proc/PID/,' | sort -u`,
   );
   const described = log
