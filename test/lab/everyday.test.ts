@@ -9,6 +9,7 @@ import type { ConfiguredDisk } from "../../src/features/disks/contract.ts";
 import type { S3User } from "../../src/features/s3/contract.ts";
 import type { PlacedReport } from "../../src/features/services/contract.ts";
 import { LabCluster, minutes } from "./support/cluster.ts";
+import { configureClient, connect } from "./support/connected-client.ts";
 import { Lab } from "./support/lab.ts";
 import { labSuite } from "./support/lab-suite.ts";
 
@@ -107,6 +108,22 @@ labSuite("three hosts with a disk each and Ceph's own defaults", () => {
     const note = `${nodes[0]?.url?.replace(/:\d+$/, "")}/shared/note?version=4`;
     await lab.run("n2", ["nfs-cp", join(folder, "note"), note], minutes(2));
     expect(await lab.run("n3", ["nfs-cat", note], minutes(2))).toBe(text);
+  });
+
+  it("give an outside client one key for its own storage, and stay healthy", async () => {
+    const first = await connect(cluster, "n1", "linux", "laptop", "--fs", "files", "--size", "1G");
+    expect(first).toMatchObject({ older_key: true, known_monitors: 3, mount: "/mnt/files", image: "laptop" });
+    expect((await connect(cluster, "n1", "linux", "laptop")).script).toEqual(first.script);
+    const { options } = await configureClient(cluster, "n3", first);
+    const info = (image: string) => lab.exec("n3", ["rbd", ...options, "info", `images/${image}`]);
+    expect([(await info("laptop")).exitCode, (await info("disk")).exitCode]).toEqual([0, 1]);
+    await cluster.healthy("n1");
+
+    await cluster.ceph("n1", "auth", "add", "client.connect-mine", "mon", "allow r");
+    expect((await cluster.cli("n1", "connect", "libvirt", "mine")).stderr).toContain("[NAME_TAKEN]");
+    await cluster.run("n2", "connect", "remove", "laptop");
+    expect((await info("laptop")).exitCode).not.toBe(0);
+    await lab.run("n1", ["rbd", "rm", "images/laptop"]);
   });
 
   it("take odd names and values, and refuse what is not there", async () => {
