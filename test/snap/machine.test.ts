@@ -26,6 +26,8 @@ const harmlessDenials: readonly RegExp[] = [
   // modprobe may not call init_module(2), but the kernel loads dm-crypt on demand.
   /^syscall 175$/,
   /^open \/sys\/module\//,
+  // Ganesha works without the host's settings for Kerberos and ID mapping.
+  /^open \/etc\/(?:gss\/mech\.d\/|idmapd\.conf) r$/,
 ];
 
 describe("the snap under snapd and AppArmor", { timeout: stepMs }, () => {
@@ -93,18 +95,18 @@ describe("the snap under snapd and AppArmor", { timeout: stepMs }, () => {
     );
   });
 
-  it("creates a cluster with an encrypted disk", async () => {
+  it("creates a cluster with an encrypted disk and a pool", async () => {
     await ok("microceph cluster bootstrap");
     await request("microceph disk add --encrypt /dev/disk/by-id/virtio-secret");
     await eventually("microceph.ceph osd stat | grep '1 osds: 1 up'");
     expect(await ok("lsblk -nro FSTYPE,TYPE /dev/disk/by-id/virtio-secret")).toMatch(
       /^crypto_LUKS disk\n.* crypt\n$/,
     );
+    await ok("microceph pool create images");
   });
 
   it("maps an image with the kernel's client", async () => {
-    await ok(`microceph pool create images
-      microceph.rbd create images/disk --size 16M
+    await ok(`microceph.rbd create images/disk --size 16M
       device=$(microceph.rbd map images/disk)
       echo block | dd of=$device conv=fsync
       microceph.rbd unmap $device`);
