@@ -47,7 +47,7 @@ kernelSuite("a client with a stock kernel", () => {
     );
     // Ceph checks a ticket only when a connection opens, so the OSDs and the MDS must drop their connections.
     await workload.measure("new connections with renewed tickets", async () => {
-      await cluster.ceph("n1", "osd", "down", "0", "1", "2");
+      await cluster.ceph("n1", "osd", "down", "1", "2", "3");
       await workload.progress();
       await cluster.ceph("n1", "mds", "fail", "home:0");
     });
