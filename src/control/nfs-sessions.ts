@@ -21,20 +21,24 @@ const lookMs = 500;
  * that it finds its locks again, and a metadata server that takes over waits for each of them for five minutes before
  * it serves. One that is about to take over one of `fileSystems` is asked until it does. `user` is the client's name
  * without "client."; on another host it may be in use again. Throws DEADLINE_EXCEEDED.
+ * @param runningPid a process on this host whose sessions are kept
  */
 export async function endSessions(
   ceph: CephCommands,
   user: string,
   fileSystems: ReadonlySet<string>,
   wait: WaitOptions,
+  runningPid?: number,
 ): Promise<void> {
+  const isLeftOver = (inst: string, pid?: string): boolean =>
+    isOwn(inst) && (runningPid === undefined || (pid !== undefined && pid !== String(runningPid)));
   await waitUntil(
     `the sessions of client.${user} to end`,
     async () => {
       // One that is in the map may have ended a moment ago.
       const ended = async (): Promise<boolean> => {
         const stat = await ceph.mdsStat(call);
-        for (const name of stat.active) await evict(ceph, name, user, isOwn);
+        for (const name of stat.active) await evict(ceph, name, user, isLeftOver);
         return isServed(stat, fileSystems);
       };
       return (await ended().catch(() => false)) || undefined;

@@ -103,9 +103,28 @@ export class NodeNfs {
       since = Date.now();
       await deps.runner.restart(unitName("nfs", handle));
       await waitNfsServing(kept.settings, handle, { deadlineMs: servingMs, signal });
+      await this.#endFormerSessions(kept, signal);
     });
     report("waiting for clients to reclaim their locks");
     await waitNfsClaimed(deps, handle, since, { deadlineMs: claimMs, signal });
+  }
+
+  /**
+   * ganesha 9 identifies its CephFS sessions differently from ganesha 6, so it does not reclaim them. The metadata
+   * server would keep their capabilities for five minutes, and block every client that needs one.
+   */
+  async #endFormerSessions(kept: KeptNfs, signal: AbortSignal): Promise<void> {
+    const ceph = this.#commands();
+    const pid = (await this.#deps.runner.status(unitName("nfs", this.#handle)))?.pid ?? null;
+    if (ceph === null || pid === null) return;
+    const wait = { deadlineMs: this.#sessionsMs, signal };
+    await endSessions(ceph, userOf(kept), exportedBy(kept), wait, pid).catch((error: unknown) => {
+      signal.throwIfAborted();
+      this.#deps.log.warn(
+        { error: messageOf(error) },
+        "could not close the former CephFS sessions of the NFS gateway",
+      );
+    });
   }
 
   /** Take back a placing that does not work out; one that runs already, or changed another, has taken effect. */

@@ -45,7 +45,11 @@ const ceph = {
       state = "serves";
     }
     return [...sessions].map(([id, [entity_id, address]]) => ({
-      ...{ id, inst: `client.${id} v1:${address}:0/1745`, client_metadata: { entity_id } },
+      ...{
+        id,
+        inst: `client.${id} v1:${address}:0/1745`,
+        client_metadata: { entity_id, pid: `${100 + id}` },
+      },
     }));
   },
 } as unknown as CephCommands;
@@ -215,6 +219,14 @@ describe("the NFS gateway of a node", () => {
     await vi.waitFor(() => expect(isDone).toBe(true), { timeout: 10_000 });
     await nfs.restart(() => undefined, signal);
     expect(joined).toEqual(["put", "setomapval"]);
+  });
+
+  it("closes the CephFS sessions that the restarted gateway did not reclaim, and keeps the new one", async () => {
+    await place(5);
+    formerClients = "";
+    pid = 107;
+    await nfs.restart(() => undefined, signal);
+    expect([...sessions.keys()]).toEqual([5, 6, 7, 8]);
   });
 
   it("serves at once after a restart when nobody was its client", async () => {
