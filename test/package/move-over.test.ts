@@ -45,7 +45,7 @@ beforeAll(async () => {
       machine.put(builtPackage(), "/root/new.deb");
       await machine.ok(`apt-get install -y --no-install-recommends ./old.deb ${distribution}`);
       await machine.ok(
-        `apt-mark auto ${distribution}; systemctl disable --now etcd haproxy keepalived nfs-ganesha`,
+        `apt-mark auto ${distribution}; apt-mark manual sudo; systemctl disable --now etcd haproxy keepalived nfs-ganesha`,
       );
     }),
   );
