@@ -149,7 +149,9 @@ describe("the snap under snapd and AppArmor", { timeout: stepMs }, () => {
 
   it("serves all data again after a reboot", async () => {
     await vm.reboot();
-    await eventually("microceph.ceph osd stat | grep '1 osds: 1 up'");
+    // The OSD map still says "up" from before the reboot, so the test waits for the process.
+    await eventually("pgrep -x ceph-mon");
+    await eventually("pgrep -x ceph-osd");
     expect(await eventually(s3(`http://${address}/bucket/key`))).toBe("object\n");
     await eventually(mountNfs);
     expect(await ok("cat /mnt/file; umount /mnt")).toBe("file\n");
