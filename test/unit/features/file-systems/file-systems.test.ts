@@ -99,6 +99,8 @@ class FakeCeph {
 
   #run([group, verb, name = "", first = "", second = ""]: readonly string[]): unknown {
     switch (`${group} ${verb}`) {
+      case "config help":
+        return { default: 250 };
       case "fs dump":
         return {
           standbys: this.standbys,

@@ -109,7 +109,7 @@ it("data of the host alone stays where it is, also when the host's name is that 
 it("a second host is not maintained where both away would leave no quorum, until the first is back", async () => {
   expect(await set("n2", "maintenance")).toEqual([]);
   expect(await set("n3", "maintenance")).toEqual([
-    "without node 'n3', the cluster would have fewer than a majority of mon services and a majority of voters: n2 is in maintenance, too",
+    "besides those in node 'n3', there are fewer than a majority of mon services and a majority of voters: n2 is in maintenance, too",
   ]);
   expect(await set("n2", "non-maintenance")).toEqual([]);
   expect(await set("n3", "maintenance")).toEqual([]);
