@@ -48,7 +48,7 @@ kernelSuite("the setup block for Linux", () => {
     await client.ok(
       `set -e; echo shared >/mnt/files/note; mkfs.ext4 -q ${device}; mkdir /srv/disk
        unit=$(basename /etc/systemd/system/microceph-laptop-*.service)
-       echo "${device} /srv/disk ext4 nofail,_netdev,x-systemd.requires=$unit 0 0" >>/etc/fstab
+       echo "${device} /srv/disk ext4 nofail,_netdev,x-systemd.automount,x-systemd.requires=$unit 0 0" >>/etc/fstab
        mount /srv/disk; echo own >/srv/disk/note`,
       deadlineMs,
     );

@@ -97,6 +97,14 @@ it("lets a fourth stock machine mount a file system and map an image with one pa
     expect(await n2.ok("rbd export --no-progress images/laptop - | head -c 8")).toBe("written\n");
     expect(await n3.ok(clients.readCommand("nfs", "note"))).toBe("written\n");
     await n1.until(isHealthy);
+
+    // Stopping the unit cannot unmap a busy image. Starting it again must not map the image a second time.
+    await laptop.ok("exec 3</dev/rbd/images/laptop; systemctl restart 'microceph-laptop-*.service'");
+    expect(await laptop.ok("ls /sys/bus/rbd/devices")).toBe("0\n");
+    await laptop.ok(await n1.ok("microceph connect remove laptop --dry-run"));
+    expect(await laptop.ok("ls /sys/bus/rbd/devices; grep ' ceph ' /proc/mounts || true")).toBe("");
+    await n1.until("microceph connect remove laptop");
+    await n1.until(isHealthy);
     await laptop.shutDown();
   } finally {
     await laptop.remove();

@@ -13,8 +13,8 @@ import { createFileSystem, fileSystemsOf } from "../file-systems/file-systems.ts
 import { makePools } from "../pools/pools.ts";
 import type { Grants, ImageObjects } from "./capabilities.ts";
 import type { ClientStorage, ConnectRequest } from "./contract.ts";
-import type { ClientRecord } from "./records.ts";
-import { pathOf, planStorage } from "./storage-plan.ts";
+import { type ClientRecord, clientRecords } from "./records.ts";
+import { checkImageOwner, pathOf, planStorage } from "./storage-plan.ts";
 
 /** Images are thinly provisioned, so the size costs nothing until it is used. */
 const defaultImageBytes = 10 * 2 ** 30;
@@ -52,13 +52,14 @@ export async function provideStorage(
   const rbd = CephProgram.own(cluster.deps.cephNode.deps.paths);
   const [fileSystems, pools] = await Promise.all([fileSystemsOf(ceph, call), ceph.pools(call)]);
   const storage = planStorage(request, record, { fileSystems: fileSystems.map(({ name }) => name), pools });
+  const warnings = checkImageOwner(request, storage, clientRecords(cluster));
   const { fs, folder, pool, image } = storage;
   const existingPool = pools.find(({ name }) => name === pool);
   const spec = `${pool}/${image}`;
   const existingImage = image !== null && existingPool ? await readImage(rbd, [spec], call) : undefined;
   if (image !== null) checkImage(spec, existingImage, request.size, (record ?? request).image != null);
 
-  const notes: string[] = [];
+  const notes: string[] = [...warnings];
   let blocks: Grants["blocks"] = null;
   if (pool !== null) {
     if (!existingPool?.applications.includes("rbd")) {

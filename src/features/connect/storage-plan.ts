@@ -66,6 +66,29 @@ export function planStorage(
   return { fs, folder, mount, pool, image };
 }
 
+/**
+ * Two machines that mount one image destroy its file system. A client therefore shares an image only if the operator
+ * named it. Throws NAME_TAKEN.
+ * @returns a warning if the image is shared, or else nothing
+ */
+export function checkImageOwner(
+  request: ConnectRequest,
+  { pool, image }: ClientStorage,
+  records: readonly ClientRecord[],
+): string[] {
+  const owner = records.find((one) => one.name !== request.name && one.pool === pool && one.image === image);
+  if (image === null || owner === undefined) return [];
+  const isNew = !records.some(({ name }) => name === request.name);
+  if (isNew && request.image === undefined) {
+    throw new MicrocephError("NAME_TAKEN", `the image ${pool}/${image} belongs to the client ${owner.name}`, {
+      hint: "Choose another name for the client, or another image with `--image`.",
+    });
+  }
+  return [
+    `Warning: ${owner.name} also uses the image ${pool}/${image}. Never mount it on both machines at once.`,
+  ];
+}
+
 /** Other capabilities would cut the client off from storage that it may be using. */
 function checkUnchanged(request: ConnectRequest, record: ClientRecord): void {
   const changed = storageOptions.find((one) => request[one] !== undefined && request[one] !== record[one]);

@@ -16,6 +16,9 @@ const units = "/etc/systemd/system";
 const serviceOf = (client: Client): string => `microceph-${labelOf(client)}.service`;
 /** The udev rule of ceph-common creates this link. */
 const deviceOf = ({ pool, image }: Client): string => `/dev/rbd/${pool}/${image}`;
+/** A test that the kernel has mapped this client's image. `rbd map` would map it a second time, with only a warning. */
+const isMapped = (client: Client): string =>
+  `grep -qs " name=${userOf(client)},.* ${client.pool} ${client.image} -" /sys/bus/rbd/devices/*/config_info`;
 const nameUnit = ({ mount }: Client): string => `unit=$(systemd-escape --path ${mount})`;
 
 /** The commands for the file system or for the image, by phase. */
@@ -83,7 +86,7 @@ StartLimitIntervalSec=0
 [Service]
 Type=oneshot
 RemainAfterExit=yes
-ExecStart=$(command -v rbd) ${toolOptions(client)} device map ${pool}/${image}${protocol}
+ExecStart=/bin/sh -c '${isMapped(client)} || exec $(command -v rbd) ${toolOptions(client)} device map ${pool}/${image}${protocol}'
 ExecStop=$(command -v rbd) ${toolOptions(client)} device unmap ${deviceOf(client)}
 TimeoutStartSec=180
 Restart=on-failure
@@ -125,7 +128,7 @@ if ours "${units}/$unit.mount"; then
 fi`;
     // Stopping the unit reports no error when the device is busy, so the image is unmapped first.
     const unmap = `if ours ${units}/${service}; then
-  if systemctl is-active --quiet ${service} && [ -e ${deviceOf(client)} ]; then
+  if ${isMapped(client)}; then
     rbd ${toolOptions(client)} device unmap ${deviceOf(client)} || fail "Unmount ${deviceOf(client)}, then paste this block again."
   fi
   systemctl disable --quiet --now ${service}

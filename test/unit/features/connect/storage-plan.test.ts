@@ -1,7 +1,11 @@
 import { describe, expect, it } from "vitest";
 import { type ConnectRequest, connectEndpoints } from "../../../../src/features/connect/contract.ts";
 import type { ClientRecord } from "../../../../src/features/connect/records.ts";
-import { type ExistingStorage, planStorage } from "../../../../src/features/connect/storage-plan.ts";
+import {
+  checkImageOwner,
+  type ExistingStorage,
+  planStorage,
+} from "../../../../src/features/connect/storage-plan.ts";
 
 const none = { fs: null, folder: null, mount: null, pool: null, image: null };
 const existing: ExistingStorage = {
@@ -88,5 +92,21 @@ describe("a request", () => {
       expect(accepts({ [field]: text }), field).toBe(false);
     }
     expect(accepts({ mount: `/${text}` })).toBe(false);
+  });
+});
+
+describe("an image that another client uses", () => {
+  const storage = { ...none, pool: "images", image: "a" };
+  const owner: ClientRecord = { ...storage, name: "b", kind: "linux", addresses: [] };
+  const check = (request: Partial<ConnectRequest>) =>
+    checkImageOwner({ kind: "linux", name: "a", newer_key: false, ...request }, storage, [owner]);
+
+  it("is never chosen by default", () => {
+    expect(() => check({})).toThrow(refusal("NAME_TAKEN", "belongs to the client b"));
+  });
+
+  it("is shared with a warning if the operator names it", () => {
+    expect(check({ image: "a" })).toEqual([expect.stringContaining("b also uses the image images/a")]);
+    expect(check({ name: "b" })).toEqual([]);
   });
 });
