@@ -1,4 +1,5 @@
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import {
   chmodSync,
   cpSync,
@@ -14,6 +15,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { identify } from "../../../src/state/etcd/proc-identity.ts";
 
 const hooks = join(import.meta.dirname, "..", "..", "..", "snap", "hooks");
 let folder: string;
@@ -201,5 +203,17 @@ describe("the hook check-health", () => {
     expect(hook("check-health").calls.at(-1)).toMatch(
       /^snapctl set-health blocked .* --code=daemon-stopped$/,
     );
+  });
+});
+
+describe("the hook remove", () => {
+  it("kills an etcd that outlived microcephd", async () => {
+    program("bin/cryptsetup", "exit 0");
+    const etcd = spawn("sleep", ["20"]);
+    const ended = once(etcd, "exit");
+    mkdirSync(join(folder, "common/state/etcd"), { recursive: true });
+    writeFileSync(join(folder, "common/state/etcd/etcd.pid"), JSON.stringify(await identify(etcd.pid ?? 0)));
+    expect(hook("remove").code).toBe(0);
+    expect(await ended).toEqual([null, "SIGKILL"]);
   });
 });
