@@ -63,6 +63,8 @@ function blockGrants(kind: ClientKind, { pool, image }: NonNullable<Grants["bloc
   const objects = [
     `allow rx pool=${pool} object_prefix rbd_id.${image.name}`,
     `allow rx pool=${pool} object_prefix rbd_info`,
+    // `rbd info` reads whether the image is mirrored.
+    `allow rx pool=${pool} object_prefix rbd_mirroring`,
     `allow rwx pool=${pool} object_prefix rbd_header.${image.id}`,
     `allow rwx pool=${pool} object_prefix rbd_object_map.${image.id}`,
     `allow rwx pool=${image.dataPool} object_prefix ${image.dataPrefix}.`,
