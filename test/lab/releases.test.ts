@@ -199,8 +199,12 @@ labSuite("a cluster on an older release of Ceph", () => {
         expect(await ciphers()).toBe("aes,aes256k");
         // The tickets that such a client holds stay good.
         expect(await cluster.ceph("n1", "health", "detail")).toContain("ROTATING_SERVICE_KEY_TYPE");
-        const { conditions } = await lab.cephStatus("n2");
-        expect(conditions.find(({ code }) => code === "OLDER_KEYS")?.text).toContain("client.laptop");
+        // Ceph's health checks follow the keys by a few seconds.
+        const olderKeys = async (): Promise<string | undefined> =>
+          (await lab.cephStatus("n2")).conditions.find(({ code }) => code === "OLDER_KEYS")?.text;
+        await expect
+          .poll(olderKeys, { timeout: minutes(2).deadlineMs, interval: 500 })
+          .toContain("client.laptop");
         const reply = await upgrade("--yes");
         expect(reply).toMatchObject({ restarted: [], older_clients: [], warnings: [] });
         expect(reply.renewed).toContain("client.laptop");

@@ -1,9 +1,11 @@
 // The runtime of the packages on a Debian 13 host, whose own C library is too old for Ceph 20. The host starts with the
 // distribution's Ceph 18 and moves over. test/package does the same with three machines and the real package.
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect } from "vitest";
 import { checkout } from "../../scripts/lab/layout.ts";
 import { isRootless } from "../../scripts/lab/machine.ts";
+import { labConfig } from "../../scripts/lab/node-daemon.ts";
 import { run } from "../../scripts/lab/run.ts";
 import type { UpgradePlan } from "../../src/features/upgrade/contract.ts";
 import { LabCluster, minutes } from "./support/cluster.ts";
@@ -24,6 +26,10 @@ labSuite("the bundled Ceph runtime", () => {
   beforeAll(async () => {
     if (isRootless()) return;
     await run("sh", [join(checkout, "scripts/lab/tree.sh"), "18"], { deadlineMs: 590_000 });
+    // The lab's usual settings disable the dashboard's module.
+    const config = join(checkout, "dist/runtime-test.conf");
+    writeFileSync(config, readFileSync(labConfig, "utf8").replace(",dashboard,", ","));
+    process.env.MICROCEPH_LAB_CEPH_CONFIG = config;
     const setUp = async (): Promise<void> => {
       lab = await Lab.up("runtime", { nodes: 1, ceph: "18" });
       cluster = new LabCluster(lab);
@@ -37,6 +43,7 @@ labSuite("the bundled Ceph runtime", () => {
   afterAll(async () => {
     await lab?.down();
     delete process.env.MICROCEPH_LAB_DAEMON;
+    delete process.env.MICROCEPH_LAB_CEPH_CONFIG;
   });
 
   test("leaves a member on the distribution's Ceph, also after a power cut", async () => {
@@ -66,7 +73,9 @@ labSuite("the bundled Ceph runtime", () => {
       microceph enable dashboard`);
     expect(await shell("curl -fsS http://127.0.0.1:8080")).toContain("ListAllMyBucketsResult");
     const { dashboard } = JSON.parse(await shell("ceph mgr services"));
-    expect(await shell(`curl -kfsSL ${dashboard}`)).toContain("<cd-root");
+    expect(await shell(`curl -kfsSL --retry 30 --retry-delay 1 --retry-all-errors ${dashboard}`)).toContain(
+      "<cd-root",
+    );
     const libraries = await shell(
       `for pid in $(${daemons}); do grep -o '/.*\\.so.*' /proc/$pid/maps; done | sort -u`,
     );
