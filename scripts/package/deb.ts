@@ -1,12 +1,4 @@
-import {
-  chmodSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
+import { chmodSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { completionScripts } from "../../src/cli/completion-scripts.ts";
@@ -109,9 +101,9 @@ export function buildDeb(options: DebOptions): void {
   put(join(doc, "sbom.cdx.json"), bom);
   copy("README.md", join(doc, "README.md"));
 
-  const bytes = readdirSync(work, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile())
-    .reduce((sum, entry) => sum + statSync(join(entry.parentPath, entry.name)).size, 0);
+  // A recursive readdir would follow the runtime's links to directories, and count their files twice.
+  const sizes = run("find", [work, "-type", "f", "-printf", "%s\n"]).split("\n");
+  const bytes = sizes.reduce((sum, size) => sum + Number(size), 0);
   put(
     "DEBIAN/control",
     [
