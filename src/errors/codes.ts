@@ -451,6 +451,13 @@ export const errorCodes = {
     remedy:
       "Stop, unmap or unmount the clients that the message names, and run the command again. To go ahead regardless, add `--disconnect-clients` (`--force` for `connect remove`).",
   },
+  CEPH_RELEASES_DIFFER: {
+    http: 409,
+    exit: 4,
+    meaning: "This member's Ceph and the monitors' Ceph are more than two releases apart.",
+    remedy:
+      "Upgrade the older members by two releases at a time with `microceph cluster upgrade run`, or install the cluster's release on this member.",
+  },
   MOVE_REFUSED: {
     http: 409,
     exit: 4,

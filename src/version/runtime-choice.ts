@@ -21,7 +21,7 @@ export interface RuntimeChoice {
 }
 
 /** Ceph upgrades its stores from at most two releases back. */
-const longestLeap = 2;
+export const longestLeap = 2;
 
 /**
  * Decide which runtime a node starts Ceph from. Ceph converts its stores when a newer release first opens them, and it

@@ -15,7 +15,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   discovery: ["errors", "ids"],
   mesh: ["errors", "files", "ids", "version"],
   state: ["errors", "files", "ids", "process", "types:mesh"],
-  ceph: ["errors", "files", "ids", "process"],
+  ceph: ["errors", "files", "ids", "process", "version"],
   control: ["ceph", "errors", "files", "ids", "process", "types:state"],
   api: ["errors", "ids"],
   cli: ["api", "errors", "ids", "version"],

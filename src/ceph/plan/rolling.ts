@@ -1,3 +1,5 @@
+import { longestLeap } from "../../version/runtime-choice.ts";
+
 /** Daemons in the order in which an upgrade restarts them (Ceph's "Upgrading non-cephadm clusters"). */
 export const rollingOrder = [
   "mon",
@@ -73,9 +75,6 @@ export function nextRelease(facts: RollingFacts): string | null {
   // Ceph names its releases by the alphabet.
   return name > facts.requiredRelease ? name : null;
 }
-
-/** Ceph upgrades by at most this many releases at a time. */
-const longestLeap = 2;
 
 /** The versions that support keys of the newer type, for use in messages. */
 export const newerKeyVersions = "Ceph 19.2.6 or a later 19.x, or 20.2.4 or later";

@@ -120,6 +120,8 @@ export class ProcessRunner implements Runner {
     if ((await isAlive(await folder.supervisor())) && !(await folder.forbidden())) {
       const present = await folder.spec();
       if (present && specHash(present) === specHash(spec)) {
+        // Earlier versions did not record the runtime that a spec refers to, and `restart` needs it.
+        if (present.runtime === undefined && spec.runtime !== undefined) await folder.write(spec);
         return { action: "unchanged", status: await this.#status(folder) };
       }
       if (!restartIfChanged) return { action: "differs", status: await this.#status(folder) };

@@ -6,7 +6,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
 import { exists } from "../../files/exists.ts";
 import { programEnvironment } from "../../process/program-environment.ts";
-import { activeRuntime, pathWithRuntime } from "../../process/runtime.ts";
+import { activeRuntime, pathWithRuntime, runtimeOfExecutable } from "../../process/runtime.ts";
 import { type ProcessRecord, parseProcessRecord } from "./processes.ts";
 import type { UnitSpec } from "./runner.ts";
 
@@ -126,6 +126,12 @@ export class UnitFolder {
     await mkdir(this.path, { recursive: true, mode: 0o700 });
     await writeFileAtomic(join(this.path, "run.sh"), renderRunScript(spec), 0o600);
     await writeFileAtomic(join(this.path, "spec.json"), `${JSON.stringify(spec)}\n`, 0o600);
+  }
+
+  /** The runtime from which the supervisor starts the program; undefined if the folder has no script. */
+  async runtime(): Promise<string | undefined> {
+    const script = await readFileIfPresent(join(this.path, "run.sh"));
+    return script === undefined ? undefined : runtimeOfExecutable(/'PATH=([^:']*)/.exec(script)?.[1] ?? "");
   }
 
   async status(): Promise<WrittenStatus | undefined> {

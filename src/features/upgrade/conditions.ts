@@ -1,13 +1,13 @@
 import { cephKeyKind } from "../../ceph/config/keyring.ts";
 import { newerKind } from "../../ceph/plan/key-renewal.ts";
 import { placedDaemons } from "../../control/placed-daemons.ts";
-import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { chosenOlderKeys } from "../config/older-keys.ts";
 import { placedKeys } from "../services/placed-keys.ts";
 import { info } from "../status/condition.ts";
 import type { Condition } from "../status/contract.ts";
 import { keyConditions } from "./key-conditions.ts";
+import { publishedPrograms } from "./member-programs.ts";
 import { mixedReleaseConditions } from "./mixed-releases.ts";
 import { gatewayFaultConditions, tooOldConditions, versionConditions } from "./version-conditions.ts";
 
@@ -22,13 +22,7 @@ export function upgradeConditions(node: NodeContext): Condition[] {
     found.push(info("REFRESH_READY", text));
   }
   if (cluster === null) return found;
-  const { nodes } = cluster.document.view();
-  const programs = namedMembers(cluster).map(({ id, name, handle }) => ({
-    name,
-    handle,
-    ceph: nodes[id]?.cephVersion ?? "",
-    etcd: nodes[id]?.etcdVersion ?? "",
-  }));
+  const programs = publishedPrograms(cluster);
   found.push(...versionConditions(programs, node.now()));
   found.push(...mixedReleaseConditions(programs));
   const gateways = placedDaemons(cluster.journal.entries()).filter(({ type }) => type === "rgw");

@@ -9,6 +9,8 @@ import { upgradeConditions } from "./conditions.ts";
 import { upgradeEndpoints } from "./contract.ts";
 import { restartIngressJob } from "./ingress-restart.ts";
 import { rotationJob } from "./key-rotation.ts";
+import { publishedPrograms } from "./member-programs.ts";
+import { checkReleaseFits } from "./mixed-releases.ts";
 import { checkUpgrade } from "./restart-turn.ts";
 import { outdatedUnits, RuntimeSwitch } from "./runtime-switch.ts";
 import { planUpgrade, restartInTurnJob, upgradeJob } from "./upgrade.ts";
@@ -19,6 +21,15 @@ export const feature: Feature<typeof upgradeEndpoints> = {
   jobs: [upgradeJob, restartInTurnJob, rotationJob, restartServiceJob, restartIngressJob],
   resident: RuntimeSwitch,
   conditions: (node) => [...upgradeConditions(node), ...node.resident(RuntimeSwitch).conditions()],
+  guards: {
+    addDisks: (_, { cluster }) => {
+      const members = publishedPrograms(cluster);
+      const monitors = cluster.deps.cephNode.access?.monitors.map(({ name }) => name) ?? [];
+      const self = members.find(({ handle }) => handle === cluster.handle);
+      const monitorHosts = members.filter(({ handle }) => monitors.includes(handle));
+      if (self !== undefined) checkReleaseFits(self, monitorHosts);
+    },
+  },
   handlers: {
     programs: async (_, { daemon }) => {
       const node = daemon.cluster?.deps.cephNode;
@@ -28,7 +39,7 @@ export const feature: Feature<typeof upgradeEndpoints> = {
         etcdVersion(),
         node === undefined ? null : nfsProgram(node.deps, node.handle),
         pending === null ? "" : cephBuild(pending.runtime),
-        node === undefined ? [] : outdatedUnits(node.deps.runner, pending?.runtime),
+        node === undefined ? [] : outdatedUnits(node.deps, pending?.runtime),
       ]);
       const missing_packages = missingPackages();
       return { ceph, pending_ceph, outdated_units, etcd, product: productVersion, nfs, missing_packages };

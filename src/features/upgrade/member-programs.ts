@@ -3,6 +3,7 @@ import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { readFrom } from "../../node/member-job.ts";
 import { type InstalledPrograms, installedPrograms } from "./contract.ts";
+import type { MemberPrograms } from "./version-conditions.ts";
 
 const requestTimeoutMs = 10_000;
 
@@ -13,6 +14,17 @@ export interface MemberInstallation {
   readonly programs: InstalledPrograms | null;
   /** Why the member cannot take part in an upgrade; empty if it can. */
   readonly problem: string;
+}
+
+/** The versions that each member last published in the document. */
+export function publishedPrograms(cluster: MemberContext): (MemberPrograms & { readonly handle: string })[] {
+  const { nodes } = cluster.document.view();
+  return namedMembers(cluster).map(({ id, name, handle }) => ({
+    name,
+    handle,
+    ceph: nodes[id]?.cephVersion ?? "",
+    etcd: nodes[id]?.etcdVersion ?? "",
+  }));
 }
 
 /** Ask every member what it has installed. */

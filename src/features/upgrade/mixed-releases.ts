@@ -1,4 +1,5 @@
-import { majorOf } from "../../version/runtime-choice.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import { longestLeap, majorOf } from "../../version/runtime-choice.ts";
 import { warning } from "../status/condition.ts";
 import type { Condition } from "../status/contract.ts";
 import type { MemberPrograms } from "./version-conditions.ts";
@@ -22,8 +23,20 @@ export function mixedReleaseConditions(members: readonly MemberPrograms[]): Cond
     )
     .join("; ");
   const advice =
-    Math.max(...releases) - Math.min(...releases) > 2
+    Math.max(...releases) - Math.min(...releases) > longestLeap
       ? "Releases this far apart cannot work together, so daemons on the newer members will not start. Upgrade the older members by two releases at a time, or install their release on the others."
       : "Install the same package on every member, then run: microceph cluster upgrade run";
   return [warning("CEPH_RELEASES_DIFFER", `Members have different Ceph releases: ${list}. ${advice}`)];
+}
+
+/** Throws CEPH_RELEASES_DIFFER if an OSD on this member could not boot, because a monitor's release is too far from its own. */
+export function checkReleaseFits(member: MemberPrograms, monitors: readonly MemberPrograms[]): void {
+  const isTooFar = ({ ceph }: MemberPrograms): boolean =>
+    Math.abs(majorOf(ceph) - majorOf(member.ceph)) > longestLeap;
+  const distant = monitors.find(isTooFar);
+  if (distant === undefined) return;
+  throw new MicrocephError(
+    "CEPH_RELEASES_DIFFER",
+    `${member.name} has Ceph ${majorOf(member.ceph)}, but the monitor on ${distant.name} has Ceph ${majorOf(distant.ceph)}. Releases this far apart cannot work together, so no disk was changed`,
+  );
 }

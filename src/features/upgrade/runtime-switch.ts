@@ -1,5 +1,6 @@
 import { readlink } from "node:fs/promises";
-import type { Runner } from "../../ceph/runner/runner.ts";
+import type { DaemonDeps } from "../../ceph/daemons/deps.ts";
+import { UnitFolder } from "../../ceph/runner/unit-folder.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { NodeContext, Resident } from "../../node/node-context.ts";
 import { removeUnusedRuntimes } from "../../node/unused-runtimes.ts";
@@ -58,25 +59,35 @@ export class RuntimeSwitch implements Resident {
     }
     // No daemon can become outdated unless the active runtime changes.
     if (this.#outdated?.length === 0) return;
-    const { runner, paths } = cluster.deps.cephNode.deps;
-    this.#outdated = await outdatedUnits(runner);
-    for (const runtime of await removeUnusedRuntimes(paths.supervisors)) {
+    const { deps } = cluster.deps.cephNode;
+    const before = this.#outdated;
+    this.#outdated = await outdatedUnits(deps);
+    // A runtime can only have become unused if a daemon has left it.
+    if (before?.join() === this.#outdated.join()) return;
+    for (const runtime of await removeUnusedRuntimes(deps.paths.supervisors)) {
       this.#node.log.info({ runtime }, "deleted a Ceph runtime that is no longer used");
     }
   }
 }
 
-/** The running daemons of this node, such as `osd.3`, whose executable is not from this runtime. */
+/** The daemons of this node, such as `osd.3`, that run from another runtime or that their supervisor would restart from one. */
 export async function outdatedUnits(
-  runner: Pick<Runner, "list">,
+  { runner, paths }: Pick<DaemonDeps, "runner" | "paths">,
   runtime: string = activeRuntime(),
 ): Promise<string[]> {
   const outdated: string[] = [];
-  for (const { unit, pid } of await runner.list()) {
-    const executable = pid === null ? null : await readlink(`/proc/${pid}/exe`).catch(() => null);
-    // For a moment after its start, a daemon's process still runs the shell or env(1).
-    if (executable === null || /\/(?:(?:ba|da)?sh|env|coreutils)$/.test(executable)) continue;
-    if (runtimeOfExecutable(executable) !== runtime) outdated.push(unit);
+  for (const { unit, pid, state } of await runner.list()) {
+    if (state === "stopped") continue;
+    const used = (await runtimeOfProcess(pid)) ?? (await new UnitFolder(paths.supervisors, unit).runtime());
+    if (used !== undefined && used !== runtime) outdated.push(unit);
   }
   return outdated;
+}
+
+/** Undefined if the process has ended or has not started its daemon yet. */
+async function runtimeOfProcess(pid: number | null): Promise<string | undefined> {
+  const executable = pid === null ? null : await readlink(`/proc/${pid}/exe`).catch(() => null);
+  // For a moment after its start, a daemon's process still runs the shell or env(1).
+  if (executable === null || /\/(?:(?:ba|da)?sh|env|coreutils)$/.test(executable)) return undefined;
+  return runtimeOfExecutable(executable);
 }

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { mixedReleaseConditions } from "../../../../src/features/upgrade/mixed-releases.ts";
+import { checkReleaseFits, mixedReleaseConditions } from "../../../../src/features/upgrade/mixed-releases.ts";
 
 const textFor = (...versions: string[]) =>
   mixedReleaseConditions(versions.map((ceph, index) => ({ name: `n${index + 1}`, ceph, etcd: "" })))[0]?.text;
@@ -14,4 +14,13 @@ it("names a member that joined with a newer release", () => {
 
 it("says when the releases are too far apart", () => {
   expect(textFor("16.2.15", "20.2.4")).toContain("cannot work together");
+});
+
+it("refuses a disk only on a member that is more than two releases from a monitor", () => {
+  const adding = (ceph: string, monitor: string) => () =>
+    checkReleaseFits({ name: "n4", ceph, etcd: "" }, [{ name: "n1", ceph: monitor, etcd: "" }]);
+  expect(adding("20.2.4", "16.2.15")).toThrow("n4 has Ceph 20, but the monitor on n1 has Ceph 16");
+  expect(adding("16.2.15", "20.2.4")).toThrow("cannot work together");
+  expect(adding("20.2.4", "18.2.7")).not.toThrow();
+  expect(adding("20.2.4", "")).not.toThrow();
 });
