@@ -1,6 +1,5 @@
 import { z } from "zod";
 import { ciphersOf } from "../../ceph/command/ciphers.ts";
-import { type AskDaemon, monitorSessions } from "../../ceph/command/client-sessions.ts";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { parseAnswer } from "../../ceph/command/schemas.ts";
 import { tolerate } from "../../ceph/command/words.ts";
@@ -8,7 +7,8 @@ import { cephKeyKind } from "../../ceph/config/keyring.ts";
 import { olderKind } from "../../ceph/plan/key-renewal.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Handler } from "../../node/feature.ts";
-import { accessOf, commandsOf } from "../../node/runtime-of.ts";
+import { accessOf } from "../../node/runtime-of.ts";
+import { connectedClients, describeUse } from "../config/connected-clients.ts";
 import { createClientKey, removeClientKey } from "../config/older-keys.ts";
 import { capabilitiesFor } from "./capabilities.ts";
 import { clientRow, monitorFacts } from "./client-monitors.ts";
@@ -83,14 +83,6 @@ export const connectClient: Handler<"connectClient"> = async (request, { cluster
   };
 };
 
-/** The addresses from which an entity is connected. Every mounted or running client holds a session with one monitor. */
-async function connectedFrom(ceph: CephCommands, entity: string, call: CallOptions): Promise<string[]> {
-  const tell: AskDaemon = (type, id, command) => ceph.run(["tell", `${type}.${id}`, command], call);
-  const { quorum } = await ceph.quorumStatus(call);
-  const sessions = (await Promise.all(quorum.map((name) => monitorSessions(tell, name)))).flat();
-  return [...new Set(sessions.filter((session) => session.entity === entity).map(({ address }) => address))];
-}
-
 /** The key is removed before the record, so an interrupted run never leaves a key that nobody lists. */
 export const disconnectClient: Handler<"disconnectClient"> = async (request, { cluster, signal }) => {
   const { name } = request;
@@ -103,11 +95,11 @@ export const disconnectClient: Handler<"disconnectClient"> = async (request, { c
   const script = undoScript({ ...record, fsid: accessOf(cluster).fsid });
   if (request.dry_run) return { name, removed: false, script };
   const call = { deadlineMs: callMs, signal };
-  const addresses = request.force ? [] : await connectedFrom(commandsOf(cluster), entityOf(name), call);
-  if (addresses.length > 0) {
+  const use = request.force ? null : describeUse(await connectedClients(cluster, signal), entityOf(name));
+  if (use !== null) {
     throw new MicrocephError(
       "CLIENT_CONNECTED",
-      `${name} is connected from ${addresses.join(", ")} and could lose unwritten data`,
+      `${use} Without its key, ${name} could lose unwritten data`,
       {
         hint: `Paste the output of \`microceph connect remove ${name} --dry-run\` on the client first, or add \`--force\`.`,
       },
