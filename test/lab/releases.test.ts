@@ -151,10 +151,15 @@ labSuite("a cluster on an older release of Ceph", () => {
       await cluster.ceph("n1", "auth", "get-or-create", "client.laptop", "mon", "allow r");
       for (const node of trio) {
         await lab.upgrade(node, to);
-        await lab.kill(node, "daemon");
+        // A host that loses power starts its OSD from the newer release before the other monitors have it.
+        await lab.kill(node, node === "n3" ? "all" : "daemon");
         await lab.start(node);
         await cluster.run(node, "waitready", "--timeout", "120");
       }
+      const osdVersions = (): Promise<string> => cluster.ceph("n1", "osd", "versions");
+      await expect
+        .poll(osdVersions, { timeout: minutes(2).deadlineMs, interval: 500 })
+        .toContain(`ceph version ${to}.`);
       const servers = async (): Promise<string[]> =>
         (await cluster.ceph("n1", "mds", "stat")).match(/(\d+ )?up:[a-z-]+/g) ?? [];
       const before = await servers();
