@@ -15,6 +15,7 @@ import { removeAsideMons, removeMon, setMonAside, startMon, storeFsid } from "..
 import { listLocalOsds, startOsd } from "../ceph/daemons/osd.ts";
 import { lockOsds } from "../ceph/daemons/osd-clean.ts";
 import { type OsdReport, reportOsds } from "../ceph/daemons/osd-control.ts";
+import { connectPlacement, type Placement } from "../ceph/placement/placement-model.ts";
 import { messageOf } from "../errors/microceph-error.ts";
 import { readFileIfPresent } from "../files/atomic-file.ts";
 import type { Handle, OsdId } from "../ids/ids.ts";
@@ -65,6 +66,7 @@ export class CephNode {
   readonly mds: NodeStandby;
   readonly mirror: NodeStandby;
   readonly fileMirror: NodeStandby;
+  readonly placement: Placement;
   #access: CephAccess | null;
   #commands: CephCommands | null = null;
   readonly #stopped = new AbortController();
@@ -87,6 +89,7 @@ export class CephNode {
     this.mds = new NodeStandby("mds", handle, deps);
     this.mirror = new NodeStandby("rbd-mirror", handle, deps);
     this.fileMirror = new NodeStandby("cephfs-mirror", handle, deps);
+    this.placement = connectPlacement(() => this.commands, { run: deps.run, directory: deps.paths.run });
     const kept = cephAccess.safeParse(deps.memory.get(accessKey));
     this.#access = kept.success ? kept.data : null;
   }

@@ -11,3 +11,16 @@ export function byteSize(text: string, bare = ""): number | undefined {
   const power = units.indexOf((unit ?? (bytes === "" ? bare : "")).toLowerCase());
   return Math.floor(Number(number) * 1024 ** power);
 }
+
+const binaryUnits = ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
+
+/** A size for people: `0 B`, `20.00 GiB`. */
+export function formatBytes(count: number, gap = " "): string {
+  let value = count;
+  let unit = 0;
+  while (value >= 1024 && unit < binaryUnits.length - 1) {
+    value /= 1024;
+    unit += 1;
+  }
+  return `${unit === 0 ? value : value.toFixed(2)}${gap}${binaryUnits[unit]}`;
+}

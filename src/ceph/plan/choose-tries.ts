@@ -7,6 +7,8 @@ const raised = [200, 1_000, 5_000] as const;
 /** One placement group in a million may stay without a copy. */
 const tolerated = 1e-6;
 
+type WeightedOsd = Pick<OsdNode, "name" | "host" | "rack" | "crushWeight" | "reweight">;
+
 /** Copies that lie in different places of one kind. */
 export interface SpreadPool {
   readonly size: number;
@@ -19,7 +21,7 @@ export interface SpreadPool {
  * one that has a copy: of three hosts that weigh 10, 3 and 1, the small one is drawn once in fourteen times, and with
  * Ceph's fifty tries two groups of a hundred would never find it.
  */
-export function triesNeeded(osds: readonly OsdNode[], pools: readonly SpreadPool[]): number {
+export function triesNeeded(osds: readonly WeightedOsd[], pools: readonly SpreadPool[]): number {
   const needed = Math.max(0, ...pools.map(({ size, over }) => triesFor(placesOf(osds, over), size)));
   if (needed <= cephsTries) return cephsTries;
   return raised.find((tries) => tries >= needed) ?? raised[raised.length - 1] ?? cephsTries;
@@ -31,7 +33,7 @@ interface Places {
   readonly total: number;
 }
 
-function placesOf(osds: readonly OsdNode[], over: string | null): Places {
+function placesOf(osds: readonly WeightedOsd[], over: string | null): Places {
   const usable = new Map<string, number>();
   let total = 0;
   for (const osd of osds) {

@@ -1,4 +1,5 @@
 import type { MemberStatus } from "../../features/mesh/contract.ts";
+import { formatBytes } from "../../ids/byte-size.ts";
 
 /** A length of time for people, at most two units: `45 s`, `3 min`, `23 h 12 min`, `5 d 2 h`. */
 export function duration(ms: number): string {
@@ -32,17 +33,9 @@ export function moment(time: string): string {
   return time.slice(0, 19).replace("T", " ");
 }
 
-const binaryUnits = ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
-
 /** Bytes as LXD writes them: `0B`, `20.00GiB`. */
 export function bytes(count: number, gap = ""): string {
-  let value = count;
-  let unit = 0;
-  while (value >= 1024 && unit < binaryUnits.length - 1) {
-    value /= 1024;
-    unit += 1;
-  }
-  return `${unit === 0 ? value : value.toFixed(2)}${gap}${binaryUnits[unit]}`;
+  return formatBytes(count, gap);
 }
 
 /** A text as a line of its own. */

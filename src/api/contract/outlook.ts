@@ -1,0 +1,25 @@
+import { z } from "zod";
+import type { Shape } from "./shape.ts";
+
+const failures = z.int().describe("-1 if I/O would already be blocked");
+
+/** The placement model's prediction for a dry run. */
+export const outlook = z.object({
+  moved_bytes: z.number().describe("bytes that Ceph would copy"),
+  pools: z.array(
+    z.object({
+      pool: z.string(),
+      unmappable: z.int().describe("placement groups that would have too few OSDs"),
+      below_min_size: z.int().describe("placement groups whose I/O would block"),
+      tolerates: z
+        .object({ osds: failures, hosts: failures })
+        .describe("further failures after which I/O would continue"),
+      fullest: z
+        .object({ osd: z.int(), fill: z.number().describe("above 1 if the data would not fit") })
+        .nullable(),
+      writable_bytes: z.number(),
+      moved_bytes: z.number(),
+    }),
+  ),
+});
+export type Outlook = Shape<typeof outlook>;

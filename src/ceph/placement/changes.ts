@@ -1,0 +1,212 @@
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import { triesNeeded } from "../plan/choose-tries.ts";
+import { ourRoot } from "../plan/topology.ts";
+import { bucketWeight, withBucket, withItem, withoutItem } from "./crush-edit.ts";
+import { CrushTree, domainsOf } from "./crush-tree.ts";
+import type { GroupFacts, OsdFacts, PlacementSnapshot, PoolFacts, Rule } from "./snapshot.ts";
+
+/** A hypothetical change. Hosts are named by their CRUSH bucket; `CrushTree.osdsIn` lists the OSDs of a host. */
+export type Change =
+  /** The OSDs are drained and purged. */
+  | { readonly kind: "remove-osds"; readonly osds: readonly number[] }
+  /** The OSDs are marked out, as Ceph does ten minutes after they fail. They keep their CRUSH weight. */
+  | { readonly kind: "out-osds"; readonly osds: readonly number[] }
+  /** The OSDs stop, and their data is not moved. */
+  | { readonly kind: "stop-osds"; readonly osds: readonly number[] }
+  /** The OSD gets an empty disk of this size, and keeps its ID and CRUSH weight. */
+  | { readonly kind: "replace-osd"; readonly osd: number; readonly sizeBytes: number }
+  /** The host is created if necessary. The class defaults to the most common class of the host, or of the cluster. */
+  | {
+      readonly kind: "add-osd";
+      readonly host: string;
+      readonly sizeBytes: number;
+      readonly deviceClass?: string;
+    }
+  /** The rack is created if necessary. Null moves the host directly below the root. */
+  | { readonly kind: "move-host"; readonly host: string; readonly rack: string | null }
+  /** Adds a replicated rule (see `replicatedSteps`). An existing rule of that name is kept, as in Ceph. */
+  | { readonly kind: "add-rule"; readonly name: string; readonly steps: Rule["steps"] }
+  /** If `size` is given without `minSize`, `min_size` becomes Ceph's default for that size. */
+  | {
+      readonly kind: "set-pool";
+      readonly pool: string;
+      readonly rule?: string;
+      readonly size?: number;
+      readonly minSize?: number;
+      /** Removes the pool's upmap exceptions, which otherwise survive a change of the rule. */
+      readonly clearUpmaps?: boolean;
+    }
+  /** Adds an empty pool. It is erasure-coded if `dataShards` is given. */
+  | {
+      readonly kind: "add-pool";
+      readonly pool: string;
+      readonly rule: string;
+      readonly size: number;
+      readonly minSize?: number;
+      readonly groups: number;
+      readonly dataShards?: number;
+    };
+
+/**
+ * The maps after the changes, in order. The groups still list the OSDs that have their data now.
+ * Throws NOT_FOUND for a pool or rule that does not exist.
+ */
+export function applyChanges(snapshot: PlacementSnapshot, changes: readonly Change[]): PlacementSnapshot {
+  return withEnoughTries(changes.reduce(applyChange, snapshot));
+}
+
+/** Throws NOT_FOUND. */
+export function ruleNamed({ crush }: PlacementSnapshot, name: string): Rule {
+  const rule = crush.rules.find((candidate) => candidate.name === name);
+  if (rule === undefined) throw new MicrocephError("NOT_FOUND", `there is no CRUSH rule ${name}`);
+  return rule;
+}
+
+function applyChange(snapshot: PlacementSnapshot, change: Change): PlacementSnapshot {
+  const { crush, osds, pools } = snapshot;
+  const withOsds = (ids: readonly number[], facts: Partial<OsdFacts>): PlacementSnapshot => ({
+    ...snapshot,
+    osds: osds.map((osd) => (ids.includes(osd.id) ? { ...osd, ...facts } : osd)),
+  });
+  switch (change.kind) {
+    case "remove-osds":
+      return {
+        ...snapshot,
+        crush: change.osds.reduce(withoutItem, crush),
+        osds: osds.filter(({ id }) => !change.osds.includes(id)),
+      };
+    case "out-osds":
+      return withOsds(change.osds, { reweight: 0 });
+    case "stop-osds":
+      return withOsds(change.osds, { up: false });
+    case "replace-osd": {
+      const empty = { up: true, reweight: 1, sizeBytes: change.sizeBytes, usedBytes: 0, dataBytes: 0 };
+      return {
+        ...withOsds([change.osd], empty),
+        pools: pools.map((pool) => withoutCopies(pool, change.osd)),
+      };
+    }
+    case "add-osd":
+      return addOsd(snapshot, change);
+    case "move-host": {
+      const host = crush.buckets.find(({ name }) => name === change.host);
+      if (host === undefined) return snapshot;
+      const prepared = change.rack === null ? crush : withBucket(crush, change.rack, "rack", ourRoot);
+      return { ...snapshot, crush: withItem(prepared, change.rack ?? ourRoot, host.id, bucketWeight(host)) };
+    }
+    case "add-rule": {
+      if (crush.rules.some(({ name }) => name === change.name)) return snapshot;
+      const id = lowestUnused(crush.rules, 0);
+      const rule: Rule = { id, name: change.name, type: "replicated", steps: change.steps };
+      return { ...snapshot, crush: { ...crush, rules: [...crush.rules, rule] } };
+    }
+    case "set-pool":
+      return setPool(snapshot, change);
+    case "add-pool":
+      return { ...snapshot, pools: [...pools, newPool(snapshot, change)] };
+  }
+}
+
+function withoutCopies(pool: PoolFacts, osd: number): PoolFacts {
+  const groups = pool.groups.map((group) => ({
+    ...group,
+    acting: group.acting.map((id) => (id === osd ? null : id)),
+    complete: group.complete.filter((id) => id !== osd),
+  }));
+  return { ...pool, groups };
+}
+
+function addOsd(snapshot: PlacementSnapshot, change: Change & { kind: "add-osd" }): PlacementSnapshot {
+  const { crush, osds } = snapshot;
+  const tree = new CrushTree(crush);
+  const id = lowestUnused([...osds, ...crush.devices], 1);
+  const neighbours = tree.osdsIn(change.host);
+  const peers = neighbours.length > 0 ? neighbours : osds.map((osd) => osd.id);
+  const deviceClass = change.deviceClass ?? mostCommon(peers.flatMap((osd) => tree.classOf(osd) ?? []));
+  const prepared = withBucket(
+    { ...crush, devices: [...crush.devices, { id, deviceClass }] },
+    change.host,
+    "host",
+    ourRoot,
+  );
+  const weight = Math.max(1, Math.floor((change.sizeBytes / 2 ** 40) * 0x10000));
+  // BlueStore needs some space for itself even when it is empty.
+  const overheads = osds.filter((osd) => osd.sizeBytes > 0).map((osd) => osd.usedBytes - osd.dataBytes);
+  const usedBytes = overheads.length === 0 ? 0 : Math.min(...overheads, change.sizeBytes / 20);
+  return {
+    ...snapshot,
+    crush: withItem(prepared, change.host, id, weight),
+    osds: [...osds, { id, up: true, reweight: 1, sizeBytes: change.sizeBytes, usedBytes, dataBytes: 0 }],
+  };
+}
+
+function setPool(snapshot: PlacementSnapshot, change: Change & { kind: "set-pool" }): PlacementSnapshot {
+  const pool = snapshot.pools.find(({ name }) => name === change.pool);
+  if (pool === undefined) throw new MicrocephError("NOT_FOUND", `there is no pool ${change.pool}`);
+  const changed: PoolFacts = {
+    ...pool,
+    rule: ruleNamed(snapshot, change.rule ?? pool.rule).name,
+    groups: change.clearUpmaps
+      ? pool.groups.map(({ upmap: _upmap, upmapItems: _items, ...group }) => group)
+      : pool.groups,
+    size: change.size ?? pool.size,
+    minSize: change.minSize ?? (change.size === undefined ? pool.minSize : defaultMinSize(change.size)),
+  };
+  return { ...snapshot, pools: snapshot.pools.map((other) => (other === pool ? changed : other)) };
+}
+
+function newPool(snapshot: PlacementSnapshot, change: Change & { kind: "add-pool" }): PoolFacts {
+  const { size, dataShards } = change;
+  const group: GroupFacts = { state: "creating", acting: [], up: [], complete: [], copyBytes: 0 };
+  return {
+    // Ceph never reuses the ID of a deleted pool, so the real ID, and with it the exact mapping, may differ.
+    id: Math.max(0, ...snapshot.pools.map(({ id }) => id)) + 1,
+    name: change.pool,
+    size,
+    minSize:
+      change.minSize ??
+      (dataShards === undefined ? defaultMinSize(size) : Math.min(size - 1, dataShards + 1)),
+    erasure: dataShards !== undefined,
+    dataShards: dataShards ?? 1,
+    rule: ruleNamed(snapshot, change.rule).name,
+    placements: change.groups,
+    applications: [],
+    storedBytes: 0,
+    quotaBytes: 0,
+    groups: Array.from({ length: change.groups }, () => group),
+  };
+}
+
+/** The leader raises `choose_total_tries` when failure domains are very unequal, so predictions do the same. */
+function withEnoughTries(snapshot: PlacementSnapshot): PlacementSnapshot {
+  const { crush } = snapshot;
+  const tree = new CrushTree(crush);
+  const osds = snapshot.osds.map(({ id, reweight }) => ({
+    name: `osd.${id}`,
+    host: tree.above(id, "host"),
+    rack: tree.above(id, "rack"),
+    crushWeight: tree.weightOf(id),
+    reweight,
+  }));
+  const pools = snapshot.pools
+    .filter(({ erasure }) => !erasure)
+    .map(({ size, rule }) => ({ size, over: domainsOf(ruleNamed(snapshot, rule)).at(-1) ?? null }));
+  const tries = Math.max(crush.tunables.choose_total_tries ?? 0, triesNeeded(osds, pools));
+  return { ...snapshot, crush: { ...crush, tunables: { ...crush.tunables, choose_total_tries: tries } } };
+}
+
+function defaultMinSize(size: number): number {
+  return size - Math.floor(size / 2);
+}
+
+function lowestUnused(taken: readonly { readonly id: number }[], first: number): number {
+  const ids = new Set(taken.map(({ id }) => id));
+  let id = first;
+  while (ids.has(id)) id += 1;
+  return id;
+}
+
+function mostCommon(values: readonly string[]): string | null {
+  const count = (value: string): number => values.filter((other) => other === value).length;
+  return [...new Set(values)].sort((a, b) => count(b) - count(a))[0] ?? null;
+}

@@ -1,0 +1,45 @@
+import type { Bucket, CrushMap } from "./snapshot.ts";
+
+/** Takes an OSD or a bucket out of every bucket that contains it. */
+export function withoutItem(map: CrushMap, id: number): CrushMap {
+  return map.buckets
+    .filter(({ items }) => items.some((item) => item.id === id))
+    .reduce(
+      (edited, { name }) => withItems(edited, name, (items) => items.filter((item) => item.id !== id)),
+      map,
+    );
+}
+
+/** Puts an OSD or a bucket into a bucket, and takes it out of any other. */
+export function withItem(map: CrushMap, parent: string, id: number, weight: number): CrushMap {
+  return withItems(withoutItem(map, id), parent, (items) => [...items, { id, weight }]);
+}
+
+/** Adds an empty bucket unless one of that name exists. Like Ceph, it takes the unused ID that is closest to zero. */
+export function withBucket(map: CrushMap, name: string, type: string, parent: string): CrushMap {
+  if (map.buckets.some((bucket) => bucket.name === name)) return map;
+  const used = new Set(map.buckets.flatMap(({ id, classIds }) => [id, ...Object.values(classIds)]));
+  let id = -1;
+  while (used.has(id)) id -= 1;
+  const bucket: Bucket = { id, name, type, algorithm: "straw2", classIds: {}, items: [] };
+  return withItem({ ...map, buckets: [...map.buckets, bucket] }, parent, id, 0);
+}
+
+export function bucketWeight({ items }: Pick<Bucket, "items">): number {
+  return items.reduce((sum, { weight }) => sum + weight, 0);
+}
+
+/** Changes the items of a bucket, and updates the weight of the bucket in all of its ancestors. */
+function withItems(map: CrushMap, name: string, edit: (items: Bucket["items"]) => Bucket["items"]): CrushMap {
+  const bucket = map.buckets.find((candidate) => candidate.name === name);
+  if (bucket === undefined) return map;
+  const changed = { ...bucket, items: edit(bucket.items) };
+  const entry = { id: bucket.id, weight: bucketWeight(changed) };
+  return map.buckets
+    .filter(({ items }) => items.some(({ id }) => id === bucket.id))
+    .reduce<CrushMap>(
+      (edited, parent) =>
+        withItems(edited, parent.name, (items) => items.map((item) => (item.id === entry.id ? entry : item))),
+      { ...map, buckets: map.buckets.map((candidate) => (candidate === bucket ? changed : candidate)) },
+    );
+}

@@ -1,0 +1,192 @@
+import { CrushTree, classOfRule, domainsOf } from "./crush-tree.ts";
+import type { Forecast, OsdForecast, PoolForecast } from "./forecast.ts";
+import { hashShare } from "./group-hash.ts";
+import type { GroupFacts, PlacementSnapshot, PoolFacts, PoolMapping } from "./snapshot.ts";
+import { type Location, toleranceOf } from "./tolerance.ts";
+
+type OsdSet = readonly (number | null)[];
+
+/**
+ * The cluster right now, by the OSDs that serve each group and have all of its objects. The OSDs in `stopped` count as
+ * down, and no data moves. This answers "what if these OSDs fail or restart now?" without running any program.
+ */
+export function evaluateNow(snapshot: PlacementSnapshot, stopped: readonly number[] = []): Forecast {
+  const osds = snapshot.osds.map((osd) => (stopped.includes(osd.id) ? { ...osd, up: false } : osd));
+  return evaluate({ ...snapshot, osds }, null);
+}
+
+/** The cluster after Ceph has moved all data from the acting OSDs to the OSDs in `mappings` (by pool name). */
+export function evaluateSettled(
+  snapshot: PlacementSnapshot,
+  mappings: ReadonlyMap<string, PoolMapping>,
+): Forecast {
+  return evaluate(snapshot, mappings);
+}
+
+function evaluate(snapshot: PlacementSnapshot, mappings: ReadonlyMap<string, PoolMapping> | null): Forecast {
+  const tree = new CrushTree(snapshot.crush);
+  const mappingOf = (pool: PoolFacts): PoolMapping =>
+    mappings?.get(pool.name) ?? pool.groups.map(({ acting }) => acting);
+  const osds = forecastOsds(snapshot, tree, mappingOf, mappings !== null);
+  const locations = new Map<number, Location>();
+  const locate = (osd: number): Location => {
+    let location = locations.get(osd);
+    if (location === undefined) {
+      const host = tree.above(osd, "host") ?? `osd.${osd}`;
+      location = { host, rack: tree.above(osd, "rack") ?? host };
+      locations.set(osd, location);
+    }
+    return location;
+  };
+
+  const pools = snapshot.pools.map((pool): PoolForecast => {
+    const { id, name, size, minSize, erasure, dataShards, rule } = pool;
+    const mapping = mappingOf(pool);
+    const usable = pool.groups.map((group, index) => {
+      const holders = mappings === null ? group.complete : present(mapping[index]);
+      return holders.filter((osd) => osds.get(osd)?.up);
+    });
+    const fewerThan = (count: number): number => usable.filter(({ length }) => length < count).length;
+    const moves = pool.groups.map((group, index) => ({
+      copies: arrivals(pool, group, mapping[index]).filter((osd) => osds.get(osd)?.up).length,
+      copyBytes: group.copyBytes,
+    }));
+    return {
+      id,
+      name,
+      size,
+      minSize,
+      erasure,
+      dataShards,
+      rule,
+      ...reachOf(snapshot, tree, rule),
+      mapping,
+      unmappable: mapping.filter((set) => present(set).length < size).length,
+      degraded: fewerThan(size),
+      belowMinSize: fewerThan(minSize),
+      unreadable: fewerThan(dataShards),
+      unknown: pool.groups.filter(({ state }) => /\b(unknown|stale)\b/.test(state)).length,
+      tolerates: toleranceOf(usable, minSize, locate),
+      keepsData: toleranceOf(usable, dataShards, locate),
+      ...spaceOf(pool, mapping, osds, snapshot.ratios.full),
+      movedCopies: sum(moves.map(({ copies }) => copies)),
+      movedBytes: Math.round(sum(moves.map(({ copies, copyBytes }) => copies * copyBytes))),
+    };
+  });
+  return {
+    pools,
+    osds: [...osds.values()],
+    movedBytes: sum(pools.map(({ movedBytes }) => movedBytes)),
+    ratios: snapshot.ratios,
+  };
+}
+
+/** Starts from each OSD's real usage, adds the groups that arrive, and subtracts the groups that leave. */
+function forecastOsds(
+  snapshot: PlacementSnapshot,
+  tree: CrushTree,
+  mappingOf: (pool: PoolFacts) => PoolMapping,
+  isSettled: boolean,
+): Map<number, OsdForecast> {
+  const held = new Totals();
+  const backfilling = new Totals();
+  const final = new Totals();
+  const groups = new Totals();
+  for (const pool of snapshot.pools) {
+    const mapping = mappingOf(pool);
+    for (const [index, group] of pool.groups.entries()) {
+      held.add(present(group.acting), group.copyBytes);
+      backfilling.add(arrivals(pool, group, group.up), group.copyBytes);
+      final.add(present(mapping[index]), group.copyBytes);
+      groups.add(present(mapping[index]), 1);
+    }
+  }
+  return new Map(
+    snapshot.osds.map(({ id, up, sizeBytes, usedBytes: usedNow, dataBytes }) => {
+      // The real usage already includes what a running backfill has copied so far.
+      const copied = isSettled ? Math.min(backfilling.of(id), Math.max(0, dataBytes - held.of(id))) : 0;
+      const change = final.of(id) - held.of(id) - copied;
+      const usedBytes = Math.round(Math.max(usedNow - dataBytes, usedNow + change));
+      const forecast: OsdForecast = {
+        id,
+        host: tree.above(id, "host"),
+        deviceClass: tree.classOf(id),
+        up,
+        sizeBytes,
+        usedBytes,
+        fill: sizeBytes === 0 ? 0 : usedBytes / sizeBytes,
+        addedBytes: usedBytes - usedNow,
+        groups: groups.of(id),
+      };
+      return [id, forecast];
+    }),
+  );
+}
+
+function reachOf(
+  { crush, osds }: PlacementSnapshot,
+  tree: CrushTree,
+  ruleName: string,
+): Pick<PoolForecast, "failureDomain" | "deviceClass" | "candidates"> {
+  const rule = crush.rules.find(({ name }) => name === ruleName);
+  if (rule === undefined)
+    return { failureDomain: "osd", deviceClass: null, candidates: { osds: 0, domains: 0 } };
+  const [failureDomain = "osd"] = domainsOf(rule);
+  const osdsIn = new Set(osds.filter(({ reweight }) => reweight > 0).map(({ id }) => id));
+  const candidates = tree.osdsOfRule(rule).filter((osd) => osdsIn.has(osd));
+  const domains = new Set(candidates.flatMap((osd) => tree.above(osd, failureDomain) ?? []));
+  return {
+    failureDomain,
+    deviceClass: classOfRule(rule),
+    candidates: { osds: candidates.length, domains: domains.size },
+  };
+}
+
+function spaceOf(
+  pool: PoolFacts,
+  mapping: PoolMapping,
+  osds: ReadonlyMap<number, OsdForecast>,
+  fullRatio: number,
+): Pick<PoolForecast, "fullest" | "writableBytes" | "limitedBy" | "shares"> {
+  const shares = new Totals();
+  for (const [index, set] of mapping.entries()) {
+    shares.add(present(set), hashShare(index, mapping.length) / pool.dataShards);
+  }
+  let fullest: OsdForecast | null = null;
+  let limitedBy: OsdForecast | null = null;
+  let writable = Infinity;
+  for (const [id, share] of shares) {
+    const osd = osds.get(id);
+    if (osd === undefined || osd.sizeBytes === 0) continue;
+    if (fullest === null || osd.fill > fullest.fill) fullest = osd;
+    const fits = (osd.sizeBytes * fullRatio - osd.usedBytes) / share;
+    if (fits < writable) [writable, limitedBy] = [fits, osd];
+  }
+  return { fullest, limitedBy, shares, writableBytes: limitedBy ? Math.max(0, Math.floor(writable)) : 0 };
+}
+
+/** The OSDs of `target` that need data. Replicas are interchangeable, but a shard belongs to its position. */
+function arrivals(pool: PoolFacts, { acting }: GroupFacts, target: OsdSet = []): number[] {
+  return present(
+    target.filter((osd, index) => (pool.erasure ? acting[index] !== osd : !acting.includes(osd))),
+  );
+}
+
+function present(set: OsdSet = []): number[] {
+  return set.filter((osd) => osd !== null);
+}
+
+function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0);
+}
+
+/** A sum for each OSD. */
+class Totals extends Map<number, number> {
+  add(osds: readonly number[], amount: number): void {
+    for (const osd of osds) this.set(osd, this.of(osd) + amount);
+  }
+
+  of(osd: number): number {
+    return this.get(osd) ?? 0;
+  }
+}

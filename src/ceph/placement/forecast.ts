@@ -1,0 +1,77 @@
+/** What the placement model reports: the cluster as it is now, or as it would be after a change. */
+export interface Forecast {
+  readonly pools: readonly PoolForecast[];
+  /** Every OSD that remains, including OSDs that are down or out. */
+  readonly osds: readonly OsdForecast[];
+  /** Bytes that Ceph would write to OSDs that do not have them yet. */
+  readonly movedBytes: number;
+  readonly ratios: { readonly nearfull: number; readonly backfillfull: number; readonly full: number };
+}
+
+export interface OsdForecast {
+  readonly id: number;
+  readonly host: string | null;
+  readonly deviceClass: string | null;
+  readonly up: boolean;
+  /** 0 if unknown. */
+  readonly sizeBytes: number;
+  readonly usedBytes: number;
+  /** `usedBytes / sizeBytes`. It exceeds 1 if the data would not fit, and is 0 if the size is unknown. */
+  readonly fill: number;
+  /** How much `usedBytes` exceeds the OSD's usage now; negative if the OSD would hold less. */
+  readonly addedBytes: number;
+  readonly groups: number;
+}
+
+export interface PoolForecast {
+  readonly id: number;
+  readonly name: string;
+  readonly size: number;
+  readonly minSize: number;
+  readonly erasure: boolean;
+  readonly dataShards: number;
+  readonly rule: string;
+  /** The widest bucket type over which the rule spreads data, such as `host`. */
+  readonly failureDomain: string;
+  /** The device class to which the rule is restricted. */
+  readonly deviceClass: string | null;
+  /** The OSDs that are in and among which the rule chooses, and the failure domains that they are in. */
+  readonly candidates: { readonly osds: number; readonly domains: number };
+  /** The OSDs of each placement group, including OSDs that are down. Null is a shard without an OSD. */
+  readonly mapping: readonly (readonly (number | null)[])[];
+  /** Number of groups that have fewer than `size` OSDs. In a prediction, Ceph could never make them clean. */
+  readonly unmappable: number;
+  /** Number of groups that have fewer than `size` usable replicas or shards. */
+  readonly degraded: number;
+  /** Number of groups that have fewer than `min_size` usable replicas or shards. Their I/O blocks. */
+  readonly belowMinSize: number;
+  /** Number of groups that have too few usable replicas or shards to read their data at all. */
+  readonly unreadable: number;
+  /** Number of groups on which Ceph has no current report. The other figures may be too optimistic for them. */
+  readonly unknown: number;
+  /** Further failures, in the worst combination, after which all I/O continues. */
+  readonly tolerates: Tolerance;
+  /** Further failures, in the worst combination, after which no data is lost. */
+  readonly keepsData: Tolerance;
+  /** The fullest OSD that holds a group of the pool; null if no such OSD has reported its size. */
+  readonly fullest: OsdForecast | null;
+  /** Bytes that clients can write to this pool alone until an OSD reaches the full ratio. Ignores quotas. */
+  readonly writableBytes: number;
+  /** The OSD that would reach the full ratio first. */
+  readonly limitedBy: OsdForecast | null;
+  /** Bytes that each OSD receives for each byte that clients write to the pool, by OSD ID. */
+  readonly shares: ReadonlyMap<number, number>;
+  readonly movedCopies: number;
+  readonly movedBytes: number;
+}
+
+/** The counts are -1 if the limit is already passed. */
+export interface Tolerance {
+  readonly osds: number;
+  readonly hosts: number;
+  /** An OSD that is in no rack counts with its host. */
+  readonly racks: number;
+  /** The OSDs and hosts whose failure alone passes the limit. */
+  readonly criticalOsds: readonly number[];
+  readonly criticalHosts: readonly string[];
+}

@@ -1,0 +1,17 @@
+/** The smallest power of two that is at least `count`. */
+function span(count: number): number {
+  return 2 ** Math.ceil(Math.log2(count));
+}
+
+/** Ceph's `ceph_stable_mod`: which of `count` placements a group uses. */
+export function stableMod(group: number, count: number): number {
+  const wide = group % span(count);
+  return wide < count ? wide : group % (span(count) / 2);
+}
+
+/** The share of a pool's objects that hash to a group. Unless `count` is a power of two, some groups get twice as much. */
+export function hashShare(group: number, count: number): number {
+  const half = span(count) / 2;
+  const isDouble = group < half && group + half >= count;
+  return count === 1 ? 1 : (isDouble ? 2 : 1) / span(count);
+}

@@ -1,0 +1,49 @@
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import type { CephCommands } from "../command/commands.ts";
+import { applyChanges, type Change } from "./changes.ts";
+import { Crushtool, type CrushtoolDeps } from "./crushtool.ts";
+import { evaluateSettled } from "./evaluate.ts";
+import type { Forecast } from "./forecast.ts";
+import { readSnapshot, type SnapshotOptions } from "./read-snapshot.ts";
+import type { PlacementSnapshot } from "./snapshot.ts";
+
+/** The model, connected to a cluster. */
+export interface Placement extends Pick<PlacementModel, "predict"> {
+  /** See `readSnapshot`. */
+  read(options?: SnapshotOptions): Promise<PlacementSnapshot>;
+}
+
+/** `ceph` returns null while the node belongs to no cluster; `read` then throws NOT_INITIALIZED. */
+export function connectPlacement(ceph: () => CephCommands | null, deps: CrushtoolDeps): Placement {
+  const model = new PlacementModel(deps);
+  return {
+    predict: (snapshot, changes, signal) => model.predict(snapshot, changes, signal),
+    read: async (options) => {
+      const commands = ceph();
+      if (commands === null) throw new MicrocephError("NOT_INITIALIZED", "Ceph is not bootstrapped yet");
+      return readSnapshot(commands, options);
+    },
+  };
+}
+
+/** Answers "what if" for any change of OSDs, hosts, rules or pools. It never changes the cluster. */
+export class PlacementModel {
+  readonly #crushtool: Crushtool;
+
+  constructor(deps: CrushtoolDeps) {
+    this.#crushtool = new Crushtool(deps);
+  }
+
+  /**
+   * The cluster after the changes, once Ceph has finished moving data. Without changes, this is the state that Ceph is
+   * working towards. Throws NOT_FOUND for an unknown pool or rule, and the errors of `runProgram`.
+   */
+  async predict(
+    snapshot: PlacementSnapshot,
+    changes: readonly Change[],
+    signal?: AbortSignal,
+  ): Promise<Forecast> {
+    const changed = applyChanges(snapshot, changes);
+    return evaluateSettled(changed, await this.#crushtool.map(changed, signal));
+  }
+}

@@ -1,0 +1,39 @@
+import { setTimeout as delay } from "node:timers/promises";
+import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
+import type { CallOptions } from "../command/commands.ts";
+import type { Placement } from "./placement-model.ts";
+import type { PlacementSnapshot } from "./snapshot.ts";
+
+const pollIntervalMs = 1_000;
+const defaultDeadlineMs = 10_000;
+
+/** Whether every OSD that is up and in has reported to the manager. A new manager knows nothing for a few seconds. */
+export function isReported({ osds }: PlacementSnapshot, except: readonly number[] = []): boolean {
+  return osds.every(
+    ({ id, up, reweight, sizeBytes }) => sizeBytes > 0 || !up || reweight === 0 || except.includes(id),
+  );
+}
+
+/**
+ * Reads a snapshot on which a decision can rest: it waits until `isReported` holds. The OSDs in `except` need not
+ * report. Throws DEADLINE_EXCEEDED.
+ */
+export async function readReported(
+  placement: Pick<Placement, "read">,
+  call: CallOptions,
+  except: readonly number[] = [],
+): Promise<PlacementSnapshot> {
+  const end = performance.now() + (call.deadlineMs ?? defaultDeadlineMs);
+  for (;;) {
+    try {
+      const snapshot = await placement.read(call);
+      if (isReported(snapshot, except)) return snapshot;
+    } catch (error) {
+      if (!isMicrocephError(error, "NOT_READY")) throw error;
+    }
+    if (performance.now() + pollIntervalMs >= end) {
+      throw new MicrocephError("DEADLINE_EXCEEDED", "no Ceph manager has reported the usage of all disks");
+    }
+    await delay(pollIntervalMs, undefined, { signal: call.signal });
+  }
+}

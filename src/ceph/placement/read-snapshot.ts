@@ -1,0 +1,145 @@
+import type { z } from "zod";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import type { CallOptions, CephCommands } from "../command/commands.ts";
+import { parseAnswer } from "../command/schemas.ts";
+import { hashShare } from "./group-hash.ts";
+import type { GroupFacts, PlacementSnapshot, PoolFacts } from "./snapshot.ts";
+import {
+  crushMapSchema,
+  groupReportsSchema,
+  osdMapSchema,
+  osdOrNull,
+  osdUsageSchema,
+  poolBytesSchema,
+} from "./snapshot-schemas.ts";
+
+type OsdMap = z.infer<typeof osdMapSchema>;
+type GroupReport = z.infer<typeof groupReportsSchema>["pg_stats"][number];
+
+export interface SnapshotOptions extends CallOptions {
+  /** Assume that each pool's data is spread evenly over its groups. This reads far less, so use it for polling. */
+  readonly brief?: boolean;
+}
+
+/**
+ * Ceph's full report takes about 5 KB for each group. Above this many groups the data is assumed to be spread evenly,
+ * which is accurate there because each OSD holds many groups.
+ */
+const mostDetailedGroups = 1024;
+
+/** Reads Ceph's maps and usage. Throws NOT_READY while no manager is active, because only a manager knows the usage. */
+export async function readSnapshot(
+  ceph: Pick<CephCommands, "run" | "mgrStat">,
+  { brief = false, ...call }: SnapshotOptions = {},
+): Promise<PlacementSnapshot> {
+  const read = async <Answer>(words: readonly string[], schema: z.ZodType<Answer>): Promise<Answer> =>
+    parseAnswer(words.join(" "), schema, await ceph.run(words, call));
+  if (!(await ceph.mgrStat(call)).available) {
+    throw new MicrocephError("NOT_READY", "no Ceph manager is active, so the usage of the OSDs is unknown");
+  }
+  const osdMap = await read(["osd", "dump"], osdMapSchema);
+  const groupCount = osdMap.pools.reduce((sum, pool) => sum + pool.pg_num, 0);
+  const detail = brief || groupCount > mostDetailedGroups ? "pgs_brief" : "pgs";
+  // The CRUSH map is read after the OSD map, so it has the rule of every pool.
+  const [crush, osdUsage, poolBytes, reports] = await Promise.all([
+    read(["osd", "crush", "dump"], crushMapSchema),
+    read(["osd", "df"], osdUsageSchema),
+    read(["df"], poolBytesSchema),
+    groupCount === 0 ? { pg_stats: [] } : read(["pg", "dump", detail], groupReportsSchema),
+  ]);
+  const usageOf = new Map(osdUsage.nodes.map((node) => [node.id, node]));
+  const groupsOf = groupReader(osdMap, reports.pg_stats);
+  return {
+    epoch: osdMap.epoch,
+    flags: osdMap.flags_set,
+    ratios: {
+      nearfull: osdMap.nearfull_ratio,
+      backfillfull: osdMap.backfillfull_ratio,
+      full: osdMap.full_ratio,
+    },
+    crush,
+    osds: osdMap.osds.map(({ osd, up, weight }) => ({
+      id: osd,
+      up: up === 1,
+      reweight: weight,
+      sizeBytes: (usageOf.get(osd)?.kb ?? 0) * 1024,
+      usedBytes: (usageOf.get(osd)?.kb_used ?? 0) * 1024,
+      dataBytes: (usageOf.get(osd)?.kb_used_data ?? 0) * 1024,
+    })),
+    pools: osdMap.pools.map((pool): PoolFacts => {
+      const erasure = pool.type === 3;
+      const k = osdMap.erasure_code_profiles[pool.erasure_code_profile]?.k ?? pool.min_size;
+      const dataShards = erasure ? k : 1;
+      const { stored = 0, bytes_used = 0 } = poolBytes.pools.find(({ id }) => id === pool.pool)?.stats ?? {};
+      return {
+        id: pool.pool,
+        name: pool.pool_name,
+        size: pool.size,
+        minSize: pool.min_size,
+        erasure,
+        dataShards,
+        rule: crush.rules.find(({ id }) => id === pool.crush_rule)?.name ?? String(pool.crush_rule),
+        placements: Math.min(pool.pg_num, pool.pg_placement_num_target),
+        applications: Object.keys(pool.application_metadata),
+        storedBytes: stored,
+        quotaBytes: pool.quota_max_bytes,
+        groups: scaled(groupsOf(pool, stored, dataShards), pool.size, bytes_used),
+      };
+    }),
+  };
+}
+
+/** Returns a function that lists the groups of a pool, with their logical sizes. */
+function groupReader(
+  osdMap: OsdMap,
+  reports: readonly GroupReport[],
+): (pool: OsdMap["pools"][number], storedBytes: number, dataShards: number) => GroupFacts[] {
+  const reportOf = new Map(reports.map((report) => [report.pgid, report]));
+  const upmaps = new Map(osdMap.pg_upmap.map(({ pgid, osds }) => [pgid, osds]));
+  const upmapItems = new Map(osdMap.pg_upmap_items.map(({ pgid, mappings }) => [pgid, mappings]));
+  return (pool, storedBytes, dataShards) =>
+    Array.from({ length: pool.pg_num }, (_, index): GroupFacts => {
+      const id = `${pool.pool}.${index.toString(16)}`;
+      const report = reportOf.get(id);
+      const bytes = report?.stat_sum?.num_bytes ?? storedBytes * hashShare(index, pool.pg_num);
+      const upmap = upmaps.get(id);
+      const items = upmapItems.get(id)?.map(({ from, to }) => [from, to] as const);
+      return {
+        state: report?.state ?? "unknown",
+        acting: report?.acting.map(osdOrNull) ?? [],
+        up: report?.up.map(osdOrNull) ?? [],
+        complete: report === undefined ? [] : completeOsds(report),
+        copyBytes: Math.max(0, bytes) / dataShards,
+        ...(upmap && { upmap }),
+        ...(items && { upmapItems: items }),
+      };
+    });
+}
+
+/** In a degraded group, an acting OSD may still lack objects. Ceph's `ok-to-stop` makes the same distinction. */
+function completeOsds({ state, acting, avail_no_missing: listed }: GroupReport): number[] {
+  const osds = acting.filter((osd) => osdOrNull(osd) !== null);
+  if (!/\bdegraded\b/.test(state)) return osds;
+  if (listed !== undefined && listed.length > 0) {
+    return osds.filter((osd) => listed.some((shard) => Number.parseInt(shard, 10) === osd));
+  }
+  // The brief report does not say which OSD is recovering, so the last one is assumed.
+  return /\brecover(ing|y_\w+)\b/.test(state) ? osds.slice(0, -1) : osds;
+}
+
+/**
+ * Scales logical sizes to the space that the pool really occupies, which differs with compression, sparse objects and
+ * small objects. While replicas are missing, Ceph may or may not still count them, so the factor is only known to lie
+ * in a range, and the value closest to 1 is used.
+ */
+function scaled(groups: readonly GroupFacts[], size: number, allocatedBytes: number): readonly GroupFacts[] {
+  const total = (copies: (group: GroupFacts) => number): number =>
+    groups.reduce((sum, group) => sum + group.copyBytes * copies(group), 0);
+  const whole = total(() => size);
+  if (allocatedBytes === 0) return groups;
+  if (whole === 0)
+    return groups.map((group) => ({ ...group, copyBytes: allocatedBytes / size / groups.length }));
+  const present = total(({ complete }) => Math.min(size, complete.length));
+  const factor = Math.max(allocatedBytes / whole, Math.min(1, allocatedBytes / present));
+  return groups.map((group) => ({ ...group, copyBytes: group.copyBytes * factor }));
+}

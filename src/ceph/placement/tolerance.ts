@@ -1,0 +1,51 @@
+import type { Tolerance } from "./forecast.ts";
+
+/** The host and rack of an OSD. An OSD without a host counts as its own host, and a host without a rack as its own rack. */
+export interface Location {
+  readonly host: string;
+  readonly rack: string;
+}
+
+/** How many failures leave every group at least `needed` of its usable OSDs. `groups` lists those OSDs. */
+export function toleranceOf(
+  groups: readonly (readonly number[])[],
+  needed: number,
+  locate: (osd: number) => Location,
+): Tolerance {
+  const worst = { osds: Infinity, hosts: Infinity, racks: Infinity };
+  const criticalOsds = new Set<number>();
+  const criticalHosts = new Set<string>();
+  for (const osds of groups) {
+    const spare = osds.length - needed;
+    const hosts = countBy(osds.map((osd) => locate(osd).host));
+    worst.osds = Math.min(worst.osds, Math.max(-1, spare));
+    worst.hosts = Math.min(worst.hosts, failuresWithin(hosts, spare));
+    worst.racks = Math.min(worst.racks, failuresWithin(countBy(osds.map((osd) => locate(osd).rack)), spare));
+    if (spare <= 0) for (const osd of osds) criticalOsds.add(osd);
+    for (const [host, count] of hosts) if (count > spare) criticalHosts.add(host);
+  }
+  return {
+    ...worst,
+    criticalOsds: [...criticalOsds].sort((a, b) => a - b),
+    criticalHosts: [...criticalHosts].sort(),
+  };
+}
+
+function countBy(names: readonly string[]): Map<string, number> {
+  const counts = new Map<string, number>();
+  for (const name of names) counts.set(name, (counts.get(name) ?? 0) + 1);
+  return counts;
+}
+
+/** In the worst case the domains with the most replicas fail first. */
+function failuresWithin(counts: ReadonlyMap<string, number>, spare: number): number {
+  if (spare < 0) return -1;
+  let left = spare;
+  let failures = 0;
+  for (const count of [...counts.values()].sort((a, b) => b - a)) {
+    left -= count;
+    if (left < 0) break;
+    failures += 1;
+  }
+  return failures;
+}

@@ -1,0 +1,18 @@
+import type { Outlook } from "../api/contract/outlook.ts";
+import type { Forecast } from "../ceph/placement/forecast.ts";
+
+/** The part of a forecast that a dry run reports. */
+export function outlookOf({ movedBytes, pools }: Forecast): Outlook {
+  return {
+    moved_bytes: movedBytes,
+    pools: pools.map((pool) => ({
+      pool: pool.name,
+      unmappable: pool.unmappable,
+      below_min_size: pool.belowMinSize,
+      tolerates: { osds: pool.tolerates.osds, hosts: pool.tolerates.hosts },
+      fullest: pool.fullest && { osd: pool.fullest.id, fill: Number(pool.fullest.fill.toFixed(4)) },
+      writable_bytes: pool.writableBytes,
+      moved_bytes: pool.movedBytes,
+    })),
+  };
+}
