@@ -127,7 +127,7 @@ export interface OsdNode {
   readonly up: boolean;
   /** Share of data it is to hold, 0 (out) to 1. */
   readonly reweight: number;
-  /** Others are primary in its place, because a link of its host was broken. */
+  /** Its primary affinity was changed temporarily, because a network link was broken. */
   readonly isBypassed?: true;
   readonly crushWeight: number;
   readonly deviceClass: string | null;

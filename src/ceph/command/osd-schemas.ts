@@ -10,7 +10,7 @@ import type {
   PlacementGroup,
   Pool,
 } from "./commands.ts";
-import { isLeastAffinity } from "./detour.ts";
+import { isTemporaryAffinity } from "./primary-affinity.ts";
 
 const name = z.string().max(1024);
 /** Most entries of any list; far over what a cluster of this product has. */
@@ -64,7 +64,7 @@ export const osdTreeSchema = z
             name: node.name,
             up: node.status === "up",
             reweight: node.reweight ?? 0,
-            ...(isLeastAffinity(node.primary_affinity ?? 1) && { isBypassed: true }),
+            ...(isTemporaryAffinity(node.primary_affinity ?? 1) && { isBypassed: true }),
             crushWeight: node.crush_weight ?? 0,
             deviceClass: node.device_class ?? null,
             host: above(node.id, "host"),

@@ -1,6 +1,7 @@
 import type { Logger } from "pino";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
-import { electByConnectivity, electByRank, setAffinity } from "../../ceph/command/detour.ts";
+import { electByConnectivity, electByRank } from "../../ceph/command/detour.ts";
+import { setPrimaryRole } from "../../ceph/command/primary-affinity.ts";
 import type { OsdId, PeerId } from "../../ids/ids.ts";
 import type { LocalStore } from "../../state/store/local-store.ts";
 
@@ -31,6 +32,8 @@ export interface DetourDeps {
 const keys = {
   /** The members for which its OSDs are not primary. */
   missed: "detour/missed",
+  /** Set while its OSDs are preferred as primaries, because two other members cannot reach each other. */
+  preferred: "detour/preferred",
   elections: "detour/elections",
 };
 /**
@@ -76,10 +79,8 @@ export class Detour {
       if (all.length !== missed?.length) store.put(keys.missed, all);
       return this.#begin(ceph, call);
     }
-    // Where two others miss each other, this host is the way around.
-    if ((missed !== undefined || this.#deps.isBypassed()) && (is.elsewhere || this.#isCalm("here"))) {
-      await this.#takePrimariesBack(ceph, call);
-    }
+    if (is.elsewhere) await this.#preferPrimaries(ceph, call);
+    else if (this.#isRestoreDue()) await this.#restorePrimaries(ceph, call);
     if (store.get(keys.elections) !== undefined && this.#isCalm("anywhere")) {
       if (await electByRank(ceph, call))
         this.#deps.log.info("all network links work again: the monitor with the lowest rank leads again");
@@ -94,15 +95,41 @@ export class Detour {
       await electByConnectivity(ceph, call);
       log.info("a network link is broken: preferring a monitor that reaches all other monitors as leader");
     }
-    const osds = await setAffinity(ceph, await this.#deps.osds(), "least", call);
+    const osds = await setPrimaryRole(ceph, await this.#deps.osds(), "avoided", call);
     if (osds.length > 0)
       log.info({ osds }, "a network link is broken: preferring OSDs on other hosts as primaries");
   }
 
-  async #takePrimariesBack(ceph: Ceph, call: CallOptions): Promise<void> {
-    const osds = await setAffinity(ceph, await this.#deps.osds(), "usual", call);
-    this.#deps.store.delete(keys.missed);
-    if (osds.length > 0) this.#deps.log.info({ osds }, "the OSDs of this host can be primaries again");
+  /**
+   * If two other hosts cannot reach each other, this host is the way around. When Ceph passes over an OSD here because
+   * of a low affinity, it falls back to the first OSD of the placement group, which may be on one of those two hosts.
+   */
+  async #preferPrimaries(ceph: Ceph, call: CallOptions): Promise<void> {
+    const { store, log } = this.#deps;
+    if (store.get(keys.preferred) === undefined) store.put(keys.preferred, true);
+    const osds = await setPrimaryRole(ceph, await this.#deps.osds(), "preferred", call);
+    store.delete(keys.missed);
+    if (osds.length > 0)
+      log.info(
+        { osds },
+        "a link between two other hosts is broken: preferring this host's OSDs as primaries",
+      );
+  }
+
+  #isRestoreDue(): boolean {
+    const { store } = this.#deps;
+    if (store.get(keys.missed) !== undefined) return this.#isCalm("here");
+    // The two other hosts restore their own affinities first.
+    if (store.get(keys.preferred) !== undefined) return this.#isCalm("anywhere");
+    return this.#deps.isBypassed() && this.#isCalm("here");
+  }
+
+  async #restorePrimaries(ceph: Ceph, call: CallOptions): Promise<void> {
+    const { store, log } = this.#deps;
+    const osds = await setPrimaryRole(ceph, await this.#deps.osds(), "configured", call);
+    store.delete(keys.missed);
+    store.delete(keys.preferred);
+    if (osds.length > 0) log.info({ osds }, "restored the primary affinity of this host's OSDs");
   }
 
   #isCalm(where: "here" | "anywhere"): boolean {

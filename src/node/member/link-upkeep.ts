@@ -54,7 +54,7 @@ export class LinkUpkeep {
     });
     const run = (signal: AbortSignal): Promise<void> =>
       detour.look(signal).catch((error: unknown) => {
-        if (member.presence.unreached().length > 0) this.#timer.after(againMs);
+        if (member.presence.unreached().length > 0 || isBrokenElsewhere(member)) this.#timer.after(againMs);
         throw error;
       });
     this.#detour = new TaskRunner(

@@ -9,6 +9,8 @@ import { Detour, type DetourDeps } from "../../../../src/node/member/detour.ts";
 const least = 0.0000152587890625;
 /** Of osd.0 to osd.2, which are this node's, and of osd.3. */
 let affinities: number[];
+/** The monitors' `config-key` store. */
+let configKeys: Record<string, string>;
 let strategy: string;
 /** What else the monitors' map says. */
 let monmap: Record<string, Json>;
@@ -28,8 +30,12 @@ async function run(words: readonly string[]): Promise<Json> {
   const [, osd, value] = /^osd primary-affinity osd\.(\d+) (\S+)$/.exec(command) ?? [];
   if (osd !== undefined) affinities[Number(osd)] = Math.floor(Number(value) * 65536) / 65536;
   if (command.startsWith("mon set election_strategy")) strategy = words[3] ?? "";
+  const [, verb, key = "", text = ""] = words[0] === "config-key" ? words : [];
+  if (verb === "set") configKeys[key] = text;
+  if (verb === "rm") delete configKeys[key];
   if (commands.length === lostAnswer) throw new MicrocephError("DEADLINE_EXCEEDED", "no answer");
   const election_strategy = ["classic", "disallow", "connectivity"].indexOf(strategy) + 1;
+  if (verb === "dump") return { ...configKeys };
   if (command === "mon dump") return { election_strategy, ...monmap };
   return { osds: affinities.map((primary_affinity, id) => ({ osd: id, primary_affinity })) };
 }
@@ -66,6 +72,7 @@ async function whole(look: () => Promise<void>, ms: number): Promise<void> {
 
 beforeEach(() => {
   affinities = [1, 0.5, 0, 1];
+  configKeys = {};
   strategy = "classic";
   monmap = {};
   isSilent = false;
@@ -77,20 +84,44 @@ beforeEach(() => {
   wakes = [];
 });
 
-it("asks Ceph nothing while this node's links are whole", async () => {
-  const look = started();
-  for (const elsewhere of [true, false]) {
-    broken = { here: false, elsewhere };
-    clock += 60_000;
-    await look();
-  }
+it("asks Ceph nothing while all links work", async () => {
+  await whole(started(), 60_000);
   expect([commands, wakes]).toEqual([[], []]);
 });
 
-it("changes the elections first, then this node's OSDs, and none that a person has set", async () => {
+it("changes the elections first, then the affinity of this node's OSDs, including an operator's value", async () => {
   await started()();
   expect(commands[0]).toBe("mon set election_strategy connectivity");
-  expect(affinities).toEqual([least, 0.5, 0, 1]);
+  expect(affinities).toEqual([least, least, 0, 1]);
+});
+
+it("raises an operator's affinity while two other hosts cannot reach each other, then restores it", async () => {
+  broken = { here: false, elsewhere: true };
+  await started()();
+  expect(affinities).toEqual([1, 1 - least, 1 - least, 1]);
+  const look = started();
+  await whole(look, 59_999);
+  expect(affinities[1]).toBe(1 - least);
+  await whole(look, 1);
+  expect([affinities, configKeys, stored.size]).toEqual([[1, 0.5, 0, 1], {}, 0]);
+});
+
+it("restores the value that the operator set last, to the exact step", async () => {
+  const look = started();
+  await look();
+  const third = Math.floor(0.3 * 65536) / 65536;
+  [affinities[0], affinities[1]] = [third, 1];
+  await look();
+  expect(affinities).toEqual([least, least, 0, 1]);
+  await whole(look, 60_000);
+  expect([affinities, configKeys]).toEqual([[third, 1, 0, 1], {}]);
+});
+
+it("restores the operator's value on another host, after the disk has moved there", async () => {
+  await started()();
+  stored = new Map();
+  await whole(started(), 20_000);
+  expect(affinities).toEqual([1, 0.5, 0, 1]);
 });
 
 it("takes one back after the other once the link is whole, however long it was broken", async () => {
@@ -154,10 +185,12 @@ it("is primary again at once when two others miss each other, and leaves their e
   expect(strategy).toBe("connectivity");
 });
 
-it.each([1, 2, 3, 4, 5, 6, 7])("leaves nothing behind when the daemon ends at command %i", async (at) => {
+const commandNumbers = Array.from({ length: 13 }, (_, index) => index + 1);
+
+it.each(commandNumbers)("leaves nothing behind when the daemon ends at command %i", async (at) => {
   lostAnswer = at;
   const look = started();
   await expect(look().then(() => whole(look, 60_000))).rejects.toThrow("no answer");
   await whole(started(), 60_000);
-  expect([strategy, affinities, stored.size]).toEqual(["classic", [1, 0.5, 0, 1], 0]);
+  expect([strategy, affinities, configKeys, stored.size]).toEqual(["classic", [1, 0.5, 0, 1], {}, 0]);
 });
