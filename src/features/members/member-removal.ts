@@ -128,7 +128,9 @@ function outline(cluster: MemberContext, request: RemovalRequest): RemovalPlan {
       ? [
           "replace the Ceph admin and monitor keys; all monitors restart together, which pauses Ceph for a few seconds",
           "replace the keys of gateways and encrypted OSDs, which it could read",
-          "revoke unused join tokens and pending approvals",
+          "revoke unused join tokens and pending approvals, and end all sessions of the web page",
+          document.view().admission.mode === "auto" &&
+            "switch admission from auto to approve, so that the machine cannot join again as a new node",
         ]
       : []),
   ].filter((step) => step !== false);

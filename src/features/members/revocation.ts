@@ -5,6 +5,7 @@ import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { NodeWork } from "../../node/define-job.ts";
 import { namedMembers, osdsOf } from "../../node/member/cluster-report.ts";
+import { endAutomaticAdmission } from "../../node/member/invitations.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { finishOn } from "../../node/member-job.ts";
 import { refusalOf } from "../../node/refusal.ts";
@@ -45,6 +46,8 @@ export async function withRevokedClients(
  */
 export async function revoke(peer: PeerId, formerHandle: string, tools: NodeWork): Promise<string[]> {
   const cluster = runtimeOf(tools.daemon);
+  // The member may have switched it on again before the others stopped accepting its changes.
+  endAutomaticAdmission(cluster);
   await replaceOwnKeys({ setting: revokeSetting(formerHandle), peer }, 95, tools);
   const left: string[] = [];
   for (const entity of kernelUses.map((use) => kernelEntity(use, formerHandle))) {

@@ -7,6 +7,7 @@ import type { Json } from "../../ids/json.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import { resolveNode } from "../resolve-node.ts";
 import { askHolder } from "./ask-holder.ts";
+import { requireSay } from "./expulsions.ts";
 import type { MemberContext } from "./member-context.ts";
 import { methods } from "./member-rpc.ts";
 
@@ -78,6 +79,7 @@ export async function limitVoters(
 
 /** What the holder of the lease does with it. */
 export async function takeElectorate(runtime: MemberContext, from: PeerId, body: Json): Promise<void> {
+  requireSay(runtime, from);
   requireVote(runtime, from);
   const { peers } = electorate.parse(body);
   const by = runtime.journal.members().get(from)?.handle ?? "a voter";

@@ -7,7 +7,7 @@ import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { Draft, Entry } from "../../state/journal/types.ts";
 import { askHolder } from "./ask-holder.ts";
-import { withdrawInvitations } from "./invitations.ts";
+import { endAutomaticAdmission, withdrawInvitations } from "./invitations.ts";
 import { hasLivingFellow } from "./living-fellow.ts";
 import type { MemberContext } from "./member-context.ts";
 import { methods } from "./member-rpc.ts";
@@ -70,7 +70,10 @@ export async function takeJudgement(runtime: MemberContext, from: PeerId, body: 
         : `the removal of ${member.handle} was requested by ${by}`,
   };
   // Those of all members: it could ask any of them for a token.
-  if (before === null) withdrawInvitations(runtime, () => true);
+  if (before === null) {
+    withdrawInvitations(runtime, () => true);
+    endAutomaticAdmission(runtime);
+  }
   await runtime.voter.decide(draft);
 }
 

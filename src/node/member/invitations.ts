@@ -20,3 +20,8 @@ export function withdrawInvitations(
     if (verdict === "approve" && isVoid(by) && !hasJoined(peer)) document.forgetApproval(peer);
   }
 }
+
+/** Switch `auto` admission to `approve`. Otherwise a revoked machine could reset itself and be admitted as a new node. */
+export function endAutomaticAdmission({ document }: Pick<MemberContext, "document">): void {
+  if (document.view().admission.mode === "auto") document.setAdmission("approve", null);
+}

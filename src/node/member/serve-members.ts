@@ -1,5 +1,6 @@
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
+import type { RpcHandler } from "../../mesh/host/rpc.ts";
 import { verifyCertificate } from "../../mesh/identity/certificate.ts";
 import { checkOrder, type GivenOrder } from "../../state/journal/order-check.ts";
 import { votersToBe } from "./cluster-facts.ts";
@@ -16,6 +17,7 @@ import {
   orderBody,
   releaseDelivery,
 } from "./member-rpc.ts";
+import { type MemberMethod, rpcRules } from "./rpc-rules.ts";
 import { survivorAsk } from "./survivor.ts";
 
 /** What this member answers to its fellow members: every body is parsed here, where it arrives. */
@@ -23,74 +25,75 @@ export function serveMembers(runtime: MemberContext): void {
   const { mesh, deps } = runtime;
   const { membership } = deps;
   const decides = (peer: PeerId): boolean => votersToBe(runtime.journal.entries()).includes(peer);
+  const serve = (method: MemberMethod, handler: RpcHandler): void =>
+    mesh.handle(method, async (from, body, signal) => {
+      if (rpcRules[method] === "trusted") requireSay(runtime, from);
+      return handler(from, body, signal);
+    });
 
-  mesh.handle(methods.documentSync, async (from, body) => {
-    requireSay(runtime, from);
-    return runtime.documentSync.handle(from, body);
-  });
-  mesh.handle(methods.journalPull, async (from, body) => runtime.journalSync.handle(from, body));
-  mesh.handle(methods.confirm, async (_from, body) => runtime.voter.confirm(numberedEntry.parse(body)));
-  mesh.handle(methods.quorum, () => runtime.quorum.answer());
-  mesh.handle(methods.obey, async (from, body, signal) => {
+  serve(methods.documentSync, async (from, body) => runtime.documentSync.handle(from, body));
+  serve(methods.journalPull, async (from, body) => runtime.journalSync.handle(from, body));
+  serve(methods.confirm, async (_from, body) => runtime.voter.confirm(numberedEntry.parse(body)));
+  serve(methods.quorum, () => runtime.quorum.answer());
+  serve(methods.obey, async (from, body, signal) => {
     const order = orderBody.parse(body);
     await requireDecided(runtime, from, order, signal);
     return runtime.agent.obey(order);
   });
-  mesh.handle(methods.cancel, async (from, body, signal) => {
+  serve(methods.cancel, async (from, body, signal) => {
     const order = cancelBody.parse(body);
     await requireDecided(runtime, from, order, signal);
     return runtime.agent.cancel(order);
   });
-  mesh.handle(methods.cephAccess, async (from, _body, signal) => {
+  serve(methods.cephAccess, async (from, _body, signal) => {
     // The gater lets members in only; a key still goes to none that the journal does not name.
     if (!runtime.journal.members().has(from)) return null;
     return runtime.cephAccess(signal);
   });
-  mesh.handle(methods.deliverClaim, async (from, body, signal) => {
+  serve(methods.deliverClaim, async (from, body, signal) => {
     const { peer, entry, number } = claimDelivery.parse(body);
     // Its vote may be younger than the news of it here.
     await runtime.journalSync.reach(from, number, signal);
     if (!decides(from)) return notDecided;
     return { ...(await membership.deliverClaim(peer, { entry, number })) };
   });
-  mesh.handle(methods.deliverAdmit, async (from, body) => {
+  serve(methods.deliverAdmit, async (from, body) => {
     if (!decides(from)) return notDecided;
     const { peer, certificate, clusterName, contacts } = admitDelivery.parse(body);
     const verified = verifyCertificate(certificate, { cluster: runtime.options.cluster.id, peer });
     if (verified === undefined) return { outcome: "refused", code: "bad-proof" };
     return { ...(await membership.deliverAdmit(peer, { certificate: verified, clusterName, contacts })) };
   });
-  mesh.handle(methods.deliverRelease, async (from, body) => {
+  serve(methods.deliverRelease, async (from, body) => {
     if (!decides(from)) return notDecided;
     const { peer, upTo } = releaseDelivery.parse(body);
     return { ...(await membership.deliverRelease(peer, upTo)) };
   });
-  mesh.handle(methods.certificate, async (from, _body, signal) => ({
+  serve(methods.certificate, async (from, _body, signal) => ({
     certificate: { ...(await runtime.voter.certify(from, signal)) },
   }));
-  mesh.handle(methods.survivor, async (_from, body) => {
+  serve(methods.survivor, async (_from, body) => {
     const { lost, generation } = survivorAsk.parse(body);
     const known = runtime.journal.head()?.generation ?? 0;
     const agrees = runtime.isGone(lost) && !runtime.quorum.report().ok && known <= generation;
     return { agrees };
   });
-  mesh.handle(methods.eventsPull, async (_from, body) => runtime.relay.answer(body));
-  mesh.handle(methods.forward, async (from, body) => {
+  serve(methods.eventsPull, async (_from, body) => runtime.relay.answer(body));
+  serve(methods.forward, async (from, body) => {
     if (!runtime.journal.members().has(from)) {
       throw new MicrocephError(
         "NOT_READY",
         "this member's copy of the journal does not list the requesting node yet",
       );
     }
-    requireSay(runtime, from);
     const request = forwardBody.parse(body);
     return relayedFor.run(from, () => deps.inject(request));
   });
-  mesh.handle(methods.electorate, async (from, body) => {
+  serve(methods.electorate, async (from, body) => {
     await takeElectorate(runtime, from, body);
     return null;
   });
-  mesh.handle(methods.judge, async (from, body) => {
+  serve(methods.judge, async (from, body) => {
     await takeJudgement(runtime, from, body);
     return null;
   });

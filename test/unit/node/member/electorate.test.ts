@@ -57,6 +57,18 @@ describe("who may vote", () => {
     expect(electorateOf(entries)).toBeNull();
   });
 
+  it("cannot be changed by a voter that is being revoked", async () => {
+    entries.push({
+      kind: "member.expel",
+      body: { peer: n2, leaving: "moving" },
+      state: "done",
+    } as unknown as Entry);
+    await expect(takeElectorate(runtime, n2, { peers: [n2] })).rejects.toMatchObject({
+      code: "MEMBER_LEAVING",
+    });
+    expect(electorateOf(entries)).toBeNull();
+  });
+
   it("is not for other members to say, neither by themselves nor by a voter's API", async () => {
     const relayed = relayedFor.run(n3, () => limitVoters(runtime, "n3", signal));
     await expect(relayed).rejects.toMatchObject(refused);

@@ -28,6 +28,7 @@ let pass = (): void => {
 };
 let entries: Entry[];
 let labels: Record<string, { leaving?: string }>;
+let admission: string;
 let holder: PeerId | null;
 let asked: [PeerId, string, Json][];
 let answer: () => Json;
@@ -43,6 +44,7 @@ function decided({ kind, body, agent, reason }: Draft, state: Entry["state"] = "
 
 beforeEach(() => {
   [entries, labels, holder, asked, answer] = [[], {}, n1, [], () => null];
+  admission = "auto";
   runtime = {
     self: n1,
     deps: { steadyNow: () => now, events: { next: async () => pass() } },
@@ -50,7 +52,12 @@ beforeEach(() => {
       entries: () => entries,
       members: () => new Map([n1, n2, n3].map((peer, n) => [peer, { handle: `n${n + 1}` }])),
     },
-    document: { view: () => ({ labels, settings: {}, tokens: {}, approvals: {} }) },
+    document: {
+      view: () => ({ labels, settings: {}, tokens: {}, approvals: {}, admission: { mode: admission } }),
+      setAdmission: (mode: string) => {
+        admission = mode;
+      },
+    },
     presence: { stateOf: () => "alive" },
     quorum: { report: () => ({ holder }) },
     voter: { decide: async (draft: Draft) => decided(draft, "open") },
@@ -73,6 +80,15 @@ describe("a member that is shown out for cause", () => {
     await takeJudgement(runtime, n2, { peer: n3, leaving: null });
     expect(leavingNow(runtime)(n3)).toBeNull();
     expect(entries.at(-1)?.reason).toBe("the removal of n3 was cancelled by n2");
+  });
+
+  it.each([
+    ["auto", "approve"],
+    ["closed", "closed"],
+  ])("cannot return as a new node: admission %s becomes %s", async (before, after) => {
+    admission = before;
+    await judge(runtime, { peer: n3, leaving: "dead" }, signal);
+    expect(admission).toBe(after);
   });
 
   it("goes as dead also when it answers", async () => {

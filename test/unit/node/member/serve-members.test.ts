@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { globSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -10,6 +10,7 @@ import { verifyWithClusterKey } from "../../../../src/mesh/identity/cluster-key.
 import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
 import { expelKind } from "../../../../src/node/member/expulsions.ts";
 import { methods } from "../../../../src/node/member/member-rpc.ts";
+import { rpcRules } from "../../../../src/node/member/rpc-rules.ts";
 import { serveMembers } from "../../../../src/node/member/serve-members.ts";
 import { AgentFence } from "../../../../src/state/journal/agent-fence.ts";
 import { JournalCopy } from "../../../../src/state/journal/journal-copy.ts";
@@ -212,19 +213,46 @@ describe("what only some members may ask", () => {
     }
   });
 
-  it("is to have a say: members that are not shown out for cause", async () => {
-    const request = { method: "POST", path: "/1.0/cluster/members/remove/cancel", body: { node: "n3" } };
-    const questions = [
-      [methods.forward, request],
-      [methods.documentSync, {}],
-      [methods.judge, { peer: plain ?? null, leaving: null }],
-    ] satisfies [string, Json][];
-    expect(await ask(plain, methods.documentSync, {})).toBe("synced");
-    expelled = [plain ?? null];
-    for (const [method, question] of questions) {
-      await expect(ask(plain, method, question), method).rejects.toMatchObject({ code: "MEMBER_LEAVING" });
+  it("is refused to a voter that is being revoked, unless the method only reads or the journal decides", async () => {
+    expect(await ask(voter, methods.documentSync, {})).toBe("synced");
+    expelled = [voter ?? null];
+    const allowed = [];
+    for (const method of asked.keys()) {
+      const code = await ask(voter, method, {}).then(
+        () => null,
+        (error) => error.code,
+      );
+      if (code !== "MEMBER_LEAVING") allowed.push(method);
     }
     expelled = [];
+    expect(allowed.sort()).toEqual([
+      "agent.cancel",
+      "agent.obey",
+      "events.pull",
+      "journal.confirm",
+      "journal.pull",
+      "lease.status",
+    ]);
+  });
+
+  it("has a rule for every method, and no method is served past the rules", () => {
+    expect([...asked.keys()].sort()).toEqual(Object.keys(rpcRules).sort());
+    const source = join(import.meta.dirname, "../../../../src");
+    const registered = globSync("**/*.ts", { cwd: source }).flatMap((file) =>
+      [...readFileSync(join(source, file), "utf8").matchAll(/(?:mesh|rpc)\.handle\(([\w."]+),/g)].map(
+        ([, method]) => `${file} ${method}`,
+      ),
+    );
+    // Every member may report presence. A relayed request meets the rule of its own method.
+    expect(registered.sort()).toEqual([
+      "mesh/host/mesh-host.ts method",
+      "mesh/host/mesh-host.ts relayMethod",
+      "mesh/presence/presence.ts methods.compare",
+      "mesh/presence/presence.ts methods.leave",
+      "mesh/presence/presence.ts methods.ping",
+      "mesh/presence/presence.ts methods.witness",
+      "node/member/serve-members.ts method",
+    ]);
   });
 
   it("is to get Ceph's key: members that the journal names", async () => {
