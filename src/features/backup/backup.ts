@@ -5,6 +5,7 @@ import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { exists } from "../../files/exists.ts";
 import type { Handler } from "../../node/feature.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
+import { relayedFor } from "../../node/member/electorate.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { productVersion } from "../../version/version.ts";
 import { configDump } from "../config/ceph-config.ts";
@@ -23,14 +24,7 @@ export const makeBackup: Handler<"backup"> = async ({ path, passphrase }, { clus
   if (passphrase.length < shortestPassphrase) {
     throw new MicrocephError("USAGE", `the passphrase must have at least ${shortestPassphrase} characters`);
   }
-  if (!cluster.voter.votes) {
-    const voting = cluster.voters();
-    const names = namedMembers(cluster).flatMap(({ id, name }) => (voting.includes(id) ? [name] : []));
-    throw new MicrocephError(
-      "BACKUP_REFUSED",
-      `this member is not a voter, so it does not have the cluster's keys; run the command on ${names.join(" or ")}`,
-    );
-  }
+  requireVoters(cluster);
   if (!cluster.quorum.report().ok) {
     throw new MicrocephError(
       "NO_QUORUM",
@@ -49,6 +43,18 @@ export const makeBackup: Handler<"backup"> = async ({ path, passphrase }, { clus
     ceph_records: contents.ceph !== null && contents.ceph.records !== null,
   };
 };
+
+/** A backup contains the cluster's key, which is replaced only when a voter is removed. So only voters may request one. */
+function requireVoters(cluster: MemberContext): void {
+  const voting = cluster.voters();
+  const requester = relayedFor.getStore();
+  if (cluster.voter.votes && (requester === undefined || voting.includes(requester))) return;
+  const names = namedMembers(cluster).flatMap(({ id, name }) => (voting.includes(id) ? [name] : []));
+  const reason = cluster.voter.votes
+    ? "a member that is not a voter cannot request a backup, because a backup contains the cluster's keys"
+    : "this member is not a voter, so it does not have the cluster's keys";
+  throw new MicrocephError("BACKUP_REFUSED", `${reason}; run the command on ${names.join(" or ")}`);
+}
 
 async function gather(cluster: MemberContext, at: string, signal: AbortSignal): Promise<Contents> {
   const { journal, deps, options, document } = cluster;
