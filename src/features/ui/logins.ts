@@ -13,12 +13,17 @@ export interface LoginDeps {
   readonly trusts: (peer: PeerId) => boolean;
   /** Another one each time the page is enabled; null while it is disabled. */
   readonly generation: () => string | null;
+  /** Links and sessions from this time or earlier are invalid. */
+  readonly lastRevocation: () => number;
+  readonly hasEnded: (id: string) => boolean;
+  readonly end: (id: string, until: number) => void;
   readonly now: () => number;
 }
 
 /**
  * Links and sessions of the page. Only the node that made a link knows its code, so the code works once in the whole
- * cluster. A session is that node's signature: every member can check it, and it ends with the node's membership.
+ * cluster. A session is that node's signature: every member can check it, and it ends with the node's membership,
+ * with a logout, and with the revocation of any member.
  */
 export class Logins {
   readonly #deps: LoginDeps;
@@ -39,20 +44,26 @@ export class Logins {
 
   /** Throws LOGIN_NEEDED. @returns a session */
   redeem(code: string): string {
-    const { self, sign, now } = this.#deps;
+    const { self, sign, lastRevocation, now } = this.#deps;
     const key = this.#keyOf(code);
     const until = this.#codes.get(key) ?? 0;
     this.#codes.delete(key);
-    if (until <= now()) throw linkRefused();
+    if (until <= now() || until - linkMs <= lastRevocation()) throw linkRefused();
     const claim = `${self}.${now() + sessionMs}`;
     return `${claim}.${Buffer.from(sign(this.#signed(claim))).toString("base64url")}`;
   }
 
   accepts(session: string): boolean {
-    const { verify, trusts, generation, now } = this.#deps;
+    const { verify, trusts, generation, lastRevocation, hasEnded, now } = this.#deps;
     const [by, until, signature = ""] = session.split(".");
     if (generation() === null || !isPeerId(by) || !trusts(by) || !(Number(until) > now())) return false;
+    if (Number(until) - sessionMs <= lastRevocation() || hasEnded(idOf(session))) return false;
     return verify(by, this.#signed(`${by}.${until}`), Buffer.from(signature, "base64url"));
+  }
+
+  /** Ends a session. Does nothing if the session is not valid, so strangers cannot make a node store anything. */
+  logOut(session: string): void {
+    if (this.accepts(session)) this.#deps.end(idOf(session), Number(session.split(".")[1]));
   }
 
   #keyOf(code: string): string {
@@ -62,6 +73,11 @@ export class Logins {
   #signed(claim: string): Buffer {
     return Buffer.from(`microceph page session 1\n${this.#deps.generation()}\n${claim}`);
   }
+}
+
+/** Only the signed part identifies a session, because its signature can be written in several ways. */
+function idOf(session: string): string {
+  return createHash("sha256").update(session.split(".", 2).join(".")).digest("hex").slice(0, 32);
 }
 
 export function linkRefused(): MicrocephError {

@@ -1,3 +1,4 @@
+import { z } from "zod";
 import type { DraftOf } from "../../api/contract/endpoint.ts";
 import type { Endpoints, RouteName } from "../routes.ts";
 
@@ -40,8 +41,15 @@ export const pageCalls = {
 
 export type PageCall = keyof typeof pageCalls;
 
+/** The page shares only a folder that `createFolder` made, and only with clients that the user has named. */
+const pageExport = z.object({
+  path: z.string().regex(/^\/volumes\/\w[\w.-]*$/),
+  clients: z.array(z.string().trim().min(1)).min(1),
+});
+
 export function isPageCall(name: string, input: object): name is PageCall {
   if (!Object.hasOwn(pageCalls, name)) return false;
+  if (name === "createExport" && !pageExport.safeParse(input).success) return false;
   const fields: readonly string[] = pageCalls[name as PageCall];
   return Object.keys(input).every((field) => fields.includes(field));
 }

@@ -9,6 +9,7 @@ import { interfaceFacts, reachableAddresses } from "../../node/interface-facts.t
 import { expelledBy } from "../../node/member/expulsions.ts";
 import type { NodeContext, Resident } from "../../node/node-context.ts";
 import { nodeSigner, nodeVerifier } from "../../node/node-signature.ts";
+import { endSession, hasEnded, lastRevocation } from "./ended-sessions.ts";
 import { Logins, linkRefused } from "./logins.ts";
 import { certificateOf, keepCertificate } from "./page-certificate.ts";
 import { type PageServer, type PageServerDeps, servePage } from "./page-server.ts";
@@ -36,6 +37,9 @@ export class PageHost implements Resident {
       verify: nodeVerifier(),
       trusts: (peer) => this.#trusts(peer),
       generation: () => pageSpecOf(node)?.generation ?? null,
+      lastRevocation: () => lastRevocation(node),
+      hasEnded: (id) => hasEnded(node, id),
+      end: (id, until) => endSession(node, id, until),
       now: () => node.now(),
     });
   }
@@ -116,6 +120,7 @@ export class PageHost implements Resident {
   #answers(): PageServerDeps {
     return {
       accepts: (session) => this.logins.accepts(session),
+      logOut: (session) => this.logins.logOut(session),
       redeem: async (code) => {
         const [maker] = code.split(".");
         if (!isPeerId(maker) || !this.#trusts(maker)) throw linkRefused();

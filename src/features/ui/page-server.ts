@@ -7,12 +7,13 @@ import { nodeReference } from "../../api/contract/shape.ts";
 import { codedError, errorReply, syncReply } from "../../api/envelopes.ts";
 import type { CertificatePair } from "../../control/decisions.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import { ConnectionLimits } from "./connection-limits.ts";
 import { loginCode } from "./contract.ts";
 import { linkRefused } from "./logins.ts";
 import { isPageCall, type PageCall } from "./page-calls.ts";
 
 /** Anybody on the network reaches this server, so all that it holds for a caller is bounded. */
-const limits = { connections: 128, bodyBytes: 64 * 1024, requestMs: 10_000, loginsAtOnce: 4 };
+const limits = { total: 128, perAddress: 24, bodyBytes: 64 * 1024, requestMs: 10_000, loginsAtOnce: 4 };
 
 const files = {
   "/": ["page.html", "text/html"],
@@ -45,6 +46,7 @@ export interface PageServerOptions {
 export interface PageServerDeps {
   readonly redeem: (code: string) => Promise<{ readonly session: string }>;
   readonly accepts: (session: string) => boolean;
+  readonly logOut: (session: string) => void;
   readonly call: (name: PageCall, input: object, target: string | undefined) => Promise<unknown>;
 }
 
@@ -67,12 +69,8 @@ export async function servePage(
     requestTimeout: limits.requestMs,
     keepAliveTimeout: limits.requestMs,
   });
-  app.server.maxConnections = limits.connections;
-  // Node's own list lacks connections that are still in their handshake.
-  const sockets = new Set<Socket>();
-  app.server.on("connection", (socket: Socket) => {
-    sockets.add(socket.once("close", () => sockets.delete(socket)));
-  });
+  const connections = new ConnectionLimits(limits);
+  app.server.on("connection", (socket: Socket) => connections.admit(socket));
   app.addHook("onRequest", async (_request, answer) => void answer.headers(headers));
   app.setErrorHandler(async (thrown, _request, answer) => {
     const error = codedError(thrown);
@@ -84,8 +82,12 @@ export async function servePage(
     app.get(path, async (_request, answer) => answer.type(`${type}; charset=utf-8`).send(content));
   }
   app.post("/login", loginHandler(deps));
+  app.post("/logout", async (request) => {
+    deps.logOut(sessionOf(request));
+    return syncReply({});
+  });
   app.post("/call", async (request) => {
-    if (!deps.accepts(request.headers.authorization?.replace(/^Bearer /, "") ?? "")) {
+    if (!deps.accepts(sessionOf(request))) {
       throw new MicrocephError("LOGIN_NEEDED", "you are not logged in");
     }
     const { name = "", input = {}, target } = callBody.safeParse(request.body).data ?? {};
@@ -93,7 +95,7 @@ export async function servePage(
       throw new MicrocephError("PERMISSION_DENIED", "this operation is not available from the web page", {
         hint: "Use the `microceph` command on a member.",
       });
-    return syncReply(await deps.call(name, input, target));
+    return syncReply(await connections.whileBusy(request.socket, () => deps.call(name, input, target)));
   });
 
   await app.ready();
@@ -117,9 +119,13 @@ export async function servePage(
     close: () =>
       new Promise((resolve) => {
         app.server.close(() => resolve());
-        for (const socket of sockets) socket.destroy();
+        connections.destroyAll();
       }),
   };
+}
+
+function sessionOf(request: FastifyRequest): string {
+  return request.headers.authorization?.replace(/^Bearer /, "") ?? "";
 }
 
 /** A login may cost a request to another member, and strangers may ask for it. */

@@ -48,7 +48,10 @@ export async function logIn(code: string): Promise<void> {
   localStorage.setItem(sessionKey, session);
 }
 
-export function logOut(): void {
+export async function logOut(): Promise<void> {
+  await post("/logout", {}, answerMs).catch(() =>
+    alert("This browser is logged out, but the node did not confirm that the session has ended."),
+  );
   localStorage.removeItem(sessionKey);
   location.reload();
 }

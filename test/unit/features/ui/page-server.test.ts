@@ -1,6 +1,8 @@
+import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import type { IncomingMessage } from "node:http";
 import { request } from "node:https";
+import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
@@ -17,6 +19,7 @@ const store = {
 const deps = {
   accepts: (session: string) => session === "good",
   redeem: async () => ({ session: "good" }),
+  logOut: vi.fn(),
   call: vi.fn(async () => ({})),
 };
 let folder = "";
@@ -71,11 +74,60 @@ it.each([
   [403, { name: "openPage", input: {} }, "good"],
   [403, { name: "constructor", input: {} }, "good"],
   [403, [], "good"],
+  [403, { name: "createExport", input: { pseudo_path: "/a", fs: "f", path: "/volumes/a" } }, "good"],
+  [
+    403,
+    { name: "createExport", input: { pseudo_path: "/a", fs: "f", path: "/volumes/a", clients: [] } },
+    "good",
+  ],
+  [403, { name: "createExport", input: { pseudo_path: "/a", fs: "f", clients: ["*"] } }, "good"],
+  [
+    403,
+    { name: "createExport", input: { pseudo_path: "/a", fs: "f", path: "/volumes/..", clients: ["*"] } },
+    "good",
+  ],
 ])("answers %i to %j", async (status, body, session) => {
   deps.call.mockClear();
   expect((await ask("/call", body, session)).statusCode).toBe(status);
   expect(deps.call).not.toHaveBeenCalled();
 });
+
+it("exports a folder to named clients", async () => {
+  const input = { pseudo_path: "/a", fs: "f", path: "/volumes/a", clients: ["192.0.2.0/24"] };
+  expect((await ask("/call", { name: "createExport", input })).statusCode).toBe(200);
+});
+
+it("ends the caller's session at a logout", async () => {
+  expect((await ask("/logout", {})).statusCode).toBe(200);
+  expect(deps.logOut).toHaveBeenCalledExactlyOnceWith("good");
+});
+
+it.each([
+  ["one address", 1],
+  ["many addresses", 50],
+])(
+  "serves users, and keeps a call in progress, while %s holds 200 idle connections",
+  async (_, addresses) => {
+    const [begun, slow] = [Promise.withResolvers<void>(), Promise.withResolvers<object>()];
+    deps.call.mockImplementationOnce(() => {
+      begun.resolve();
+      return slow.promise;
+    });
+    const inProgress = ask("/call", { name: "status", input: {} });
+    await begun.promise;
+    const idle = Array.from({ length: 200 }, (_, n) =>
+      connect({ host: "127.0.0.1", port: server.port, localAddress: `127.0.0.${1 + (n % addresses)}` }).on(
+        "error",
+        () => {},
+      ),
+    );
+    await Promise.all(idle.map((socket) => once(socket, "connect")));
+    expect((await ask("/")).statusCode).toBe(200);
+    slow.resolve({});
+    expect((await inProgress).statusCode).toBe(200);
+    for (const socket of idle) socket.destroy();
+  },
+);
 
 it("names a port that is taken", async () => {
   await expect(servePage({ port: server.port, pair, folder }, deps)).rejects.toMatchObject({

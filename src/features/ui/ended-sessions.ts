@@ -1,0 +1,35 @@
+import { expelKind } from "../../node/member/expulsions.ts";
+import type { NodeContext } from "../../node/node-context.ts";
+import { sessionMs } from "./logins.ts";
+
+/** The document has one setting for each session that was logged out. Its value is the time when the session expires. */
+const prefix = "ui.logout.";
+
+/** Ends a session on every member, and forgets the sessions that have expired by themselves. */
+export function endSession(node: NodeContext, id: string, until: number): void {
+  const { cluster, store } = node;
+  const isExpired = (value: unknown): boolean => Number(value) <= node.now();
+  if (cluster === null) {
+    // A node without a cluster has no document.
+    for (const [key, value] of store.list(prefix)) if (isExpired(value)) store.delete(key);
+    store.put(prefix + id, until);
+    return;
+  }
+  const expired = Object.entries(cluster.document.view().settings).flatMap(([name, value]) =>
+    name.startsWith(prefix) && isExpired(value) ? [[name, null] as const] : [],
+  );
+  cluster.document.setSettings({ ...Object.fromEntries(expired), [prefix + id]: String(until) });
+}
+
+export function hasEnded({ cluster, store }: NodeContext, id: string): boolean {
+  return (cluster?.document.view().settings[prefix + id] ?? store.get(prefix + id)) !== undefined;
+}
+
+/** When a member was last removed with `--revoke`; 0 if none was. That member could have signed in through any other. */
+export function lastRevocation(node: Pick<NodeContext, "cluster" | "now">): number {
+  const times = (node.cluster?.journal.entries() ?? [])
+    .filter(({ kind, state }) => kind === expelKind && state !== "abandoned")
+    .map(({ openedAt }) => Date.parse(openedAt));
+  // A leader whose clock was far ahead must not lock everybody out until that date.
+  return Math.max(0, ...times.filter((time) => time < node.now() + sessionMs));
+}
