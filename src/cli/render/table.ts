@@ -63,9 +63,13 @@ export function compactTable(header: readonly string[], rows: readonly (readonly
   return `${[header, ...rows].map(row).join("\n")}\n`;
 }
 
-/** LXD's `csv`: rows without header, quoted where needed (RFC 4180). */
+/** A spreadsheet evaluates a cell that begins like this. A number and a lone sign are harmless. */
+const formula = /^\s*(?:[=@]|[+-](?![\d.]*$))/;
+
+/** LXD's `csv`: rows without a header, quoted where needed (RFC 4180). An apostrophe marks a would-be formula as text. */
 export function csvTable(rows: readonly (readonly string[])[]): string {
-  const cell = (text: string): string => (/[",\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text);
+  const quoted = (text: string): string => (/[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text);
+  const cell = (text: string): string => quoted(formula.test(text) ? `'${text}` : text);
   return rows.map((row) => `${row.map(cell).join(",")}\n`).join("");
 }
 
