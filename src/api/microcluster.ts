@@ -62,10 +62,15 @@ export function addMicrocluster(app: FastifyInstance, handlers: Handlers, succes
     answer: (request: FastifyRequest, context: RequestContext, reply: FastifyReply) => Promise<unknown>,
   ): void => {
     app.route({
-      ...{ method, url, schema: { hide: true } },
-      // The signal aborts when the caller leaves; what was begun goes on.
-      handler: async (request, reply) =>
-        syncReply(await answer(request, { signal: callerOf(reply), deadlineMs: quickMs }, reply)),
+      method,
+      url,
+      schema: { hide: true },
+      handler: async (request, reply) => {
+        // The signal aborts when the caller disconnects. Work that has begun continues.
+        const context = { signal: callerOf(reply), deadlineMs: quickMs };
+        if (method !== "GET") await refuseOtherTarget(request, handlers, context);
+        return syncReply(await answer(request, context, reply));
+      },
     });
   };
 
@@ -152,6 +157,22 @@ export function addMicrocluster(app: FastifyInstance, handlers: Handlers, succes
     await ended(await handlers.removeMember(asked, context), context);
     return {};
   });
+}
+
+/** These routes are never forwarded, so a change that is meant for another member must not be made here. */
+async function refuseOtherTarget(
+  request: FastifyRequest,
+  handlers: Handlers,
+  context: RequestContext,
+): Promise<void> {
+  const { target = "" } = request.query as { readonly target?: unknown };
+  if (target === "") return;
+  const { name } = await handlers.server({}, context);
+  if (String(target).toLowerCase() === name.toLowerCase()) return;
+  throw new MicrocephError(
+    "USAGE",
+    `this request cannot be forwarded from ${name} to another node; send it to the target's own control socket`,
+  );
 }
 
 function read<Schema extends z.ZodType>(schema: Schema, body: unknown): z.output<Schema> {

@@ -13,6 +13,19 @@ const send = (
   });
 
 describe("a client of microcluster", () => {
+  test("changes nothing here when it names another member as the target", async () => {
+    await using api = await runServer();
+    for (const [method, path, body] of [
+      ["POST", "/core/control", { bootstrap: true }],
+      ["POST", "/core/control/tokens", { name: "n4" }],
+      ["DELETE", "/core/1.0/cluster/n3", undefined],
+    ] as const) {
+      const { status, body: reply } = await send(api, method, `${path}?target=n2`, body);
+      expect([status, reply.error], path).toEqual([400, expect.stringContaining("cannot be forwarded")]);
+    }
+    expect((await send(api, "POST", "/core/control/tokens?target=n1", { name: "n4" })).status).toBe(200);
+  });
+
   test("reads Ceph's version, the address and whether the node is ready", async () => {
     await using api = await runServer();
     const { status, body } = await send(api, "GET", "/core/1.0");
