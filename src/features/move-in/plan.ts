@@ -16,6 +16,7 @@ import { commandsOf } from "../../node/runtime-of.ts";
 import type { PlannedMove } from "./contract.ts";
 import { fencedMarker, type Homes, plainName, refusal, shareStore, storeObstacle } from "./folders.ts";
 import { runsThere } from "./their-process.ts";
+import { requireTrustedPath, requireTrustedTree } from "./trusted-directory.ts";
 
 /** In the order in which they move best. */
 const types = ["osd", "mgr", "mds", "mon"] as const;
@@ -44,6 +45,9 @@ export async function findMovers(cluster: MemberContext, from: string): Promise<
   const entries = cluster.journal.entries();
   requireGuest(cluster);
   const conf = join(from, "current", "conf", "ceph.conf");
+  await requireTrustedPath(conf);
+  await requireTrustedPath(join(from, "current", "run"));
+  await requireTrustedTree(join(from, "common", "data"));
   if (/^\s*fsid\s*=\s*(\S+)/m.exec((await readFileIfPresent(conf)) ?? "")?.[1] !== fsidOf(entries)) {
     throw refusal(`${conf} is missing, or does not belong to Ceph cluster ${fsidOf(entries)}`);
   }
