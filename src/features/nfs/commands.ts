@@ -36,6 +36,7 @@ export const commands: CliCommand[] = [
         (clean) => madeText(clean.made, clean.gateways),
         (all) => all.made,
       );
+      tell(made, openAccessText);
       if (path === "/") return;
       const isServed = (await client.fileSystems()).some((one) => one.name === fs && one.active.length > 0);
       if (!isServed) tell({ fs, path }, uncheckedText);
@@ -52,6 +53,12 @@ export const commands: CliCommand[] = [
       await print(removed, () => `Removed the export ${pseudo}.\n`);
     }),
 ];
+
+function openAccessText({ clients, read_only, squash }: NfsExportRow): string {
+  if (clients.length > 0) return "";
+  const access = `${read_only ? "read" : "read and write"} this export${squash === "none" ? " as root" : ""}`;
+  return `Warning: everybody on the network may ${access}. To limit that, remove it and create it again with --client.\n`;
+}
 
 function exportTable(rows: readonly NfsExportRow[]): Table {
   return {

@@ -744,6 +744,23 @@ describe("services", () => {
     }
   });
 
+  test("an export for all clients comes with a warning", async () => {
+    await using api = await runServer();
+    const warning = "everybody on the network may read and write this export as root";
+    const rows = api.operations.exportRows;
+    api.operations.exportRows = rows.map((row) => ({
+      ...row,
+      clients: [],
+      read_only: false,
+      squash: "none",
+    }));
+    expect((await run(api, "nfs export create /d --fs home")).stderr).toContain(warning);
+    api.operations.exportRows = rows;
+    expect((await run(api, "nfs export create /d --fs home --client 192.0.2.7")).stderr).not.toContain(
+      warning,
+    );
+  });
+
   test("NFS gateways are wanted with a name, and folders exported through them", async () => {
     await using api = await runServer();
     await run(api, "enable nfs --cluster-id share");
