@@ -2,6 +2,7 @@ import { readlink, rename, rm, symlink } from "node:fs/promises";
 import { isAbsolute, join } from "node:path";
 import { syncDirectory, writeFileAtomic } from "../../files/atomic-file.ts";
 import type { OsdId } from "../../ids/ids.ts";
+import { searchableDevices } from "../disks/device-kinds.ts";
 import { type BlockDevice, listBlockDevices } from "../disks/inventory.ts";
 import type { LuksRole } from "../disks/luks.ts";
 import { identifyStore, type StoreIdentity } from "../disks/store-identity.ts";
@@ -59,8 +60,7 @@ export async function movedParts(
 async function identifyAll(
   list: () => Promise<readonly BlockDevice[]>,
 ): Promise<(readonly [BlockDevice, StoreIdentity])[]> {
-  // What others use, a path of a multipath device for one, is not what an OSD is led to.
-  const free = (await list()).filter(({ usedBy }) => usedBy.length === 0);
+  const free = searchableDevices(await list());
   return Promise.all(free.map(async (device) => [device, await identifyStore(device.path)] as const));
 }
 

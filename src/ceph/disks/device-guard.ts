@@ -2,6 +2,7 @@ import { realpath, stat } from "node:fs/promises";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { sharedLook } from "../../process/shared-look.ts";
 import { type DeviceOwner, locateOwners, ownersElsewhere, type RegisteredOsd } from "./device-owners.ts";
+import { diskTimeoutMs } from "./device-reads.ts";
 import { type BlockDevice, deviceNumber, isClaimed, listBlockDevices } from "./inventory.ts";
 import { type DiskDeps, judge, type Surroundings } from "./judgement.ts";
 import { identifyStore, isOwn, type OwnStore } from "./store-identity.ts";
@@ -128,7 +129,7 @@ export class DeviceGuard {
 }
 
 /** Of one device the answer is waited for: a disk that sleeps needs seconds. A log may be smaller than an OSD. */
-const looks = { lookMs: 30_000, leastBytes: 0 };
+const looks = { lookMs: diskTimeoutMs, leastBytes: 0 };
 
 function writable(device: BlockDevice): WritableDevice {
   return device as BlockDevice & WritableDevice;

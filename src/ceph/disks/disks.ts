@@ -3,7 +3,9 @@ import { runProgram } from "../../process/run-program.ts";
 import { smallestOsdBytes } from "../daemons/osd-size.ts";
 import { labelPlaces } from "./bluestore-label.ts";
 import { findDevice } from "./device-guard.ts";
+import { isOnRbd, namedOnlyReason } from "./device-kinds.ts";
 import { type DeviceOwner, locateOwners } from "./device-owners.ts";
+import { diskTimeoutMs } from "./device-reads.ts";
 import { type BlockDevice, deviceNumber, listBlockDevices, systemRoots } from "./inventory.ts";
 import { type DiskDeps, type Judgement, judge } from "./judgement.ts";
 import { byName } from "./match/plan.ts";
@@ -11,7 +13,6 @@ import type { WritableDevice } from "./writable-device.ts";
 import { endOfDevice, startOfDevice, writeZeros } from "./zeros.ts";
 
 export const systemDeps: DiskDeps = { roots: systemRoots, run: runProgram };
-const programDeadlineMs = 30_000;
 /** Milliseconds that one disk may take before it is left out of the list: a dead disk must not hold up a read. */
 const lookDeadlineMs = 1000;
 
@@ -20,17 +21,33 @@ export interface SurveyedDisk extends Judgement {
   readonly device: BlockDevice;
 }
 
-/** Every whole disk of this node, sorted by name, and what keeps each from being made an OSD. */
+/**
+ * Every whole disk of this node, sorted by name, and what keeps each from being chosen for an OSD. A disk that does not
+ * answer within `lookMs` counts as unreadable.
+ */
 export async function surveyDisks(
   owners: readonly DeviceOwner[] = [],
   deps: DiskDeps = systemDeps,
+  lookMs: number = lookDeadlineMs,
 ): Promise<SurveyedDisk[]> {
   const devices = await listBlockDevices(deps.roots);
   const around = { devices, owners: await locateOwners(owners) };
-  const whole = devices.filter(({ type }) => type !== "partition" && type !== "volume");
-  const look = { lookMs: lookDeadlineMs, leastBytes: smallestOsdBytes };
+  const whole = devices.filter(
+    (device) => device.type !== "partition" && device.type !== "volume" && !isOnRbd(device, devices),
+  );
+  const look = { lookMs, leastBytes: smallestOsdBytes };
   const surveyed = await Promise.all(
-    whole.map(async (device) => ({ device, ...(await judge(device, around, deps, look)) })),
+    whole.map(async (device): Promise<SurveyedDisk> => {
+      const reason = namedOnlyReason(device);
+      const isOsd = around.owners.some((owner) => owner.device === device.device);
+      if (reason === null || isOsd) return { device, ...(await judge(device, around, deps, look)) };
+      return {
+        device,
+        reasons: [...device.usedBy, reason],
+        wipeable: false,
+        partitioned: device.partitions.length > 0,
+      };
+    }),
   );
   return surveyed.sort((a, b) => byName(a.device.path, b.device.path));
 }
@@ -67,7 +84,7 @@ export async function wipeDisk(device: WritableDevice, deps: DiskDeps = systemDe
   for (const each of [...partitions, device]) {
     const spared = each === device ? ["--types", "noceph_bluestore"] : [];
     await deps.run("wipefs", ["--all", "--force", "--quiet", ...spared, each.path], {
-      deadlineMs: programDeadlineMs,
+      deadlineMs: diskTimeoutMs,
     });
   }
   await writeZeros(device, [startOfDevice]);

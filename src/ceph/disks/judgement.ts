@@ -1,18 +1,18 @@
 import type { runProgram } from "../../process/run-program.ts";
 import { unavailability } from "./availability.ts";
 import { labelInWords } from "./bluestore-label.ts";
+import { isOnRbd } from "./device-kinds.ts";
 import { type LocatedOwner, osdsOn, type ReadDevice, relativesOf } from "./device-owners.ts";
+import { diskTimeoutMs, readInTurn } from "./device-reads.ts";
 import { type BlockDevice, type DiskRoots, isClaimed } from "./inventory.ts";
 import { contentOf, hasEmptyEnds } from "./pristine.ts";
-import { identifyStore, isOwn, nobodys, type OwnStore } from "./store-identity.ts";
+import { isOwn, nobodys, type OwnStore, readIdentity } from "./store-identity.ts";
 
 /** What is handed in; the defaults are the real system. */
 export interface DiskDeps {
   readonly roots: DiskRoots;
   readonly run: typeof runProgram;
 }
-
-const programDeadlineMs = 30_000;
 
 export interface Surroundings {
   /** All block devices of this node. */
@@ -50,13 +50,22 @@ export async function judge(
   const unread = (one: BlockDevice): ReadDevice => ({ device: one, store: nobodys, content: null });
   const onRecord = osdsOn(unread(device), { partitions: partitions.map(unread), beneath }, others);
   const found = { osds: onRecord, claimed: false, content: null, unreadable: null };
+  if (isOnRbd(device, devices)) {
+    return judged({
+      ...found,
+      unreadable: "is a mapped RBD image or lies on one, and Ceph cannot store its data in itself",
+    });
+  }
   // What is in use anyway is not read: a disk that hangs would only be asked once more.
   if (onRecord.length > 0 || device.usedBy.length > 0 || device.bytes < leastBytes) return judged(found);
-  const looked = await within(lookMs, async () => ({
-    claimed: await isClaimed(device.path),
-    self: await readDevice(device, deps),
-    parts: await Promise.all(partitions.map((part) => readDevice(part, deps))),
-  }));
+  const read = async (): Promise<{ claimed: boolean; self: ReadDevice; parts: ReadDevice[] }> => {
+    const claimed = await isClaimed(device.path);
+    const self = await readDevice(device, deps);
+    const parts: ReadDevice[] = [];
+    for (const part of partitions) parts.push(await readDevice(part, deps));
+    return { claimed, self, parts };
+  };
+  const looked = await readInTurn(device.path, read, lookMs).catch(() => undefined);
   if (looked === undefined) return judged({ ...found, unreadable: "cannot be read" });
   const { claimed, self, parts } = looked;
   return judged({
@@ -69,7 +78,7 @@ export async function judge(
 
 async function readDevice(device: BlockDevice, deps: DiskDeps): Promise<ReadDevice> {
   const { path, bytes } = device;
-  const store = await identifyStore(path);
+  const store = await readIdentity(path);
   const found = await contentOf(path, bytes);
   // A disk whose first label was lost still holds its OSD (`ceph-bluestore-tool repair` writes the label anew).
   if (store.label !== null && store.isCopy && (found === undefined || /^data at/.test(found))) {
@@ -86,7 +95,7 @@ async function readDevice(device: BlockDevice, deps: DiskDeps): Promise<ReadDevi
 /** What blkid finds; it exits with 2 for nothing, and with 8 when several kinds are likely. */
 async function signatureOf(path: string, deps: DiskDeps): Promise<string | undefined> {
   const { exitCode, stdout } = await deps.run("blkid", ["--probe", "--output", "export", path], {
-    deadlineMs: programDeadlineMs,
+    deadlineMs: diskTimeoutMs,
     okCodes: [0, 2, 8],
   });
   if (exitCode === 2) return undefined;
@@ -106,14 +115,3 @@ const inWords: Readonly<Record<string, string>> = {
   zfs_member: "a member of a ZFS pool",
   LVM2_member: "an LVM physical volume",
 };
-
-/** The result, or undefined when it fails or takes too long. */
-async function within<T>(limitMs: number, act: () => Promise<T>): Promise<T | undefined> {
-  const { promise, resolve } = Promise.withResolvers<undefined>();
-  const timer = setTimeout(() => resolve(undefined), limitMs);
-  try {
-    return await Promise.race([act().catch(() => undefined), promise]);
-  } finally {
-    clearTimeout(timer);
-  }
-}

@@ -2,6 +2,7 @@ import { Buffer } from "node:buffer";
 import { constants } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { type BluestoreLabel, labelBytes, labelPlaces, parseBluestoreLabel } from "./bluestore-label.ts";
+import { readInTurn } from "./device-reads.ts";
 
 /** The store of an OSD, or a part of it, as its device tells it. */
 export interface OwnStore {
@@ -38,9 +39,19 @@ export function parseLuksUuid(bytes: Buffer): string | null {
 
 /** Whose a device is by what stands on it; nobody's when it is gone or cannot be read. Nothing is written. */
 export async function identifyStore(path: string): Promise<StoreIdentity> {
-  let device: FileHandle | undefined;
   try {
-    device = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
+    return await readInTurn(path, () => readIdentity(path));
+  } catch (error) {
+    // Failing disks answer with many codes; what cannot be read says nothing, and is neither erased nor followed.
+    if ((error as NodeJS.ErrnoException).code !== undefined) return nobodys;
+    throw error;
+  }
+}
+
+/** As `identifyStore`, for a caller that has its turn already. Throws what the device fails with. */
+export async function readIdentity(path: string): Promise<StoreIdentity> {
+  const device = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
+  try {
     const start = await readAt(device, 0);
     const label = parseBluestoreLabel(start);
     if (label !== undefined) return { ...nobodys, label };
@@ -51,12 +62,8 @@ export async function identifyStore(path: string): Promise<StoreIdentity> {
       if (copy !== undefined) return { ...nobodys, label: copy, isCopy: true };
     }
     return nobodys;
-  } catch (error) {
-    // Failing disks answer with many codes; what cannot be read says nothing, and is neither erased nor followed.
-    if ((error as NodeJS.ErrnoException).code !== undefined) return nobodys;
-    throw error;
   } finally {
-    await device?.close();
+    await device.close();
   }
 }
 

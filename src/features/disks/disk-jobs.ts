@@ -3,7 +3,7 @@ import { hostname } from "node:os";
 import { z } from "zod";
 import { listLocalOsds } from "../../ceph/daemons/osd.ts";
 import { controlOsd, type OsdAction, rotateOsdKey } from "../../ceph/daemons/osd-control.ts";
-import { statDisk, surveyDisks, wipeDisk } from "../../ceph/disks/disks.ts";
+import { statDisk, surveyDisks, systemDeps, wipeDisk } from "../../ceph/disks/disks.ts";
 import { systemRoots } from "../../ceph/disks/inventory.ts";
 import { patternTest } from "../../ceph/disks/match/pattern-test.ts";
 import { readTable } from "../../ceph/disks/partitions.ts";
@@ -20,6 +20,8 @@ import { runProgram } from "../../process/run-program.ts";
 /** Milliseconds that a job waits at most for what Ceph says of its OSDs. */
 const lookMs = 1_000;
 const okMs = 5_000;
+/** How long a disk may take to answer before `--all-available` and `--osd-match` skip it. It may be asleep. */
+const spinUpMs = 45_000;
 
 /** The job of `disk add` on this node. */
 export const addDisksJob = defineJob({
@@ -39,7 +41,7 @@ export const addDisksJob = defineJob({
         ceph: () => commandsOf(cluster),
         newUuid: randomUUID,
         inspect: (path) => statDisk(path),
-        survey: async () => surveyDisks(await daemon.diskOwners()),
+        survey: async () => surveyDisks(await daemon.diskOwners(), systemDeps, spinUpMs),
         readTable: (path) => readTable(path, { run: runProgram }),
         patternTest: patternTest(),
         host: hostname().split(".")[0] ?? "",

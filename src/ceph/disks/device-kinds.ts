@@ -1,0 +1,32 @@
+import { relativesOf } from "./device-owners.ts";
+import type { BlockDevice } from "./inventory.ts";
+
+/** Block devices that are not disks, by the kernel's name. */
+const virtualKinds: readonly (readonly [RegExp, string])[] = [
+  [/^nbd\d/, "a network block device"],
+  [/^drbd\d/, "a DRBD device"],
+  [/^ublkb\d/, "a block device served by a program"],
+  [/^z?ram\d/, "a RAM disk"],
+  [/^zd\d/, "a ZFS volume"],
+];
+
+/**
+ * Whether a device is a mapped RBD image, or a partition or volume on one. Such a device is never read: it belongs to a
+ * client, and a read blocks for as long as Ceph is unavailable.
+ */
+export function isOnRbd(device: BlockDevice, devices: readonly BlockDevice[]): boolean {
+  return [device, ...relativesOf(device, devices).beneath].some(({ name }) => /^rbd\d/.test(name));
+}
+
+/** Why a device becomes an OSD only if the user names it; null for a disk. */
+export function namedOnlyReason({ name }: BlockDevice): string | null {
+  const kind = virtualKinds.find(([pattern]) => pattern.test(name))?.[1];
+  return kind === undefined
+    ? null
+    : `is ${kind}, which is used only if you name it in \`microceph disk add\``;
+}
+
+/** The devices that may be searched for the store of an OSD. A device in use, such as one path of a multipath device, holds none. */
+export function searchableDevices(devices: readonly BlockDevice[]): BlockDevice[] {
+  return devices.filter((device) => device.usedBy.length === 0 && !isOnRbd(device, devices));
+}

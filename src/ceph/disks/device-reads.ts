@@ -1,0 +1,51 @@
+import { realpath, stat } from "node:fs/promises";
+import { basename, dirname } from "node:path";
+import { exists } from "../../files/exists.ts";
+import { deviceNumber } from "./inventory.ts";
+
+/** A large disk needs up to 30 s to spin up, and the kernel retries a failing command for as long again. */
+export const diskTimeoutMs = 120_000;
+
+/** The last read of each disk. It is module state because it protects Node's thread pool, which the process shares. */
+const lastReads = new Map<string, Promise<unknown>>();
+
+/**
+ * Runs `read` when no other read of the same disk, or of one of its partitions, is pending. A read of a hung disk cannot
+ * be cancelled and occupies one of the four threads that do all file I/O of this process, so it must not be repeated.
+ * Rejects with the code ETIMEDOUT after `timeoutMs`; a read that has not begun by then never begins.
+ */
+export async function readInTurn<T>(
+  path: string,
+  read: () => Promise<T>,
+  timeoutMs: number = diskTimeoutMs,
+): Promise<T> {
+  const disk = await diskOf(path);
+  const timeout = Promise.withResolvers<never>();
+  const timer = setTimeout(
+    () => timeout.reject(Object.assign(new Error(`${path} does not respond`), { code: "ETIMEDOUT" })),
+    timeoutMs,
+  );
+  try {
+    for (let pending = lastReads.get(disk); pending !== undefined; pending = lastReads.get(disk)) {
+      await Promise.race([pending, timeout.promise]);
+    }
+    const reading = read().finally(() => lastReads.delete(disk));
+    lastReads.set(
+      disk,
+      reading.catch(() => undefined),
+    );
+    return await Promise.race([reading, timeout.promise]);
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/** One key for all names of a disk and of its partitions. It does not touch the device. */
+async function diskOf(path: string): Promise<string> {
+  const found = await stat(path).catch(() => undefined);
+  if (!found?.isBlockDevice()) return path;
+  const number = deviceNumber(found.rdev);
+  const directory = await realpath(`/sys/dev/block/${number}`).catch(() => undefined);
+  if (directory === undefined) return number;
+  return basename((await exists(`${directory}/partition`)) ? dirname(directory) : directory);
+}
