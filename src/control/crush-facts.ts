@@ -16,7 +16,6 @@ export interface CrushState {
   readonly cephPools: Awaited<ReturnType<CephCommands["pools"]>>;
   /** Copies of new pools, where somebody has set them; undefined while Ceph's own default is in force. */
   readonly chosenSize: number | undefined;
-  readonly nearfullRatio: number;
   /** Whether every live OSD has reported its size: before that nobody can tell what would fit. */
   readonly sized: boolean;
   /** No pool but Ceph's own: there is next to nothing to move, and nothing that might not fit. */
@@ -32,17 +31,19 @@ export async function readCrush(
   const live = liveOsds(tree);
   if (live.length === 0) return "no OSDs";
   if (!(await ceph.mgrStat(call)).available) return "no manager";
-  const [usage, rules, cephPools, dump, defaultRule, chosenSize] = await Promise.all([
+  const [usage, rules, cephPools, defaultRule, chosenSize] = await Promise.all([
     ceph.osdDf(call),
     ceph.crushRules(call),
     ceph.pools(call),
-    ceph.osdDump(call),
     poolDefault(ceph, "osd_pool_default_crush_rule", call),
     poolChoice(ceph, "osd_pool_default_size", call),
   ]);
   const ruleOf = new Map(rules.map((rule) => [rule.id, rule]));
   return {
-    ...{ tree, live, cephPools, chosenSize, nearfullRatio: dump.nearfullRatio },
+    tree,
+    live,
+    cephPools,
+    chosenSize,
     defaultRule: ruleOf.get(defaultRule)?.name ?? null,
     pools: cephPools
       .filter((pool) => !pool.erasure)
@@ -50,10 +51,7 @@ export async function readCrush(
         const rule = ruleOf.get(crushRule);
         return { name, size, rule: rule?.name ?? "", over: rule?.failureDomain ?? null };
       }),
-    osds: live.map((osd) => {
-      const { sizeKiB = 0, usedKiB = 0 } = usage.find((row) => row.id === osd.id) ?? {};
-      return { id: osd.id, host: osd.host ?? "", rack: osd.rack, sizeKiB, usedKiB };
-    }),
+    osds: live.map(({ id, host, rack }) => ({ id, host: host ?? "", rack })),
     sized: live.every((osd) => usage.some((row) => row.id === osd.id && row.sizeKiB > 0)),
     unused: cephPools.every((pool) => isCephsOwn(pool.name, pool.applications)),
   };
@@ -64,10 +62,15 @@ export function stayingOsds<T extends { readonly id: OsdId }>(
   osds: readonly T[],
   removals: Readonly<Record<string, OsdRemoval>>,
 ): T[] {
-  const going = new Set(
-    Object.values(removals).flatMap(({ osd, mode }) => (mode.startsWith("replace") ? [] : [osd])),
-  );
-  return osds.filter(({ id }) => !going.has(id));
+  const going = leavingOsds(removals);
+  return osds.filter(({ id }) => !going.includes(id));
+}
+
+/** The OSDs that are being removed permanently, in ascending order. */
+export function leavingOsds(removals: Readonly<Record<string, OsdRemoval>>): number[] {
+  return Object.values(removals)
+    .flatMap(({ osd, mode }) => (mode.startsWith("replace") ? [] : [osd]))
+    .sort((a, b) => a - b);
 }
 
 /** OSDs that are up and in and have a host. */

@@ -134,7 +134,12 @@ const oneOsd = {
   uuid: z.uuid(),
 };
 /** Let its data move to the others; the weight is what it had. */
-export const osdDrainBody = z.object({ ...oneOsd, weight: z.number().min(0) });
+export const osdDrainBody = z.object({
+  ...oneOsd,
+  weight: z.number().min(0),
+  /** In a refill: the removal is still requested, and the weight is restored only until the data fits elsewhere. */
+  paused: z.boolean().optional(),
+});
 /** Stop it on its host, where that is alive, and take it out of Ceph for good. */
 export const osdPurgeBody = z.object({
   ...oneOsd,

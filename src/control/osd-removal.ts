@@ -8,8 +8,10 @@ import { osdId, type PeerId } from "../ids/ids.ts";
 import type { OsdRemoval } from "../state/document/cluster-document.ts";
 import type { Entry } from "../state/journal/types.ts";
 import type { Executor, Outcome, Planner, Proposal } from "./controller.ts";
+import { leavingOsds } from "./crush-facts.ts";
 import { kinds, osdDrainBody, osdPurgeBody } from "./decisions.ts";
 import { done } from "./done.ts";
+import type { DrainGuard } from "./drain-guard.ts";
 import { type ExecutorDeps, type ExecutorTools, withinLease } from "./executor-deps.ts";
 import type { PlannerDeps } from "./planner-deps.ts";
 
@@ -20,6 +22,7 @@ export interface RemovalPlannerDeps extends Pick<PlannerDeps, "ceph" | "entries"
   readonly ownerOf: (uuid: string) => { readonly peer: PeerId; readonly handle: string } | null;
   /** The request is carried out: nothing is left to do for that OSD. */
   readonly forget: (uuid: string) => void;
+  readonly guard: Pick<DrainGuard, "holdOf">;
 }
 
 type MappedOsd = OsdDump["osds"][number];
@@ -34,8 +37,11 @@ const lookMs = 2_000;
 
 /** OSDs that are to go, each by itself: drained, purged, forgotten; or given their data back. */
 export function removalPlanner(deps: RemovalPlannerDeps): Planner {
+  /** By uuid. A new leader forgets a pause, which at worst resumes the drain a little earlier. */
+  const paused = new Set<string>();
   return async (signal) => {
     const specs = deps.specs();
+    for (const uuid of paused) if (specs[uuid] === undefined) paused.delete(uuid);
     const drained = drainedOsds(deps.entries());
     const uuids = new Set([...Object.keys(specs), ...drained.keys()]);
     const ceph = deps.ceph();
@@ -51,14 +57,26 @@ export function removalPlanner(deps: RemovalPlannerDeps): Planner {
       const weight = entry ? (tree.osds.find(({ id }) => id === entry.id)?.crushWeight ?? 0) : null;
       const mode = spec?.mode ?? null;
       const asks = weight === 0 && (mode === "drain" || mode === "fewer-copies");
+      // An OSD that is down is never held: restoring its missing replicas comes first.
+      const isGuarded = mode === "drain" && entry?.up === true && entry.in;
+      const hold = isGuarded
+        ? await deps.guard.holdOf(osd, leavingOsds(specs), paused.has(uuid), call)
+        : null;
       const plan = planRemoval({
-        ...{ osd, uuid, mode, weight, drainedFrom: drained.get(uuid)?.weight ?? null },
+        osd,
+        uuid,
+        mode,
+        weight,
+        hold,
+        drainedFrom: drained.get(uuid)?.weight ?? null,
         isDecided: purges(deps.entries(), "open").has(uuid),
         isSafe: asks ? await ceph.safeToDestroy(osdId(osd), call) : null,
         mayStop: asks && entry && mode === "fewer-copies" ? await othersServe(ceph, entry, call) : null,
         isUp: entry?.up ?? false,
         isSpare: entry && mode === "replace" ? await isSpare(ceph, entry, call) : null,
       });
+      if (plan.step === "pause") paused.add(uuid);
+      if (plan.step === "drain") paused.delete(uuid);
       if (plan.reason !== "") reasons.push(plan.reason);
       if (plan.step === "forget") deps.forget(uuid);
       else if (plan.step !== null) {
@@ -80,9 +98,11 @@ function proposal(
   switch (step) {
     case "drain":
       return { ...base, kind: kinds.osdDrain, body: { osd, uuid, weight: weight ?? 0 }, agent: null };
+    case "pause":
     case "refill": {
       const before = drainedOsds(deps.entries()).get(uuid)?.weight ?? 0;
-      return { ...base, kind: kinds.osdRefill, body: { osd, uuid, weight: before }, agent: null };
+      const body = { osd, uuid, weight: before, ...(step === "pause" && { paused: true }) };
+      return { ...base, kind: kinds.osdRefill, body, agent: null };
     }
     case "purge": {
       const owner = deps.ownerOf(uuid);
@@ -175,9 +195,9 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
   };
 
   const refill: Executor = async (entry, signal) => {
-    const { osd, uuid, weight } = osdDrainBody.parse(entry.body);
+    const { osd, uuid, weight, paused = false } = osdDrainBody.parse(entry.body);
     const call = withinLease(deps.callMs, signal);
-    if (deps.specs()[uuid] !== undefined)
+    if (!paused && deps.specs()[uuid] !== undefined)
       return deps.withdraw(entry, `the removal of osd.${osd} was requested again`, signal);
     await giveBack(osd, uuid, weight, call);
     return done(`the CRUSH weight of osd.${osd} was restored`);

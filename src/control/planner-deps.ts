@@ -4,7 +4,7 @@ import type { Handle, PeerId } from "../ids/ids.ts";
 import type { Json } from "../ids/json.ts";
 import type { OsdRemoval } from "../state/document/cluster-document.ts";
 import type { Entry } from "../state/journal/types.ts";
-import type { CrushChange, MovedData } from "./crush-estimate.ts";
+import type { CrushChange, CrushEstimate } from "./crush-estimate.ts";
 
 /** A member as the planners see it. */
 export interface PlannedMember extends QuorumMember {
@@ -53,8 +53,8 @@ export interface PlannerDeps {
     readonly members: ReadonlyMap<string, string | null>;
     readonly former: ReadonlySet<string>;
   };
-  /** What a change of the CRUSH map would move. */
-  readonly estimate: (change: CrushChange, call: CallOptions) => Promise<MovedData>;
+  /** What a change of the CRUSH map would move, and what speaks against it. */
+  readonly estimate: (change: CrushChange, call: CallOptions) => Promise<CrushEstimate>;
   /** Plan again after so many milliseconds, also when nothing happens until then; the last asking counts. */
   readonly later: (ms: number) => void;
   /** Whether something takes connections there; default by trying. */

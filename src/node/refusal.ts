@@ -1,6 +1,6 @@
 import type { Refusal } from "../api/contract/shape.ts";
 import { isUnanswered } from "../ceph/command/words.ts";
-import { isMicrocephError } from "../errors/microceph-error.ts";
+import { isMicrocephError, type MicrocephError } from "../errors/microceph-error.ts";
 
 /**
  * What a check says against it, for a plan to tell; null: nothing. Throws what is no refusal, as when Ceph does not
@@ -12,6 +12,12 @@ export async function refusalOf(check: () => Promise<unknown>): Promise<NonNulla
     return null;
   } catch (error) {
     if (!isMicrocephError(error) || isUnanswered(error) || error.exitCode !== 4) throw error;
-    return { code: error.code, message: error.message };
+    return shownRefusal(error);
   }
+}
+
+/** A refusal as a plan reports it. */
+export function shownRefusal(error: MicrocephError | null): NonNullable<Refusal> | null {
+  if (error === null) return null;
+  return { code: error.code, message: error.message };
 }

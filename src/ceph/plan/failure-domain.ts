@@ -22,8 +22,6 @@ export interface CrushFacts {
   readonly osds: readonly {
     readonly host: string;
     readonly rack: string | null;
-    readonly sizeKiB: number;
-    readonly usedKiB: number;
   }[];
   /** Milliseconds for which the set of hosts with OSDs, and their racks, have not changed. */
   readonly stableMs: number;
@@ -32,8 +30,6 @@ export interface CrushFacts {
 export interface CrushLimits {
   /** Milliseconds the hosts must have been the same before a step up. */
   readonly settleMs: number;
-  /** Ceph's nearfull ratio. */
-  readonly nearfullRatio: number;
 }
 
 export interface CrushStep {
@@ -61,7 +57,7 @@ export function placesToStay(sizes: readonly number[]): number {
 
 /**
  * Whether the failure domain is to change. By itself it only grows: osd to host once three hosts have OSDs, host
- * to rack once three racks have and every host is in one; only when nothing would pass nearfull. A failed node,
+ * to rack once three racks have and every host is in one. The placement model checks that the data fits. A failed node,
  * which merely leaves the list of OSDs, never changes a rule. An operator's request names another level; a narrower
  * one needs a confirmation, which may have come with the removal of OSDs: then it lasts until there are hosts
  * enough again. A pool with more copies than there are places stays behind, and holds back no other.
@@ -110,8 +106,7 @@ export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): Crush
           `changing the failure domain from ${current} to ${to} tolerates fewer failures and needs confirmation`,
         );
   }
-  const buckets = bucketsOf(facts.osds, to);
-  const count = buckets.size;
+  const count = bucketsOf(facts.osds, to).size;
   if (count < fewestPlaces)
     return (
       late() ?? stay(`OSDs are running on ${counted(count, to)}, but at least ${fewestPlaces} are needed`)
@@ -122,12 +117,6 @@ export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): Crush
     return stay(`the set of ${to}s with OSDs has just changed; waiting for it to settle`);
   // All of ours, so that a pool which missed an earlier step is taken along.
   const pools = ours.filter((pool) => pool.rule !== ourRules[to] && pool.size <= count);
-  const widest = Math.max(fewestPlaces, ...pools.map((pool) => pool.size));
-  const used = facts.osds.reduce((sum, osd) => sum + osd.usedKiB, 0);
-  const fullest = worstFill([...buckets.values()], used, widest);
-  if (fullest > limits.nearfullRatio) {
-    return stay(`a ${to} would be ${Math.round(fullest * 100)} % full, which is above Ceph's nearfull ratio`);
-  }
   return step(to, pools, `OSDs are running on ${counted(count, to)}`);
 }
 
@@ -135,18 +124,8 @@ export function isNarrower(level: FailureDomain, than: FailureDomain): boolean {
   return levels.indexOf(level) < levels.indexOf(than);
 }
 
-function bucketsOf(
-  osds: CrushFacts["osds"],
-  level: FailureDomain,
-): Map<string, { sizeKiB: number; usedKiB: number }> {
-  const buckets = new Map<string, { sizeKiB: number; usedKiB: number }>();
-  for (const osd of osds) {
-    const name = level === "rack" ? osd.rack : osd.host;
-    if (name === null) continue;
-    const bucket = buckets.get(name) ?? { sizeKiB: 0, usedKiB: 0 };
-    buckets.set(name, { sizeKiB: bucket.sizeKiB + osd.sizeKiB, usedKiB: bucket.usedKiB + osd.usedKiB });
-  }
-  return buckets;
+function bucketsOf(osds: CrushFacts["osds"], level: FailureDomain): Set<string> {
+  return new Set(osds.flatMap(({ host, rack }) => (level === "rack" ? rack : host) ?? []));
 }
 
 /** The failure domain of one of our rules, null for any other rule. */
@@ -154,24 +133,4 @@ export function domainOfRule(name: string | null): FailureDomain | null {
   if (name === ourRules.osd) return "osd";
   if (name === ourRules.host) return "host";
   return name === ourRules.rack ? "rack" : null;
-}
-
-/**
- * Fill of the fullest bucket after the step, pessimistically: each bucket holds at most one copy, so with
- * exactly as many buckets as copies each holds a copy of everything; with more, its share by weight.
- */
-function worstFill(
-  buckets: readonly { sizeKiB: number; usedKiB: number }[],
-  used: number,
-  copies: number,
-): number {
-  const total = buckets.reduce((sum, bucket) => sum + bucket.sizeKiB, 0);
-  if (total === 0) return 0;
-  return Math.max(
-    ...buckets.map((bucket) => {
-      const byWeight = (used * bucket.sizeKiB) / total;
-      const share = buckets.length <= copies ? Math.max(byWeight, used / copies) : byWeight;
-      return bucket.sizeKiB === 0 ? 0 : share / bucket.sizeKiB;
-    }),
-  );
 }

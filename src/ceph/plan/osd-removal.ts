@@ -1,3 +1,5 @@
+import type { DrainHold } from "../placement/drain.ts";
+
 /** What is requested of one OSD, and how it stands in Ceph's maps. */
 export interface RemovalFacts {
   readonly osd: number;
@@ -17,12 +19,14 @@ export interface RemovalFacts {
   readonly isUp: boolean;
   /** Whether all other copies of what it holds are whole; null: it was not asked, or Ceph did not know. */
   readonly isSpare: boolean | null;
+  /** What the placement model has against draining it now; null if nothing, or if the model was not asked. */
+  readonly hold: DrainHold | null;
 }
 
 /** As it is requested: `replace` keeps the number and the weight for another disk, so nothing is drained. */
 export type RemovalMode = "drain" | "fewer-copies" | "now" | "replace" | "replace-now";
 
-export type RemovalStep = "drain" | "refill" | "purge" | "forget";
+export type RemovalStep = "drain" | "pause" | "refill" | "purge" | "forget";
 
 /**
  * The one next step: first its data moves to the others while it still serves; only what nothing depends on is
@@ -33,7 +37,7 @@ export function planRemoval(facts: RemovalFacts): {
   readonly step: RemovalStep | null;
   readonly reason: string;
 } {
-  const { osd, mode, weight, drainedFrom, isDecided, isSafe, mayStop, isUp, isSpare } = facts;
+  const { osd, mode, weight, drainedFrom, isDecided, isSafe, mayStop, isUp, isSpare, hold } = facts;
   if (mode === null) {
     if (weight === 0 && drainedFrom !== null && drainedFrom > 0) {
       return { step: "refill", reason: `the removal of osd.${osd} was cancelled, so its data moves back` };
@@ -58,9 +62,17 @@ export function planRemoval(facts: RemovalFacts): {
           reason: `osd.${osd} will be replaced when all other replicas of its data are complete`,
         };
   }
+  if (weight > 0 && hold !== null)
+    return { step: null, reason: `the drain of osd.${osd} is paused: ${hold.reason}` };
   if (weight > 0)
     return { step: "drain", reason: `osd.${osd} is being removed: its data moves to other OSDs first` };
   if (isSafe === true) return { step: "purge", reason: `no data depends on osd.${osd}` };
+  if (hold?.kind === "too-full" && drainedFrom !== null) {
+    return { step: "pause", reason: `the drain of osd.${osd} pauses: ${hold.reason}` };
+  }
+  if (hold !== null && hold.kind !== "unknown") {
+    return { step: null, reason: `the drain of osd.${osd} cannot finish: ${hold.reason}` };
+  }
   if (mode === "fewer-copies" && mayStop === true) {
     return {
       step: "purge",

@@ -6,12 +6,18 @@ import type { Condition } from "../status/contract.ts";
 /** Of OSDs in these states there is nothing to say, or Ceph says it itself. */
 const untold: readonly unknown[] = [undefined, "running", "starting", "down", "out", "unknown"];
 
-/** OSDs that do not run, with the reason. */
+/** OSDs that are draining or do not run, with the reason. */
 export function osdConditions({ cluster }: NodeContext): Condition[] {
   const disks = cluster === null ? [] : configuredDisks(cluster);
   return disks
     .filter(({ state }) => !untold.includes(state))
-    .map(({ osd, location, reason }): Condition => {
+    .map(({ osd, location, state, reason }): Condition => {
+      if (state === "removing") {
+        return info(
+          "OSD_DRAINING",
+          `osd.${osd} on ${location} is draining: ${reason}; \`microceph jobs list\` shows the progress`,
+        );
+      }
       const text = `osd.${osd} on ${location} is not running${reason ? `: ${reason}` : ""}`;
       return reason === "stopped by an operator" ? info("OSD_STOPPED", text) : warning("OSD_DOWN", text);
     });

@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
-import { type DeepReadonly, flag, name, type Shape, text, time } from "../../api/contract/shape.ts";
+import { outlook } from "../../api/contract/outlook.ts";
+import { type DeepReadonly, flag, name, refusal, type Shape, text, time } from "../../api/contract/shape.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
 import { checkDiskRequest } from "./disk-request.ts";
 
@@ -135,7 +136,11 @@ const replaceDiskRequest = z.strictObject({
   wipe: flag("erase existing data on the new disk"),
   encrypt: z.boolean().default(false),
   bypass_safety_checks: flag("replace the disk immediately; data that has no other replica is lost"),
+  confirm_no_redundancy: flag("accept that some pools have no redundancy until the new disk is filled"),
 });
+/** What the removal or replacement of an OSD would lead to. */
+const diskPlan = z.object({ osd: z.int(), outlook, warnings: z.array(text), refused: refusal });
+export type DiskPlan = Shape<typeof diskPlan>;
 const adoptDisksRequest = z.strictObject({
   dry_run: flag("list the OSDs found, without starting them"),
   without_monitors: flag(
@@ -170,6 +175,18 @@ export const diskEndpoints = {
     summary: "Move the data off an OSD on any member, then remove the OSD. Job result: {osd, uuid, cleaned}",
     params: osdParams,
     body: removeDiskRequest,
+  },
+  planDiskRemoval: {
+    summary: "Predict the effect of removeDisk without changing anything",
+    params: osdParams,
+    body: removeDiskRequest,
+    reply: diskPlan,
+  },
+  planDiskReplacement: {
+    summary: "Predict the effect of replaceDisk without changing anything",
+    params: osdParams,
+    body: replaceDiskRequest,
+    reply: diskPlan,
   },
   adoptDisks: {
     summary:

@@ -1,3 +1,4 @@
+import { DrainGuard } from "../../control/drain-guard.ts";
 import { removalExecutors, removalPlanner } from "../../control/osd-removal.ts";
 import type { Decisions } from "../../node/member/member-context.ts";
 import { ownerOf } from "../../node/member/planned-members.ts";
@@ -9,6 +10,7 @@ export const diskDecisions: Decisions = (member, holder) => ({
       ...holder,
       specs: holder.removals,
       ownerOf: (uuid) => ownerOf(member, uuid),
+      guard: new DrainGuard(member.deps.cephNode.placement, holder.now),
       forget: (uuid) => member.document.setRemoval(uuid, null),
     }),
   },

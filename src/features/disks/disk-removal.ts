@@ -1,18 +1,23 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands, OsdDumpEntry } from "../../ceph/command/commands.ts";
 import { purgedOsds } from "../../control/osd-removal.ts";
-import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
 import { DecisionWait } from "../../node/decision-wait.ts";
 import { defineJob } from "../../node/define-job.ts";
-import type { JobTools } from "../../node/jobs.ts";
 import { isAlive } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
+import { DrainProgress } from "./drain-progress.ts";
 import { checkSpare, spareConsent } from "./removal-check.ts";
+import type { Leavers } from "./removal-verdict.ts";
 
 const removalRequest = z.object({ osd: z.int().min(0), bypass: z.boolean(), ...spareConsent });
 
-const bypassHint = "--bypass-safety-checks removes it anyway, and data that has no other replica is lost";
+export function leaverOf(osd: number): Leavers {
+  const how =
+    "add a disk first; --bypass-safety-checks removes it anyway, and data that has no other replica is lost";
+  return { osds: [osd], name: `osd.${osd}`, how };
+}
 
 /** Long enough for the monitors to find each other again after a host died. */
 const callMs = 60_000;
@@ -42,10 +47,17 @@ export const removeDiskJob = defineJob({
       const call: CallOptions = { deadlineMs: callMs, signal: tools.signal };
       const ceph = commandsOf(cluster);
       const { uuid, destroyed } = await entryOf(ceph, asked.osd, call);
-      // One that was destroyed holds no data.
-      const { osd, bypass } = asked;
-      const who = { osds: [osd], name: `osd.${osd}`, how: bypassHint };
-      const mode = destroyed || bypass ? "now" : await checkSpare(cluster, ceph, who, asked, call);
+      const { osd, bypass, confirmDowngrade, prohibitScaledown } = asked;
+      const running = cluster.document.view().removals[uuid]?.mode;
+      // The same command again only waits for the running drain, which the leader keeps checking.
+      const joins = running === "drain" && !confirmDowngrade && !prohibitScaledown;
+      // An OSD that was destroyed holds no data.
+      const mode =
+        destroyed || bypass
+          ? "now"
+          : joins
+            ? running
+            : (await checkSpare(cluster, leaverOf(osd), asked, call)).mode;
       memory = { uuid, mode, wished: false };
       tools.remember({ ...memory });
     }
@@ -72,8 +84,12 @@ export const removeDiskJob = defineJob({
         throw new MicrocephError("CANCELLED", `the removal of osd.${asked.osd} was cancelled`);
       } else if (removals[uuid] !== undefined && tools.isCancelled?.()) {
         await cancelDiskRemoval(cluster, asked.osd);
+      } else if (mode === "now") {
+        wait.report(50, "removing the OSD from Ceph");
       } else {
-        await progress.look(cluster, asked.osd, { ...tools, report: wait.report });
+        const { placement } = cluster.deps.cephNode;
+        const { share, text } = await progress.poll(placement, [asked.osd], removals, tools.signal);
+        wait.report(5 + Math.round(share * 85), text);
       }
       await wait.next();
     }
@@ -98,31 +114,6 @@ export async function cancelDiskRemoval(cluster: MemberContext, osd: number): Pr
   for (const [uuid] of open) cluster.document.setRemoval(uuid, null);
   cluster.wake("disk removal called off");
   return { osd };
-}
-
-/** Data that is still on it, from Ceph's own figures; what is not known is not said. */
-class DrainProgress {
-  #firstKiB: number | null = null;
-  #looked = 0;
-
-  async look(cluster: MemberContext, osd: number, tools: JobTools): Promise<void> {
-    const now = performance.now();
-    if (now - this.#looked < 2_000) return;
-    this.#looked = now;
-    const usage = await commandsOf(cluster)
-      .osdDf({ deadlineMs: 5_000, signal: tools.signal })
-      .catch((error: unknown) => {
-        if (isMicrocephError(error)) return [];
-        throw error;
-      });
-    const own = usage.find(({ id }) => id === osd);
-    if (own === undefined) return;
-    this.#firstKiB ??= own.usedKiB;
-    const moved = this.#firstKiB - own.usedKiB;
-    const share = this.#firstKiB === 0 ? 0 : Math.max(0, moved / this.#firstKiB);
-    const text = `moving data to other OSDs: ${own.pgs} placement groups, ${Math.round(own.usedKiB / 1024)} MiB left`;
-    tools.report(5 + Math.round(share * 85), text);
-  }
 }
 
 /** Throws NOT_FOUND. */

@@ -7,6 +7,8 @@ import { listLocalOsds } from "../../ceph/daemons/osd.ts";
 import { checkOsdSize } from "../../ceph/daemons/osd-size.ts";
 import { statDisk } from "../../ceph/disks/disks.ts";
 import { encryptionSupport, notSupported } from "../../ceph/disks/luks.ts";
+import { readReported } from "../../ceph/placement/read-reported.ts";
+import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
 import type { AddRequestDraft } from "../../control/add-request.ts";
 import { purgedOsds } from "../../control/osd-removal.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
@@ -22,6 +24,8 @@ import type { OsdRemoval } from "../../state/document/cluster-document.ts";
 import type { DiskReport } from "./contract.ts";
 import { addDisksJob } from "./disk-jobs.ts";
 import { cancelDiskRemoval, entryOf, isThere } from "./disk-removal.ts";
+import { DrainProgress } from "./drain-progress.ts";
+import { judgeReplacement, type ReplacementVerdict } from "./replacement-verdict.ts";
 
 const replacementRequest = z.object({
   osd: z.int().min(0),
@@ -29,6 +33,7 @@ const replacementRequest = z.object({
   wipe: z.boolean(),
   encrypt: z.boolean(),
   bypass: z.boolean(),
+  confirmNoRedundancy: z.boolean().default(false),
 });
 type DiskReplacementRequest = Shape<typeof replacementRequest>;
 
@@ -165,13 +170,23 @@ function leavingParts(osd: number, tools: MemberWork): Pick<ReplacementParts, "r
 /** Refuse what cannot be while the old OSD still serves. */
 async function check(
   cluster: MemberContext,
-  { osd, disk, wipe, encrypt, bypass }: DiskReplacementRequest,
+  request: DiskReplacementRequest,
   signal: AbortSignal,
 ): Promise<Memory> {
   const call: CallOptions = { deadlineMs: callMs, signal };
-  const { deps } = cluster.deps.cephNode;
-  const ceph = commandsOf(cluster);
-  const entry = await entryOf(ceph, osd, call);
+  const { entry, verdict } = await planReplacement(cluster, request, call);
+  if (verdict.refusal !== null) throw verdict.refusal;
+  return checkLeaving(commandsOf(cluster), entry, request.bypass, call);
+}
+
+/** Checks the new disk and asks the placement model. Changes nothing. Throws if the disk cannot be used. */
+export async function planReplacement(
+  cluster: MemberContext,
+  { osd, disk, wipe, encrypt, bypass, confirmNoRedundancy }: DiskReplacementRequest,
+  call: CallOptions,
+): Promise<{ entry: OsdDumpEntry; snapshot: PlacementSnapshot; verdict: ReplacementVerdict }> {
+  const { deps, placement } = cluster.deps.cephNode;
+  const entry = await entryOf(commandsOf(cluster), osd, call);
   if (encrypt) {
     const support = await encryptionSupport(deps);
     if (!support.supported) throw notSupported(support.reason);
@@ -182,20 +197,16 @@ async function check(
   if ((await deps.guard.ownerOf(path)) !== `osd.${osd}`) {
     await (wipe ? deps.guard.toWipe(disk) : deps.guard.toFill(disk));
   }
-  const usage = entry.destroyed ? [] : await ceph.osdDf(call);
-  const used = usage.find(({ id }) => id === osd)?.usedKiB ?? 0;
-  if (bytes < used * 1024) {
-    throw new MicrocephError(
-      "DISK_TOO_SMALL",
-      `${disk} has only ${bytes} bytes, but osd.${osd} holds ${Math.round(used / 1024)} MiB`,
-      { data: { path, bytes } },
-    );
-  }
-  return checkLeaving(ceph, entry, bypass, call);
+  const snapshot = await (bypass ? placement.read(call) : readReported(placement, call, [osd]));
+  const question = { osd, disk: { path, bytes }, bypass, confirmNoRedundancy };
+  const verdict = await judgeReplacement(snapshot, question, (changes) =>
+    placement.predict(snapshot, changes, call.signal),
+  );
+  return { entry, snapshot, verdict };
 }
 
-/** Throws OSD_NEEDED unless the others serve all data meanwhile. */
-async function checkLeaving(
+/** Throws OSD_NEEDED if the OSD is down and Ceph reports data that only this OSD has. */
+export async function checkLeaving(
   ceph: CephCommands,
   entry: OsdDumpEntry,
   bypass: boolean,
@@ -211,25 +222,17 @@ async function checkLeaving(
       { data: { osd } },
     );
   }
-  if (!bypass && entry.up) {
-    const thin = (await ceph.pools(call)).filter(({ erasure, size }) => !erasure && size < 3);
-    if (thin.length > 0) {
-      throw new MicrocephError(
-        "OSD_NEEDED",
-        `osd.${osd} is needed: only one replica of ${thin.map(({ name }) => name).join(", ")} would remain during the replacement. Add the new disk and then remove the old one, or use --bypass-safety-checks to replace it anyway`,
-        { data: { osd, pools: thin.map(({ name }) => name) } },
-      );
-    }
-  }
   return { uuid: entry.uuid, wished: false, mode, add: null };
 }
 
 /** Wait until the old OSD is out of Ceph and its disk, where it is this node's, emptied. */
 async function gone(daemon: NodeContext, osd: number, uuid: string, tools: JobTools): Promise<void> {
   const wait = new DecisionWait(daemon, tools, `the replacement of osd.${osd}`);
+  const progress = new DrainProgress();
   for (;;) {
     const cluster = runtimeOf(daemon);
-    const isAsked = cluster.document.view().removals[uuid] !== undefined;
+    const { removals } = cluster.document.view();
+    const isAsked = removals[uuid] !== undefined;
     if (purgedOsds(cluster.journal.entries()).has(uuid)) {
       if (!(await listLocalOsds(cluster.deps.cephNode.deps)).some((one) => one.uuid === uuid)) return;
       wait.report(40, `erasing the old disk of osd.${osd}`);
@@ -238,7 +241,16 @@ async function gone(daemon: NodeContext, osd: number, uuid: string, tools: JobTo
     } else if (tools.isCancelled?.() && isAsked) {
       await cancelDiskRemoval(cluster, osd);
     } else {
-      wait.report(10, `waiting until all other replicas of the data on osd.${osd} are complete`);
+      const { text, isStalled } = await progress.poll(
+        cluster.deps.cephNode.placement,
+        [osd],
+        removals,
+        tools.signal,
+      );
+      wait.report(
+        10,
+        isStalled ? text : `waiting until all other replicas of the data on osd.${osd} are complete`,
+      );
     }
     await wait.next();
   }

@@ -15,6 +15,7 @@ import { cancelDiskRemoval, removeDiskJob } from "./disk-removal.ts";
 import { replaceDiskJob, startReplacement, vacateDiskJob } from "./disk-replacement.ts";
 import { pathsOf } from "./disk-request.ts";
 import { addRequestOf, diskInventory, startOsdJob } from "./disk-requests.ts";
+import { planDiskRemoval, planDiskReplacement } from "./dry-runs.ts";
 import { spareConsent } from "./spare-consent.ts";
 
 /** Disks, and the OSDs on them. */
@@ -46,11 +47,20 @@ export const feature: Feature<typeof diskEndpoints> = {
     },
     removeDisk: ({ osdid, bypass_safety_checks, ...consent }, { start }) =>
       start(removeDiskJob, { osd: osdid, bypass: bypass_safety_checks, ...spareConsent(consent) }),
+    planDiskRemoval,
+    planDiskReplacement,
     cancelDiskRemoval: ({ osdid }, { cluster }) => cancelDiskRemoval(cluster, osdid),
     adoptDisks: ({ dry_run, without_monitors }, { start }) =>
       start(adoptDisksJob, { dryRun: dry_run, withoutMonitors: without_monitors }),
-    replaceDisk: ({ osdid, path, wipe, encrypt, bypass_safety_checks }, call) =>
-      startReplacement(call, { osd: osdid, disk: path, wipe, encrypt, bypass: bypass_safety_checks }),
+    replaceDisk: ({ osdid, path, wipe, encrypt, bypass_safety_checks, confirm_no_redundancy }, call) =>
+      startReplacement(call, {
+        osd: osdid,
+        disk: path,
+        wipe,
+        encrypt,
+        bypass: bypass_safety_checks,
+        confirmNoRedundancy: confirm_no_redundancy,
+      }),
     vacateDisk: ({ osdid, bypass_safety_checks }, { start }) =>
       start(vacateDiskJob, { osd: osdid, bypass: bypass_safety_checks }),
     wipeDisk: async ({ path }, { daemon, cluster }) => {

@@ -1,6 +1,15 @@
 import { command } from "../../cli/command.ts";
-import { MicrocephError } from "../../errors/microceph-error.ts";
+import { outlookText } from "../../cli/render/outlook.ts";
+import { warningLines } from "../../cli/render/words.ts";
+import type { Session } from "../../cli/session.ts";
+import { MicrocephError, refuse } from "../../errors/microceph-error.ts";
+import type { DiskPlan } from "./contract.ts";
 import { osdNumber } from "./osd-number.ts";
+
+const dryRunOption = [
+  "--dry-run",
+  "run the checks and show the effect on each pool, without changing anything",
+] as const;
 
 export const removeCommands = [
   command("disk remove", "Remove an OSD: move its data to other OSDs, then erase its disk")
@@ -22,6 +31,8 @@ export const removeCommands = [
       "1800",
     )
     .option("--cancel", "cancel a removal in progress and move the data back")
+    .option(...dryRunOption)
+    .conflicts("cancel")
     .run(async (session, osd, options) => {
       if (options.cancel) {
         const cancelled = await session.client.cancelDiskRemoval({ osdid: osd });
@@ -34,12 +45,14 @@ export const removeCommands = [
           `--timeout must be a whole number of seconds, not "${options.timeout}"`,
         );
       }
-      const job = await session.client.removeDisk({
+      const request = {
         osdid: osd,
         bypass_safety_checks: options.bypassSafetyChecks,
         confirm_crush_downgrade: options.confirmFailureDomainDowngrade,
         prohibit_crush_scaledown: options.prohibitCrushScaledown,
-      });
+      };
+      if (options.dryRun) return printPlan(session, await session.client.planDiskRemoval(request), "removed");
+      const job = await session.client.removeDisk(request);
       const { result } = await session.finishWithin(
         job,
         seconds,
@@ -61,21 +74,37 @@ export const removeCommands = [
     .option("--wipe", "erase existing data on the new disk")
     .option("--encrypt", "encrypt the OSD")
     .option("--bypass-safety-checks", "replace the disk immediately; data that has no other replica is lost")
+    .option(
+      "--confirm-no-redundancy",
+      "accept that pools with two replicas or one parity shard have no redundancy until the new disk is filled",
+    )
+    .option(...dryRunOption)
     .option("--target <node>", "node that has the new disk (default: the OSD's node)")
     .run(async (session, osd, path, options) => {
       const found = (await session.client.disks()).find((one) => one.osd === osd)?.location;
       const client = session.client.withTarget(options.target ?? found);
-      const job = await client.replaceDisk({
+      const request = {
         osdid: osd,
         path,
         wipe: options.wipe,
         encrypt: options.encrypt,
         bypass_safety_checks: options.bypassSafetyChecks,
-      });
-      await session.finish(job, client);
+        confirm_no_redundancy: options.confirmNoRedundancy,
+      };
+      if (options.dryRun) return printPlan(session, await client.planDiskReplacement(request), "replaced");
+      await session.finish(await client.replaceDisk(request), client);
       await session.print(
         { osd, path },
         () => `Replaced the disk of osd.${osd} with ${path}; Ceph is copying its data back\n`,
       );
     }),
 ];
+
+/** A dry run ends with the error that the real command would end with. */
+async function printPlan(session: Session, plan: DiskPlan, verb: "removed" | "replaced"): Promise<void> {
+  await session.print(plan, ({ osd, outlook, warnings, refused }) => {
+    const verdict = refused ? "" : `osd.${osd} can be ${verb}. Dry run: nothing was changed.\n`;
+    return `${outlookText(outlook)}${warningLines(warnings)}${verdict}`;
+  });
+  refuse(plan.refused);
+}

@@ -6,6 +6,8 @@ export const routes: Routes<typeof diskEndpoints> = {
   availableDisks: { method: "GET", path: "/1.0/disks/available", deadline: "ceph" },
   diskInventory: { method: "GET", path: "/1.0/disks/inventory", deadline: "ceph" },
   removeDisk: { method: "DELETE", path: "/1.0/disks/{osdid}" },
+  planDiskRemoval: { method: "POST", path: "/1.0/disks/{osdid}/remove/plan", deadline: "ceph" },
+  planDiskReplacement: { method: "POST", path: "/1.0/disks/{osdid}/replace/plan", deadline: "ceph" },
   adoptDisks: { method: "POST", path: "/1.0/disks/adopt" },
   replaceDisk: { method: "POST", path: "/1.0/disks/{osdid}/replace" },
   vacateDisk: { method: "POST", path: "/1.0/disks/{osdid}/vacate" },

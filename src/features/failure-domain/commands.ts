@@ -1,12 +1,15 @@
 import type { Draft } from "../../api/contract/shape.ts";
 import { type CliCommand, command } from "../../cli/command.ts";
 import { nodeHelp } from "../../cli/option-values.ts";
+import { outlookText } from "../../cli/render/outlook.ts";
 import type { Table } from "../../cli/render/table.ts";
 import { bytes as bytesText, counted } from "../../cli/render/words.ts";
 import type { FailureDomainReport, failureDomainRequest, Zone, ZoneReply } from "./contract.ts";
 
 type Level = Draft<typeof failureDomainRequest>["level"];
 const levels: readonly Level[] = ["auto", "osd", "host", "rack"];
+
+const dryRunOption = ["--dry-run", "check the change and show its effect, without making it"] as const;
 
 export const commands: CliCommand[] = [
   command("cluster failure-domain", "Choose whether replicas are spread over disks, hosts or racks"),
@@ -23,7 +26,8 @@ export const commands: CliCommand[] = [
     .run(({ client, printResult }, level) =>
       printResult(
         client.planFailureDomain({ level }),
-        (clean: FailureDomainReport) => domainText(clean) + confirmationText(clean),
+        (clean: FailureDomainReport) =>
+          domainText(clean) + confirmationText(clean) + outlookText(clean.outlook),
       ),
     ),
 
@@ -34,8 +38,13 @@ export const commands: CliCommand[] = [
       "--confirm-failure-domain-downgrade",
       "confirm a narrower failure domain, in which replicas may share a host or rack",
     )
-    .run(({ client, printResult }, level, { yes, confirmFailureDomainDowngrade: confirmDowngrade }) =>
-      printResult(client.setFailureDomain({ level, consent: yes, confirmDowngrade }), domainText),
+    .option(...dryRunOption)
+    .run(({ client, printResult }, level, { yes, dryRun, confirmFailureDomainDowngrade: confirmDowngrade }) =>
+      printResult(
+        client.setFailureDomain({ level, consent: yes, confirmDowngrade, dryRun }),
+        (clean: FailureDomainReport) =>
+          domainText(clean) + (dryRun ? `${outlookText(clean.outlook)}Dry run: nothing was changed.\n` : ""),
+      ),
     ),
 
   command("cluster zone", "Manage the availability zones of members, such as racks, rooms or power feeds"),
@@ -48,20 +57,30 @@ export const commands: CliCommand[] = [
     .argument("<node>", nodeHelp)
     .argument("<zone>", "zone name: letters, digits, '.', '_' and '-'")
     .option("--yes", "accept the data movement, regardless of its size")
-    .run(({ client, printResult }, node, zone, { yes }) =>
-      printResult(client.setZone({ node, zone, consent: yes }), zoneText),
+    .option(...dryRunOption)
+    .run(({ client, printResult }, node, zone, { yes, dryRun }) =>
+      printResult(client.setZone({ node, zone, consent: yes, dryRun }), dryRun ? zonePlanText : zoneText),
     ),
 
   command("cluster zone unset", "Remove a member from its zone")
     .argument("<node>", nodeHelp)
     .option("--yes", "accept the data movement, regardless of its size")
-    .run(({ client, printResult }, node, { yes }) =>
-      printResult(client.setZone({ node, zone: null, consent: yes }), zoneText),
+    .option(...dryRunOption)
+    .run(({ client, printResult }, node, { yes, dryRun }) =>
+      printResult(
+        client.setZone({ node, zone: null, consent: yes, dryRun }),
+        dryRun ? zonePlanText : zoneText,
+      ),
     ),
 ];
 
 function zoneText({ name, zone, moved }: ZoneReply): string {
   return `${name} is ${zone === null ? "in no zone" : `in zone ${zone}`}. ${movedText(moved)}\n`;
+}
+
+function zonePlanText({ name, zone, moved, outlook }: ZoneReply): string {
+  const place = zone === null ? "in no zone" : `in zone ${zone}`;
+  return `${name} would be ${place}. ${movedText(moved)}\n${outlookText(outlook)}Dry run: nothing was changed.\n`;
 }
 
 function domainText(report: FailureDomainReport): string {

@@ -1,5 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
+import type { Outlook } from "../../api/contract/outlook.ts";
 import { flag, name, nodeReference, type Shape } from "../../api/contract/shape.ts";
 import type { DomainSpec } from "../../ceph/plan/crush-spec.ts";
 import type { CrushPlan, CrushStep } from "../../ceph/plan/failure-domain.ts";
@@ -14,12 +15,19 @@ export interface FailureDomainReport extends Omit<CrushPlan, "next"> {
   readonly next: (CrushStep & { readonly moved: MovedData }) | null;
   /** Bytes that may move without, or by, consent. */
   readonly allowedBytes: number;
+  /** Why the placement model rejects the change; `next` is null then. */
+  readonly obstacles: readonly string[];
+  /** The cluster after the change. */
+  readonly outlook?: Outlook;
 }
+
+const dryRun = z.boolean().optional().describe("check the change and report its effect, without making it");
 
 export const failureDomainRequest = z.strictObject({
   level: z.enum(["auto", "osd", "host", "rack"]),
   confirmDowngrade: z.boolean().default(false),
   consent: flag("accept the data movement, regardless of its size"),
+  dryRun,
 });
 
 export const failureDomainPlanRequest = failureDomainRequest.pick({ level: true }).partial();
@@ -32,9 +40,13 @@ export const zoneRequest = z.strictObject({
   node: nodeReference,
   zone: label.nullable(),
   consent: flag("accept the data movement, regardless of its size"),
+  dryRun,
 });
 /** Result of the job that sets a zone. */
-export type ZoneReply = Pick<Zone, "name" | "zone"> & { readonly moved: MovedData };
+export type ZoneReply = Pick<Zone, "name" | "zone"> & {
+  readonly moved: MovedData;
+  readonly outlook?: Outlook;
+};
 
 export const failureDomainEndpoints = {
   planFailureDomain: {

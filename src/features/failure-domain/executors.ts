@@ -13,15 +13,19 @@ import {
   topologyBody,
 } from "../../control/decisions.ts";
 import { done } from "../../control/done.ts";
-import { type ExecutorDeps, type ExecutorTools, withinLease } from "../../control/executor-deps.ts";
+import { type ExecutorDeps, withinLease } from "../../control/executor-deps.ts";
+import { type RecheckDeps, whyOutdated } from "./recheck.ts";
+
+export type CrushExecutorDeps = RecheckDeps & Pick<ExecutorDeps, "callMs">;
 
 /** Carries out decisions about rules, copies and the tree: each step re-reads what it changes. */
-export function crushExecutors({
-  ceph,
-  callMs,
-}: Pick<ExecutorTools, "ceph"> & Pick<ExecutorDeps, "callMs">): Record<string, Executor> {
+export function crushExecutors(deps: CrushExecutorDeps): Record<string, Executor> {
+  const { ceph, callMs } = deps;
+
   const failureDomain: Executor = async (entry, signal) => {
     const { from, to, pools: followers } = failureDomainBody.parse(entry.body);
+    const outdated = await whyOutdated(deps, { from, to, pools: followers }, signal);
+    if (outdated !== null) return { state: "abandoned", reason: outdated, cancelAcknowledged: true };
     const call = withinLease(callMs, signal);
     const rule = await ceph().createReplicatedRule(ourRules[to], to, call);
     const rules = await ceph().crushRules(call);

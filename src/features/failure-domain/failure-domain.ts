@@ -1,19 +1,23 @@
 import type { z } from "zod";
+import type { Outlook } from "../../api/contract/outlook.ts";
 import type { Draft, Shape } from "../../api/contract/shape.ts";
 import type { CallOptions } from "../../ceph/command/commands.ts";
-import { allowedBytes, crushSettings, type DomainSpec, parseDomainSpec } from "../../ceph/plan/crush-spec.ts";
+import { summarize } from "../../ceph/placement/obstacles.ts";
+import { readReported } from "../../ceph/placement/read-reported.ts";
+import { crushSettings, type DomainSpec, parseDomainSpec } from "../../ceph/plan/crush-spec.ts";
 import { isNarrower, planFailureDomain } from "../../ceph/plan/failure-domain.ts";
 import { planTopology } from "../../ceph/plan/topology.ts";
-import { type CrushChange, estimateMoves, type MovedData } from "../../control/crush-estimate.ts";
-import { readCrush, stayingOsds } from "../../control/crush-facts.ts";
+import { type CrushChange, estimateCrushChange, type MovedData } from "../../control/crush-estimate.ts";
+import { leavingOsds, readCrush, stayingOsds } from "../../control/crush-facts.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import { defineJob, type JobKind } from "../../node/define-job.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import { outlookOf } from "../../node/outlook.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
-import { runProgram } from "../../process/run-program.ts";
+import { allowedMoveBytes, requireConsent } from "./consent.ts";
 import {
   type FailureDomainReport,
   failureDomainPlanRequest,
@@ -22,13 +26,6 @@ import {
   type ZoneReply,
   zoneRequest,
 } from "./contract.ts";
-import { crushOptions } from "./planner.ts";
-
-/** How long a consent to move data holds, milliseconds. */
-const consentMs = 86_400_000;
-/** A consent is a little larger than the estimate: data is written while it is carried out. */
-const consentMargin = 1.5;
-const consentFloorBytes = 2 ** 30;
 
 /** Milliseconds for each command of a job, which asks Ceph what would move. */
 const callMs = 30_000;
@@ -68,7 +65,7 @@ async function planDomain(
 /** The job of `cluster failure-domain set`: the request goes into the document, the holder of the lease acts on it. */
 async function setDomain(
   cluster: MemberContext,
-  { level, confirmDowngrade, consent }: Shape<typeof failureDomainRequest>,
+  { level, confirmDowngrade, consent, dryRun }: Shape<typeof failureDomainRequest>,
   call: CallOptions,
 ): Promise<FailureDomainReport> {
   const spec: DomainSpec = { level, downgrade: confirmDowngrade };
@@ -85,21 +82,27 @@ async function setDomain(
       `${level} is a narrower failure domain than ${planned.current}: copies would no longer be on different ${planned.current}s`,
     );
   }
-  if (planned.next !== null) agree(cluster, planned.next.moved, consent);
+  // With `auto`, the leader waits until the change is possible.
+  if (level !== "auto")
+    refuseObstacles(`the failure domain cannot be changed to ${level}`, planned.obstacles);
+  if (planned.next !== null) requireConsent(cluster, planned.next.moved, { consent, dryRun });
+  if (dryRun) return planned;
   cluster.document.setSetting(crushSettings.spec, JSON.stringify(spec));
   cluster.wake("failure domain");
-  return { ...planned, allowedBytes: allowed(cluster) };
+  return { ...planned, allowedBytes: allowedMoveBytes(cluster) };
 }
 
 /** The job of `cluster zone set` and `unset`. */
 async function setZone(
   cluster: MemberContext,
-  { node, zone, consent }: Shape<typeof zoneRequest>,
+  { node, zone, consent, dryRun }: Shape<typeof zoneRequest>,
   call: CallOptions,
 ): Promise<ZoneReply> {
   const { id, name, handle } = resolveNode(node, namedMembers(cluster));
-  const moved = await zoneMoves(cluster, { handle, zone }, call);
-  agree(cluster, moved, consent);
+  const { moved, obstacles, outlook } = await zoneMoves(cluster, { handle, zone }, call);
+  refuseObstacles(`the zone of ${name} cannot be changed`, obstacles);
+  requireConsent(cluster, moved, { consent, dryRun });
+  if (dryRun) return { name, zone, moved, ...(outlook && { outlook }) };
   cluster.document.setLabels(id, { zone });
   cluster.wake("zone");
   return { name, zone, moved };
@@ -115,7 +118,13 @@ export async function listZones(cluster: MemberContext, signal: AbortSignal): Pr
   });
 }
 
-const nothing: MovedData = { copies: 0, bytes: 0, pools: [] };
+interface Estimate {
+  readonly moved: MovedData;
+  readonly obstacles: readonly string[];
+  readonly outlook?: Outlook;
+}
+
+const nothing: Estimate = { moved: { copies: 0, bytes: 0, pools: [] }, obstacles: [] };
 
 async function plan(
   cluster: MemberContext,
@@ -123,19 +132,22 @@ async function plan(
   call: CallOptions,
 ): Promise<FailureDomainReport> {
   const state = await readCrush(commandsOf(cluster), call);
-  const asked = { wish: spec.level, next: null, allowedBytes: allowed(cluster) };
+  const asked = { wish: spec.level, next: null, allowedBytes: allowedMoveBytes(cluster), obstacles: [] };
   if (typeof state === "string") {
     const reasons = [`${state} up: nothing can be planned yet`];
     return { current: null, defaultRule: null, ...asked, reasons };
   }
-  const { defaultRule, pools, nearfullRatio } = state;
+  const { defaultRule, pools } = state;
   const osds = stayingOsds(state.osds, cluster.document.view().removals);
   const { current, next, reasons } = planFailureDomain(
     { defaultRule, pools, osds, spec, stableMs: Number.POSITIVE_INFINITY },
-    { settleMs: 0, nearfullRatio },
+    { settleMs: 0 },
   );
-  const step = next && { ...next, moved: await estimate(cluster, { moves: [], domain: next.to }, call) };
-  return { current, defaultRule, ...asked, next: step, reasons };
+  const report = { current, defaultRule, ...asked, reasons };
+  if (next === null) return report;
+  const { moved, obstacles, outlook } = await estimate(cluster, { moves: [], domain: next }, call);
+  if (obstacles.length > 0) return { ...report, reasons: obstacles, obstacles, outlook };
+  return { ...report, next: { ...next, moved }, outlook };
 }
 
 /** What is to move when a host goes to a zone, with whatever else is due. */
@@ -143,7 +155,7 @@ async function zoneMoves(
   cluster: MemberContext,
   { handle, zone }: { readonly handle: string; readonly zone: string | null },
   call: CallOptions,
-): Promise<MovedData> {
+): Promise<Estimate> {
   const tree = await cluster.deps.cephNode.commands?.osdTree(call);
   if (tree === undefined) return nothing;
   const zones = new Map(namedMembers(cluster).map((member) => [member.handle, zoneOf(cluster, member.id)]));
@@ -155,29 +167,21 @@ async function zoneMoves(
   return moves.length === 0 ? nothing : estimate(cluster, { moves, domain: null }, call);
 }
 
-function estimate(cluster: MemberContext, change: CrushChange, call: CallOptions): Promise<MovedData> {
-  const ceph = commandsOf(cluster);
-  return estimateMoves({ ceph, run: runProgram, folder: cluster.deps.cephNode.deps.paths.run }, change, call);
+async function estimate(
+  cluster: MemberContext,
+  change: CrushChange,
+  call: CallOptions,
+): Promise<Required<Estimate>> {
+  const { placement } = cluster.deps.cephNode;
+  const snapshot = await readReported(placement, call);
+  const leaving = leavingOsds(cluster.document.view().removals);
+  const { forecast, ...rest } = await estimateCrushChange(placement, snapshot, change, leaving, call.signal);
+  return { ...rest, outlook: outlookOf(forecast) };
 }
 
-/** Throws CONSENT_NEEDED when more would move than may without being asked; a consent is kept for a day. */
-function agree(cluster: MemberContext, moved: MovedData, consent: boolean): void {
-  if (moved.bytes <= allowed(cluster)) return;
-  if (!consent) {
-    throw new MicrocephError(
-      "CONSENT_NEEDED",
-      `About ${moved.bytes} bytes in ${moved.copies} copies of placement groups would move`,
-      { data: { bytes: moved.bytes, copies: moved.copies } },
-    );
-  }
-  const bytes = Math.ceil(moved.bytes * consentMargin) + consentFloorBytes;
-  const until = new Date(cluster.deps.now() + consentMs).toISOString();
-  cluster.document.setSetting(crushSettings.consent, JSON.stringify({ bytes, until }));
-}
-
-function allowed(cluster: MemberContext): number {
-  const consent = cluster.document.view().settings[crushSettings.consent];
-  return allowedBytes(crushOptions.freeMoveBytes, consent, cluster.deps.now());
+/** Throws OSD_NEEDED. */
+function refuseObstacles(what: string, obstacles: readonly string[]): void {
+  if (obstacles.length > 0) throw new MicrocephError("OSD_NEEDED", `${what}: ${summarize(obstacles)}`);
 }
 
 function zoneOf(cluster: MemberContext, peer: PeerId): string | null {

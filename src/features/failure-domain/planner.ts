@@ -1,4 +1,5 @@
 import type { CallOptions } from "../../ceph/command/commands.ts";
+import { summarize } from "../../ceph/placement/obstacles.ts";
 import { cephsTries, triesNeeded } from "../../ceph/plan/choose-tries.ts";
 import { allowedBytes, crushSettings, parseDomainSpec } from "../../ceph/plan/crush-spec.ts";
 import { isNarrower, planFailureDomain } from "../../ceph/plan/failure-domain.ts";
@@ -68,13 +69,18 @@ export function crushPlanner(options: typeof crushOptions, deps: PlannerDeps): P
       Object.keys(deps.removals()),
     ]);
 
-  /** The proposal when what it moves is little or was consented to; none, with the reason, otherwise. */
+  /** The proposal when the data fits, and what moves is little or was consented to; none, with the reason, otherwise. */
   async function withConsent(
     proposal: Proposal,
     change: CrushChange,
     call: CallOptions,
   ): Promise<Proposal[]> {
-    const { bytes } = await deps.estimate(change, call);
+    const { moved, obstacles } = await deps.estimate(change, call);
+    if (obstacles.length > 0) {
+      deps.explain(proposal.kind, [`${proposal.reason}, but ${summarize(obstacles)}`]);
+      return [];
+    }
+    const { bytes } = moved;
     const allowed = allowedBytes(options.freeMoveBytes, deps.setting(crushSettings.consent), deps.now());
     if (bytes <= allowed) return [proposal];
     const step = proposal.kind === kinds.topology ? "cluster zone set" : "cluster failure-domain set";
@@ -115,7 +121,7 @@ export function crushPlanner(options: typeof crushOptions, deps: PlannerDeps): P
         givesWay: spec.giveWayTo?.some((uuid) => removals[uuid] !== undefined) ?? false,
         stableMs: steadyHosts.forMs(places, deps.now()),
       },
-      { settleMs, nearfullRatio: state.nearfullRatio },
+      { settleMs },
     );
     deps.explain("failure-domain", plan.reasons);
     if (plan.next === null) return [];
@@ -123,7 +129,7 @@ export function crushPlanner(options: typeof crushOptions, deps: PlannerDeps): P
     const proposal = crushProposal(kinds.failureDomain, { from, to, pools: [...pools] }, reason);
     // Whoever confirmed the removal wants its data moved.
     if (state.unused || (isNarrower(to, from) && spec.giveWayTo !== undefined)) return [proposal];
-    return withConsent(proposal, { moves: [], domain: to }, call);
+    return withConsent(proposal, { moves: [], domain: { to, pools } }, call);
   };
 
   const profile: Plan = async (state) => {

@@ -1,5 +1,6 @@
 import { type CliCommand, command } from "../../cli/command.ts";
 import { nodeHelp, truth } from "../../cli/option-values.ts";
+import { outlookText } from "../../cli/render/outlook.ts";
 import { warningLines } from "../../cli/render/words.ts";
 import type { Session } from "../../cli/session.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
@@ -57,7 +58,10 @@ async function run(
   const { result } = await session.finish(await session.client.maintenance(request));
   const report = result as unknown as MaintenanceReport;
   session.tell(report.warnings, warningLines);
-  await session.print(report, (clean) => stepsText(clean, request.dry_run ?? false));
+  await session.print(
+    report,
+    (clean) => stepsText(clean, request.dry_run ?? false) + outlookText(clean.outlook),
+  );
   const failed = report.steps.find(({ error }) => error !== "");
   if (!report.done && failed !== undefined) {
     throw new MicrocephError("MAINTENANCE_FAILED", `${report.node}: ${failed.error}`, {

@@ -1,5 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
+import { outlook } from "../../api/contract/outlook.ts";
 import { flag, name, nodeReference, type Shape } from "../../api/contract/shape.ts";
 
 /** MicroCeph's words and defaults. */
@@ -31,6 +32,8 @@ const maintenanceReport = z.object({
   steps: z.array(maintenanceStep),
   /** What is at stake meanwhile. */
   warnings: z.array(z.string()),
+  /** In a dry run: the pools while the member is off. */
+  outlook: outlook.optional(),
 });
 export type MaintenanceReport = Shape<typeof maintenanceReport>;
 

@@ -1,4 +1,5 @@
 import { z } from "zod";
+import type { Outlook } from "../../api/contract/outlook.ts";
 import type { Shape } from "../../api/contract/shape.ts";
 import { missingWithout } from "../../ceph/plan/without-hosts.ts";
 import { decidedMonitors } from "../../control/ceph-planner.ts";
@@ -10,6 +11,7 @@ import type { Handler } from "../../node/feature.ts";
 import { type NamedMember, namedMembers, osdsOf } from "../../node/member/cluster-report.ts";
 import { isMaintained, type Maintained, maintainedOf, setMaintained } from "../../node/member/maintained.ts";
 import { finishOn } from "../../node/member-job.ts";
+import { outlookOf } from "../../node/outlook.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import {
@@ -18,7 +20,7 @@ import {
   maintenanceParams,
   maintenanceRequest,
 } from "./contract.ts";
-import { areSpare } from "./spare-osds.ts";
+import { judgeStop } from "./spare-osds.ts";
 
 export type MaintenanceRequest = Shape<typeof maintenanceRequest> & { readonly node: string };
 
@@ -77,7 +79,13 @@ export const maintenanceJob = defineJob({
       refused ||= error !== "" && !(check && request.force);
       if (refused && !request.dry_run) break;
     }
-    return { node: member.name, done: !refused, steps: outcomes, warnings: enter ? work.warnings() : [] };
+    return {
+      node: member.name,
+      done: !refused,
+      steps: outcomes,
+      warnings: enter ? work.warnings() : [],
+      ...(request.dry_run && work.predicted),
+    };
   },
 });
 
@@ -89,6 +97,8 @@ function maintenanceOf(member: NamedMember, { cluster, daemon, signal }: MemberW
   const osds = osdsOf(cluster, id).map(({ osd }) => osd);
   /** What has the host's flags: its CRUSH bucket, or all of its OSDs. */
   const flagged = flagTargets(handle, osds);
+  /** Filled by the check of the OSDs. */
+  const predicted: { outlook?: Outlook } = {};
 
   /** Members that are in maintenance already: each may be switched off at any moment. */
   function maintained(): NamedMember[] {
@@ -195,10 +205,13 @@ function maintenanceOf(member: NamedMember, { cluster, daemon, signal }: MemberW
     const others = maintained();
     const theirs = others.flatMap(({ id }) => osdsOf(cluster, id).map(({ osd }) => osd));
     const gone = [...osds, ...theirs];
-    if (await areSpare(daemon, ceph, gone, call)) return;
+    const { placement } = cluster.deps.cephNode;
+    const { forecast, objection } = await judgeStop(daemon, { ceph, placement }, gone, call);
+    predicted.outlook = outlookOf(forecast);
+    if (objection === null) return;
     throw new MicrocephError(
       "OSD_NEEDED",
-      `osds [${osds.join(" ")}] cannot be safely stopped${besides(others)}`,
+      `osds [${osds.join(" ")}] cannot be safely stopped${besides(others)} (${objection})`,
     );
   }
 
@@ -259,7 +272,7 @@ function maintenanceOf(member: NamedMember, { cluster, daemon, signal }: MemberW
     }
   }
 
-  return { warnings, entering, leaving };
+  return { warnings, entering, leaving, predicted };
 }
 
 /** Why less is left than one would think. */

@@ -1,5 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
+import { outlook } from "../../api/contract/outlook.ts";
 import { flag, name, nodeReference, refusal, type Shape, text, time } from "../../api/contract/shape.ts";
 import { ipAddress } from "../../ids/address.ts";
 import { label, plainName } from "../../ids/label.ts";
@@ -93,6 +94,9 @@ const removalPlan = z.object({
   osds: z.array(z.int()),
   steps: z.array(z.string()),
   left: z.string().describe("the failures that the cluster tolerates afterwards"),
+  outlook: outlook
+    .optional()
+    .describe("absent if the member has no disks, or if Ceph does not answer at once"),
   refused: refusal,
 });
 export type RemovalPlan = Shape<typeof removalPlan>;

@@ -13,10 +13,12 @@ import type { MemberContext } from "../../node/member/member-context.ts";
 import { leavingNow } from "../../node/member/member-labels.ts";
 import { callOffRemoval, returnedMembers } from "../../node/member/returned-members.ts";
 import type { NodeContext } from "../../node/node-context.ts";
-import { refusalOf } from "../../node/refusal.ts";
+import { outlookOf } from "../../node/outlook.ts";
+import { shownRefusal } from "../../node/refusal.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
-import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
+import { runtimeOf } from "../../node/runtime-of.ts";
 import { osdUuid } from "../../state/document/entry-schemas.ts";
+import { DrainProgress } from "../disks/drain-progress.ts";
 import { checkSpare, giveWayToLost, planSpare, spareConsent } from "../disks/removal-check.ts";
 import { hostsOf, specOf } from "../services/placed-report.ts";
 import type { RemovalPlan, RemovalReply } from "./contract.ts";
@@ -66,14 +68,15 @@ export async function planRemoval(
     : outlined;
   if (plan.refused) return plan;
   const { osds, name, dead, steps } = plan;
-  if (dead || osds.length === 0) return plan;
+  if (osds.length === 0) return plan;
   const call = { deadlineMs: planMs, signal };
-  const leavers = { osds, name, how: lowerHint };
   try {
-    const check = () => planSpare(cluster, commandsOf(cluster), leavers, request, call);
-    return { ...plan, refused: await refusalOf(check) };
+    const { forecast, refusal } = await planSpare(cluster, { osds, name, how: lowerHint }, request, call);
+    // The disks of a dead member are lost already, so nothing refuses their removal.
+    return { ...plan, outlook: outlookOf(forecast), refused: dead ? null : shownRefusal(refusal) };
   } catch (error) {
     if (!isUnanswered(error)) throw error;
+    if (dead) return plan;
     const later = "check that its disks can be removed safely, as soon as Ceph responds";
     return { ...plan, steps: [later, ...steps] };
   }
@@ -175,9 +178,9 @@ export const removeMemberJob = defineJob({
       if (osds.length > 0 && (!dead || asked.confirmDowngrade)) {
         tools.report(1, "checking that its disks can be removed safely");
         const call = { deadlineMs: callMs, signal: tools.signal };
-        const [ceph, leavers] = [commandsOf(cluster), { osds, name, how: lowerHint }];
-        if (dead) ({ mode, warning } = await giveWayToLost(cluster, ceph, leavers, asked, call));
-        else mode = await checkSpare(cluster, ceph, leavers, asked, call);
+        const leavers = { osds, name, how: lowerHint };
+        if (dead) ({ mode, warning } = await giveWayToLost(cluster, leavers, asked, call));
+        else ({ mode } = await checkSpare(cluster, leavers, asked, call));
       }
       target = {
         ...{ peer: id, name, leaving: dead ? "dead" : "moving", osds: mode, wished: false },
@@ -203,6 +206,7 @@ export const removeMemberJob = defineJob({
       cluster.wake("removal");
     }
     const wait = new DecisionWait(daemon, tools, `the removal of ${name}`);
+    const drain = new DrainProgress();
     for (;;) {
       const { lifecycle } = daemon.membership;
       if (lifecycle.state === "removed" && lifecycle.tombstone.peer === peer) break;
@@ -219,7 +223,7 @@ export const removeMemberJob = defineJob({
           throw new MicrocephError("CANCELLED", `the removal of ${name} was cancelled`);
         }
         if (!isBinding) isBinding = await bind(cluster, { peer, leaving }, tools.signal);
-        wait.report(...progressOf(cluster, target));
+        wait.report(...(await progressOf(cluster, target, drain, tools.signal)));
       }
       await wait.next();
     }
@@ -271,10 +275,12 @@ function memberNamed(cluster: MemberContext, text: string, isFormer = false): Na
 }
 
 /** How far it is, from the journal's copy and the members' own words. */
-function progressOf(
+async function progressOf(
   cluster: MemberContext,
   { peer, name, leaving }: Pick<z.infer<typeof memorySchema>, "peer" | "name" | "leaving">,
-): [number, string] {
+  drain: DrainProgress,
+  signal: AbortSignal,
+): Promise<[number, string]> {
   if (leaving === "moving" && peer !== cluster.self && cluster.presence.stateOf(peer) === "failed") {
     return [
       10,
@@ -285,6 +291,14 @@ function progressOf(
   const osds = (facts?.osds ?? []).map(({ osd }) => `osd.${osd}`);
   if (facts?.services.includes("mon")) return [20, "moving its monitor"];
   if (cluster.voters().includes(peer)) return [40, "moving its voter role"];
+  const { removals } = cluster.document.view();
+  const draining = (facts?.osds ?? [])
+    .filter(({ uuid }) => removals[uuid] !== undefined)
+    .map(({ osd }) => osd);
+  if (draining.length > 0) {
+    const { text, isStalled } = await drain.poll(cluster.deps.cephNode.placement, draining, removals, signal);
+    if (isStalled) return [60, text];
+  }
   if (osds.length > 0) return [60, `moving the data of ${osds.join(", ")} to other disks`];
   return [90, "removing it from the member list"];
 }

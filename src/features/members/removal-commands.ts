@@ -1,5 +1,6 @@
 import { command } from "../../cli/command.ts";
 import { disconnectOption, nodeHelp } from "../../cli/option-values.ts";
+import { outlookText } from "../../cli/render/outlook.ts";
 import type { Session } from "../../cli/session.ts";
 import { MicrocephError, refuse } from "../../errors/microceph-error.ts";
 import type { RemovalPlan, RemovalReply } from "./contract.ts";
@@ -70,7 +71,7 @@ async function remove(session: Session, node: string, options: RemoveOptions): P
   };
   const plan = await session.client.planRemoval(request);
   if (options.dryRun) {
-    await session.print(plan, planText);
+    await session.print(plan, (clean) => planText(clean) + outlookText(clean.outlook));
     // It ends as the removal would.
     return refuse(plan.refused);
   }

@@ -32,7 +32,15 @@ export const commands: CliCommand[] = [
       "also replace the older keys of clients, except keys that you chose or that are in use. Each client then needs its new key",
     )
     .option(...disconnectOption)
-    .run((session, { all, force, yes, disconnectClients }) => {
+    .option("--dry-run", "run the checks and show the restarts, without restarting anything")
+    .run(async (session, { all, force, yes, disconnectClients, dryRun }) => {
+      if (dryRun) {
+        const plan = await session.client.planUpgrade({ all: `${all ?? false}` });
+        await session.print(plan, planText);
+        const refused = plan.blocked ?? (force ? null : plan.interruption);
+        if (refused) throw new MicrocephError("UPGRADE_BLOCKED", refused);
+        return;
+      }
       const request = { all, force, shut_out: yes, disconnect_clients: disconnectClients };
       return follow(session, session.client.upgrade(request), replyText);
     }),

@@ -79,6 +79,11 @@ export const upgradePlan = z.object({
   /** Clients outside the cluster with a key of the older kind: it goes on to open until they are shut out. */
   older_clients: z.array(text).default([]),
   warnings: z.array(text),
+  blocked: text.nullable().optional().describe("why the upgrade would be refused"),
+  interruption: text
+    .nullable()
+    .optional()
+    .describe("why I/O would block during a restart; only `force` accepts that"),
 });
 export type UpgradePlan = Shape<typeof upgradePlan>;
 

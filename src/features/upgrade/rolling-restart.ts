@@ -6,7 +6,7 @@ import type { MemberWork } from "../../node/define-job.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import { finishOn } from "../../node/member-job.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
-import { areSpare } from "../maintenance/spare-osds.ts";
+import { judgeStop } from "../maintenance/spare-osds.ts";
 
 const callMs = 30_000;
 /** Milliseconds that one daemon has to come back. */
@@ -37,10 +37,11 @@ export function rollingOf(tools: MemberWork, force: boolean, warnings: string[])
         if (signal.aborted) throw error;
         return [messageOf(error)];
       });
-      const needed = restless.length === 0 && osd !== null && !(await areSpare(daemon, ceph(), [osd], call));
+      const objection = restless.length === 0 && osd !== null ? await objectionTo(osd) : null;
+      const needed = objection !== null;
       if (restless.length === 0 && !needed) return;
       neededSince = needed ? (neededSince ?? performance.now()) : null;
-      const why = needed ? `data is not served while osd.${osd} restarts` : restless.join("; ");
+      const why = needed ? `data is not served while osd.${osd} restarts: ${objection}` : restless.join("; ");
       // With all data whole that changes by itself only where a manager has not heard of everything yet.
       const isNeeded = neededSince !== null && performance.now() - neededSince > neededMs;
       if (isNeeded || performance.now() > end) {
@@ -50,6 +51,16 @@ export function rollingOf(tools: MemberWork, force: boolean, warnings: string[])
       }
       tools.report(percent, `before ${before}: ${why}`);
       await daemon.events.next(signal, 1_000);
+    }
+  }
+
+  async function objectionTo(osd: number): Promise<string | null> {
+    const { placement } = cluster.deps.cephNode;
+    try {
+      return (await judgeStop(daemon, { ceph: ceph(), placement }, [osd], call)).objection;
+    } catch (error) {
+      if (signal.aborted) throw error;
+      return messageOf(error);
     }
   }
 

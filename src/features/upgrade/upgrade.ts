@@ -34,6 +34,7 @@ import { outdatedIngresses, restartIngresses } from "./ingress-restart.ts";
 import { keysFromPercent, olderKeys, renewKeys } from "./key-renewal.ts";
 import { type MemberInstallation, programsOfMembers } from "./member-programs.ts";
 import { severalRanks } from "./metadata-ranks.ts";
+import { restartObstacle } from "./restart-obstacle.ts";
 import { rollingKinds, untilTurn } from "./restart-turn.ts";
 import { rollingOf } from "./rolling-restart.ts";
 import { approveRelease, pendingRelease, refusedApproval } from "./runtime-approval.ts";
@@ -66,7 +67,11 @@ export const planUpgrade: Handler<"planUpgrade"> = async ({ all }, { cluster, si
     behind.length === 0 ? await olderKeys(cluster, signal) : { ours: 0, clients: [], warnings: [] };
   const warnings = [...releaseWarnings(facts), ...keysHeldBack(facts, behind), ...older.warnings];
   const refused = (await obstacle(cluster, facts, steps, signal)) ?? refusedApproval(facts.members);
-  if (refused !== null) warnings.push(refused);
+  const interruption = await restartObstacle(cluster.deps.cephNode.placement, steps, {
+    deadlineMs: callMs,
+    signal,
+  });
+  warnings.push(...[refused, interruption].filter((reason) => reason !== null));
   const versions = new Set(facts.installed.values());
   if (versions.size > 1) {
     const list = [...versions].map(shortVersion).sort().join(" and ");
@@ -87,6 +92,8 @@ export const planUpgrade: Handler<"planUpgrade"> = async ({ all }, { cluster, si
     older_keys: older.ours,
     older_clients: older.clients,
     warnings,
+    blocked: refused,
+    interruption,
   };
 };
 
@@ -122,6 +129,9 @@ export async function restartInTurn(
     const wanted = planRolling(facts, all).filter(({ type }) => types === null || types.includes(type));
     const refused = await obstacle(cluster, facts, wanted, tools.signal);
     if (refused !== null) throw new MicrocephError("UPGRADE_BLOCKED", refused);
+    const call = { deadlineMs: callMs, signal: tools.signal };
+    const interruption = force ? null : await restartObstacle(cluster.deps.cephNode.placement, wanted, call);
+    if (interruption !== null) throw new MicrocephError("UPGRADE_BLOCKED", interruption);
     const release = upgrades ? pendingRelease(facts.members) : null;
     if (release !== null) {
       const incomplete = refusedApproval(facts.members);

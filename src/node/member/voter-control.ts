@@ -4,7 +4,8 @@ import { installedKeyKind } from "../../ceph/daemons/key-kind.ts";
 import type { Order } from "../../control/agent.ts";
 import { cephPlanners, placedMonitors } from "../../control/ceph-planner.ts";
 import { Controller, type Proposal } from "../../control/controller.ts";
-import { estimateMoves } from "../../control/crush-estimate.ts";
+import { estimateCrushChange } from "../../control/crush-estimate.ts";
+import { leavingOsds } from "../../control/crush-facts.ts";
 import {
   bootstrapPayload,
   type CephAccess,
@@ -30,7 +31,6 @@ import { replaceKeyKind } from "../../state/journal/seals.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import type { LeaseKeeper } from "../../state/lease/lease-keeper.ts";
 import { addressIn } from "../interface-facts.ts";
-import { commandsOf } from "../runtime-of.ts";
 import { admissionControl } from "./admission-planner.ts";
 import { fsidOf, isGoneForGood, lostForGood, networksOf, recoveredKind } from "./cluster-facts.ts";
 import { ClusterKeys } from "./cluster-keys.ts";
@@ -115,9 +115,10 @@ export class VoterControl {
       removals: () => wantedRemovals(runtime),
       services: () => runtime.document.view().services,
       zones: () => zonesOf(runtime),
-      estimate: (change, call) => {
-        const { paths, run } = deps.cephNode.deps;
-        return estimateMoves({ ceph: commandsOf(runtime), run, folder: paths.run }, change, call);
+      estimate: async (change, call) => {
+        const { placement } = deps.cephNode;
+        const leaving = leavingOsds(wantedRemovals(runtime));
+        return estimateCrushChange(placement, await placement.read(call), change, leaving, call.signal);
       },
       later,
       handOver: () => lease.resign(),

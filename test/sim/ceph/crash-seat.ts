@@ -190,7 +190,7 @@ export function sitDown(parts: VoterParts): Seat {
       again = setTimeout(() => controller.wake(), ms / haste).unref();
     },
     zones: () => ({ members: new Map(), former: new Set() }),
-    estimate: async () => ({ copies: 0, bytes: 0, pools: [] }),
+    estimate: async () => ({ moved: { copies: 0, bytes: 0, pools: [] }, obstacles: [] }),
     handOver: () => undefined,
     explain: () => undefined,
     now: () => performance.now() * haste,
@@ -214,6 +214,7 @@ export function sitDown(parts: VoterParts): Seat {
           specs,
           entries: () => copy.entries(),
           ownerOf: (uuid) => parts.ownerOf(ceph.osds.find((osd) => osd?.uuid === uuid)?.host),
+          guard: { holdOf: async () => null },
           forget: (uuid) => document.setRemoval(uuid, null),
           explain: () => undefined,
           later: () => undefined,

@@ -200,7 +200,7 @@ function planners() {
     zones: () => ({ members: zones, former: new Set() }),
     estimate: async (change) => {
       estimated.push(change);
-      return { copies: 1, bytes: wouldMove, pools: [] };
+      return { moved: { copies: 1, bytes: wouldMove, pools: [] }, obstacles: [] };
     },
     listens: async ({ host, port }) => {
       probed.push(`${host}:${port}`);
@@ -881,7 +881,7 @@ describe("consent to moving data", () => {
   it("lets little move, and asks for more", async () => {
     grown();
     expect((await settled())[0]?.kind).toBe(kinds.failureDomain);
-    expect(estimated.at(-1)).toEqual({ moves: [], domain: "host" });
+    expect(estimated.at(-1)).toMatchObject({ moves: [], domain: { to: "host" } });
     wouldMove = 11 * 2 ** 30;
     expect(await settled()).toEqual([]);
     expect(reasons.get(kinds.failureDomain)?.join()).toContain("consent is needed");

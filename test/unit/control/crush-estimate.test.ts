@@ -1,104 +1,43 @@
-import { execFileSync } from "node:child_process";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { CephCommands, Pool } from "../../../src/ceph/command/commands.ts";
-import { type CrushChange, estimateMoves } from "../../../src/control/crush-estimate.ts";
-import { osdId } from "../../../src/ids/ids.ts";
-import { runProgram } from "../../../src/process/run-program.ts";
+import { expect, it } from "vitest";
+import { type CrushChange, estimateCrushChange } from "../../../src/control/crush-estimate.ts";
+import { gib, model, snapshotOf, type TestCluster } from "../../support/placement.ts";
 
-/** Four hosts with two OSDs each, and the rule of our narrowest failure domain. */
-function mapText(): string {
-  const tunables = [
-    "chooseleaf_descend_once 1",
-    "chooseleaf_vary_r 1",
-    "chooseleaf_stable 1",
-    "choose_total_tries 50",
-  ];
-  const hosts = [1, 2, 3, 4].map(
-    (n) =>
-      `host n${n} {\n id -${n + 1}\n alg straw2\n hash 0\n item osd.${2 * n - 2} weight 1.0\n item osd.${2 * n - 1} weight 1.0\n}`,
-  );
-  return [
-    ...tunables.map((line) => `tunable ${line}`),
-    ...Array.from({ length: 8 }, (_, n) => `device ${n} osd.${n} class ssd`),
-    "type 0 osd\ntype 1 host\ntype 3 rack\ntype 11 root",
-    ...hosts,
-    `root default {\n id -1\n alg straw2\n hash 0\n${[1, 2, 3, 4].map((n) => ` item n${n} weight 2.0`).join("\n")}\n}`,
-    ...["microceph_auto_osd", "theirs"].map(
-      (name, id) =>
-        `rule ${name} {\n id ${id}\n type replicated\n min_size 1\n max_size 10\n step take default\n step choose firstn 0 type osd\n step emit\n}`,
-    ),
-  ].join("\n");
+const even = { n1: [10, 10], n2: [10, 10], n3: [10, 10] };
+const toHosts: CrushChange = { moves: [], domain: { to: "host", pools: ["ours"] } };
+
+async function estimate(change: CrushChange, hosts: TestCluster["hosts"] = even, leaving: number[] = []) {
+  const pools = ["ours", "users"].map((name) => ({ name, rule: "microceph_auto_osd", storedGib: 2 }));
+  return estimateCrushChange(model, await snapshotOf({ hosts, pools }), change, leaving);
 }
 
-describe("estimateMoves, by the real crushtool", () => {
-  let folder = "";
-  let map = new Uint8Array();
-  const pool = (name: string, crushRule: number): Pool => ({
-    ...{
-      id: crushRule + 1,
-      name,
-      size: 3,
-      minSize: 2,
-      pgNumSoon: 64,
-      crushRule,
-      pgNum: 64,
-      erasure: false,
-      applications: [],
-    },
-  });
-  const ceph = {
-    crushMapBinary: async () => map,
-    crushRules: async () => [
-      { id: 0, name: "microceph_auto_osd", failureDomain: "osd" },
-      { id: 1, name: "theirs", failureDomain: "osd" },
-    ],
-    pools: async () => [pool("ours", 0), pool("users", 1)],
-    poolUsage: async () =>
-      new Map([
-        ["ours", 64_000],
-        ["users", 64_000],
-      ]),
-    osdTree: async () => ({ osds: [{ id: osdId(0), reweight: 1 }], hosts: [], buckets: [] }),
-  } as unknown as CephCommands;
-  const estimate = (change: CrushChange) => estimateMoves({ ceph, run: runProgram, folder }, change, {});
+it("moves nothing when nothing changes", async () => {
+  const { moved } = await estimate({ moves: [], domain: { to: "osd", pools: ["ours"] } });
+  expect(moved).toEqual({ copies: 0, bytes: 0, pools: [] });
+});
 
-  beforeAll(() => {
-    folder = mkdtempSync(join(tmpdir(), "estimate-"));
-    writeFileSync(join(folder, "map.txt"), mapText());
-    execFileSync("crushtool", ["-c", join(folder, "map.txt"), "-o", join(folder, "map.bin")]);
-    map = new Uint8Array(readFileSync(join(folder, "map.bin")));
-    rmSync(join(folder, "map.txt"));
-    rmSync(join(folder, "map.bin"));
-  });
-  afterAll(() => rmSync(folder, { recursive: true, force: true }));
+it("moves a part of the named pool, and no other pool, to a wider failure domain", async () => {
+  const { moved, obstacles } = await estimate(toHosts);
+  expect([moved.pools.map(({ name }) => name), obstacles]).toEqual([["ours"], []]);
+  expect(moved.copies).toBeGreaterThan(0);
+  expect(moved.copies).toBeLessThan(32 * 3);
+  expect(moved.bytes).toBe((moved.copies * 2 * gib) / 32);
+});
 
-  it("moves nothing when nothing changes", async () => {
-    expect(await estimate({ moves: [], domain: "osd" })).toEqual({ copies: 0, bytes: 0, pools: [] });
-  });
+it("reports what every pool moves when hosts get zones", async () => {
+  const moves = Object.entries({ n1: "az.a", n2: "az.b", n3: "az.a" }).map(([bucket, rack]) => ({
+    bucket,
+    rack,
+  }));
+  const { moved } = await estimate({ moves, domain: null });
+  expect(moved.pools.map(({ name }) => name)).toEqual(["ours", "users"]);
+});
 
-  it("moves a part of our pool, and nothing of a user's, to a wider failure domain", async () => {
-    const moved = await estimate({ moves: [], domain: "host" });
-    expect(moved.pools.map(({ name }) => name)).toEqual(["ours"]);
-    expect(moved.copies).toBeGreaterThan(0);
-    expect(moved.copies).toBeLessThan(64 * 3);
-    // 64 groups of 1000 bytes each.
-    expect(moved.bytes).toBe(moved.copies * 1000);
-  });
+it("objects when a small host could not hold a replica of everything", async () => {
+  const { obstacles } = await estimate(toHosts, { ...even, n3: [2] });
+  expect(obstacles).toEqual([expect.stringMatching(/^osd\.5 on n3 would be 1\d\d % full/)]);
+});
 
-  it("tells what hosts that go to zones move, in every pool", async () => {
-    const to = (bucket: string, rack: string) => ({ bucket, rack });
-    const moved = await estimate({
-      moves: [to("n1", "az.a"), to("n2", "az.b"), to("n3", "az.a")],
-      domain: null,
-    });
-    expect(moved.pools.map(({ name }) => name).sort()).toEqual(["ours", "users"]);
-    expect(moved.copies).toBeGreaterThan(0);
-  });
-
-  it("leaves no files behind", () => {
-    expect(readdirSync(folder)).toEqual([]);
-  });
+it("does not count on OSDs that are being removed", async () => {
+  const { obstacles } = await estimate(toHosts, even, [5, 6]);
+  expect(obstacles).toEqual(["pool ours keeps 3 replicas across hosts, but only 2 hosts would have OSDs"]);
 });

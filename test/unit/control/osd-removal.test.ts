@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import type { CephCommands, OsdDumpEntry } from "../../../src/ceph/command/commands.ts";
+import type { DrainHold } from "../../../src/ceph/placement/drain.ts";
 import { kinds } from "../../../src/control/decisions.ts";
 import {
   drainedOsds,
@@ -31,6 +32,7 @@ let specs: Record<string, OsdRemoval>;
 let entries: Entry[];
 let forgotten: string[];
 let onDown: () => void;
+let hold: DrainHold | null;
 
 const ceph = {
   osdDump: async () => ({ osds: entry === null ? [] : [entry] }),
@@ -70,6 +72,7 @@ async function plan() {
     entries: () => entries,
     ownerOf: () => ({ peer: owner, handle: "n2" }),
     forget: (gone) => forgotten.push(gone),
+    guard: { holdOf: async () => hold },
     explain: () => undefined,
     later: () => undefined,
   });
@@ -106,6 +109,7 @@ beforeEach(() => {
   specs = {};
   entries = [];
   forgotten = [];
+  hold = null;
   onDown = () => undefined;
 });
 
@@ -167,6 +171,42 @@ describe("plans for OSDs that go", () => {
     entry = { id: osdId(1), uuid, up: true, in: true, destroyed: false };
     entries = [journaled(kinds.osdDrain, { weight: 0.5 })];
     expect(await plan()).toMatchObject([{ kind: kinds.osdRefill, body: { weight: 0.5 } }]);
+  });
+});
+
+describe("a drain that would fill another OSD", () => {
+  beforeEach(() => {
+    spec("drain");
+    hold = { kind: "too-full", reason: "osd.2 would be 90 % full" };
+    entries = [journaled(kinds.osdDrain, { weight: 0.5 })];
+  });
+
+  it("pauses by restoring the weight, and resumes when the data fits", async () => {
+    expect(await plan()).toMatchObject([{ kind: kinds.osdRefill, body: { weight: 0.5, paused: true } }]);
+    expect(await carryOut(kinds.osdRefill, { weight: 0.5, paused: true })).toMatchObject({ state: "done" });
+    expect(commands).toEqual(["osd crush reweight osd.1 0.5"]);
+    weight = 0.5;
+    expect([await plan(), forgotten]).toEqual([[], []]);
+    hold = null;
+    expect(await plan()).toMatchObject([{ kind: kinds.osdDrain }]);
+  });
+
+  it("neither starts nor pauses while the model has no answer", async () => {
+    hold = { kind: "unknown", reason: "no manager" };
+    expect(await plan()).toEqual([]);
+    weight = 0.5;
+    expect(await plan()).toEqual([]);
+  });
+
+  it("does not hold back the recovery of an OSD that is down", async () => {
+    if (entry) entry = { ...entry, up: false };
+    weight = 0.5;
+    expect(await plan()).toMatchObject([{ kind: kinds.osdDrain }]);
+  });
+
+  it("ends once no data depends on the OSD", async () => {
+    answers = { "safe-to-destroy": true };
+    expect(await plan()).toMatchObject([{ kind: kinds.osdPurge }]);
   });
 });
 

@@ -2,11 +2,10 @@ import { describe, expect, it } from "vitest";
 import { type CrushFacts, planFailureDomain } from "../../../../src/ceph/plan/failure-domain.ts";
 import { minSizeFor, type ProfileFacts, planPoolProfile } from "../../../../src/ceph/plan/pool-profile.ts";
 
-const limits = { settleMs: 5_000, nearfullRatio: 0.85 };
-const gib = 2 ** 20;
+const limits = { settleMs: 5_000 };
 
-function hosts(count: number, usedKiB = 1_000, sizeKiB = gib): CrushFacts["osds"] {
-  return Array.from({ length: count }, (_, n) => ({ host: `n${n + 1}`, rack: null, sizeKiB, usedKiB }));
+function hosts(count: number): CrushFacts["osds"] {
+  return Array.from({ length: count }, (_, n) => ({ host: `n${n + 1}`, rack: null }));
 }
 
 function crush(change: Partial<CrushFacts>): CrushFacts {
@@ -114,17 +113,6 @@ describe("planFailureDomain", () => {
     const osds = hosts(3).map((osd, n) => ({ ...osd, rack: `r${n}` }));
     const plan = planFailureDomain(crush({ defaultRule: "microceph_auto_host", pools, osds }), limits);
     expect(plan.next?.pools).toEqual(["a", "b"]);
-  });
-
-  it("stays when a small host would pass nearfull", () => {
-    const osds = [
-      { host: "n1", rack: null, sizeKiB: 4 * gib, usedKiB: gib },
-      { host: "n2", rack: null, sizeKiB: 4 * gib, usedKiB: gib },
-      { host: "n3", rack: null, sizeKiB: gib, usedKiB: gib / 2 },
-    ];
-    // Three copies on three hosts: each holds 2.5 GiB / 3 = 0.83 GiB, of 1 GiB on n3. Ratio 0.83 passes, 0.8 does not.
-    expect(planFailureDomain(crush({ osds }), limits).next).not.toBeNull();
-    expect(planFailureDomain(crush({ osds }), { ...limits, nearfullRatio: 0.8 }).next).toBeNull();
   });
 
   it("steps from host to rack at three racks", () => {

@@ -12,6 +12,7 @@ const facts: RemovalFacts = {
   mayStop: null,
   isUp: true,
   isSpare: null,
+  hold: null,
 };
 
 describe("the next step of an OSD that goes", () => {

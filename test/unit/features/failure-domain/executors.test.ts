@@ -1,10 +1,15 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import type { CephCommands, CrushBucket } from "../../../../src/ceph/command/commands.ts";
+import { estimateCrushChange } from "../../../../src/control/crush-estimate.ts";
+import { leavingOsds } from "../../../../src/control/crush-facts.ts";
 import { kinds } from "../../../../src/control/decisions.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { crushExecutors } from "../../../../src/features/failure-domain/executors.ts";
 import type { Json } from "../../../../src/ids/json.ts";
+import type { OsdRemoval } from "../../../../src/state/document/cluster-document.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
+import { model, snapshotOf } from "../../../support/placement.ts";
+import { cephOf } from "../../../support/placement-ceph.ts";
 
 let buckets: CrushBucket[];
 let commands: string[];
@@ -19,8 +24,19 @@ const ceph = {
   },
 } as unknown as CephCommands;
 
+function executorsOf(commands: CephCommands, more: Partial<Parameters<typeof crushExecutors>[0]> = {}) {
+  const estimate = () => Promise.reject(new Error("no estimate is expected"));
+  return crushExecutors({
+    ceph: () => commands,
+    callMs: () => 1000,
+    removals: () => ({}),
+    estimate,
+    ...more,
+  });
+}
+
 async function carryOut(body: Json) {
-  const executor = crushExecutors({ ceph: () => ceph, callMs: () => 1000 })[kinds.topology];
+  const executor = executorsOf(ceph)[kinds.topology];
   return executor?.({ body } as Entry, new AbortController().signal);
 }
 
@@ -81,11 +97,56 @@ describe("a decision on how often CRUSH looks for places", () => {
       chooseTries: async () => now,
       setChooseTries: async (tries: number) => void set.push(tries),
     } as unknown as CephCommands;
-    const executor = crushExecutors({ ceph: () => asked, callMs: () => 1000 })[kinds.chooseTries];
+    const executor = executorsOf(asked)[kinds.chooseTries];
     const outcome = await executor?.(
       { body: { tries: 200 } } as unknown as Entry,
       new AbortController().signal,
     );
     expect([outcome?.state, set]).toEqual(["done", expected]);
+  });
+});
+
+describe("a decided step from hosts to racks", () => {
+  async function apply(leaving: readonly number[]) {
+    const snapshot = await snapshotOf({
+      hosts: { n1: [10], n2: [10], n3: [10, 2], n4: [10] },
+      racks: { n1: "az.a", n2: "az.b", n3: "az.c", n4: "az.a" },
+      pools: [{ name: "data", storedGib: 3 }],
+    });
+    const removals = Object.fromEntries(
+      leaving.map((osd) => [`uuid-${osd}`, { osd, mode: "drain" } as OsdRemoval]),
+    );
+    const changing = {
+      ...cephOf(
+        () => snapshot,
+        () => "microceph_auto_host",
+      ),
+      createReplicatedRule: async () => 2,
+      configSet: async (_who: string, key: string) => void commands.push(key),
+      setPool: async (pool: string) => void commands.push(pool),
+    };
+    const executor = executorsOf(changing, {
+      removals: () => removals,
+      estimate: (change) => estimateCrushChange(model, snapshot, change, leavingOsds(removals)),
+    })[kinds.failureDomain];
+    const body: Json = { from: "host", to: "rack", pools: ["data"] };
+    return executor?.({ body } as Entry, new AbortController().signal);
+  }
+
+  it("is applied while it is still right", async () => {
+    expect([await apply([]), commands]).toMatchObject([
+      { state: "done" },
+      ["osd_pool_default_crush_rule", "data"],
+    ]);
+  });
+
+  it.each([
+    [[3, 4], "OSDs are running on 2 racks"],
+    [[3], "osd.4 on n3 would be 150 % full"],
+  ])("is abandoned if the removal of %j was requested since", async (leaving, reason) => {
+    expect([await apply(leaving), commands]).toMatchObject([
+      { state: "abandoned", reason: expect.stringContaining(reason) },
+      [],
+    ]);
   });
 });

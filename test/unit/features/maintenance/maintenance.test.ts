@@ -4,6 +4,7 @@ import type { MaintenanceReport } from "../../../../src/features/maintenance/con
 import { maintenanceJob } from "../../../../src/features/maintenance/maintenance.ts";
 import type { Daemon } from "../../../../src/node/daemon.ts";
 import type { JobTools } from "../../../../src/node/jobs.ts";
+import { placementOf, snapshotOf, type TestPool } from "../../../support/placement.ts";
 
 const hosts = ["n1", "n2", "n3", "n4", "n5"];
 let members: string[];
@@ -13,6 +14,7 @@ let settings: Record<string, string>;
 let hasOsds: boolean;
 /** Who has `noout`, as `ceph osd set-group` reads names: a number is an OSD. */
 let flagged: Set<string>;
+let pools: TestPool[];
 
 function run(words: readonly string[]): object {
   const [first, verb, , ...names] = words;
@@ -62,7 +64,12 @@ const cluster = {
       else settings[name] = value;
     },
   },
-  deps: { cephNode: { commands: ceph } },
+  deps: {
+    cephNode: {
+      commands: ceph,
+      placement: placementOf(() => snapshotOf({ hosts: { n2: [10], n3: [10] }, pools })),
+    },
+  },
   wake: () => undefined,
 };
 const daemon = { cluster, settled: async () => undefined, now: Date.now } as unknown as Daemon;
@@ -84,6 +91,7 @@ async function set(
 }
 
 beforeEach(() => {
+  pools = [];
   members = hosts.slice(0, 3);
   seats = members;
   settings = {};
@@ -123,7 +131,7 @@ it("a second host is maintained where five have seats, and where its disks can b
   hasOsds = true;
   expect(await set("n3", "non-maintenance")).toEqual([]);
   expect(await set("n3", "maintenance")).toEqual([
-    "osds [2] cannot be safely stopped: n2 is in maintenance, too",
+    "osds [2] cannot be safely stopped: n2 is in maintenance, too (Ceph reports that some data would be unavailable)",
   ]);
 });
 
@@ -138,4 +146,15 @@ it("a dry run is refused as the command would be, shows the whole plan, and chan
   expect(refused.steps.filter(({ error }) => error.includes("n2 is in maintenance, too"))).toHaveLength(1);
   expect(refused.steps.at(-1)?.name).toMatch(/^Hand over/);
   expect([settings, [...flagged]]).toEqual([before, []]);
+});
+
+it("names the pool that would block, even where Ceph's own check agrees", async () => {
+  hasOsds = true;
+  pools = [{ name: "strict", size: 2, minSize: 2 }];
+  const { done, steps, outlook } = await ask("n2", "maintenance", { dry_run: true });
+  expect([done, steps[0]?.error]).toEqual([
+    false,
+    expect.stringContaining("pool strict would stop serving I/O"),
+  ]);
+  expect(outlook?.pools).toMatchObject([{ pool: "strict", below_min_size: 32 }]);
 });

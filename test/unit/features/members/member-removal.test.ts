@@ -1,54 +1,61 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import type { CephCommands } from "../../../../src/ceph/command/commands.ts";
+import type { PlacementSnapshot } from "../../../../src/ceph/placement/snapshot.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { giveWayToLost } from "../../../../src/features/disks/removal-check.ts";
 import { planRemoval, removeMemberJob } from "../../../../src/features/members/member-removal.ts";
 import type { Daemon } from "../../../../src/node/daemon.ts";
 import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
+import { placementOf, settled, snapshotOf } from "../../../support/placement.ts";
+import { cephOf } from "../../../support/placement-ceph.ts";
 
 const peers = ["n1", "n2", "n3"];
 const { signal } = new AbortController();
-const gib = 2 ** 20;
 let sizes: number[];
-let usedKiB: number;
+let storedGib: number;
 let answers: boolean;
 let decides: boolean;
-/** Of the OSDs, by their numbers. */
-let hosts: string[];
+/** Disk sizes in GiB. */
+let hosts: Record<string, number[]>;
+let down: number[];
+let isReported: boolean;
 let settings: Record<string, string>;
 let daemon: Daemon;
 
-const hostRule = { id: 1, name: "microceph_auto_host", failureDomain: "host" };
-const rackRule = { id: 1, name: "microceph_auto_rack", failureDomain: "rack" };
-let rules: (typeof hostRule)[];
-const ceph = {
-  osdTree: async () => {
-    if (!answers) throw new MicrocephError("DEADLINE_EXCEEDED", "no monitor answers");
-    const osd = { up: true, reweight: 1, rack: null };
-    const rackOf = (host: string) => (rules.includes(rackRule) ? `az.${host}` : osd.rack);
-    return {
-      osds: hosts.map((host, id) => ({ ...osd, id, host, rack: rackOf(host) })),
-      buckets: [],
-      hosts: [],
-    };
-  },
-  osdDf: async () => hosts.map((_, id) => ({ id, sizeKiB: 10 * gib, usedKiB })),
-  osdDump: async () => ({ osds: hosts.map((_, id) => ({ id, uuid: `uuid-${id}` })), nearfullRatio: 0.85 }),
-  pools: async () =>
-    sizes.map((size, id) => ({ id, name: `p${id}`, size, crushRule: 1, erasure: false, applications: [] })),
-  mgrStat: async () => ({ available: true }),
-  crushRules: async () => rules,
-  configGet: async (who: string, key: string) =>
-    who === "global" && key === "osd_pool_default_crush_rule" ? "1" : undefined,
-} as unknown as CephCommands;
+let level: "host" | "rack";
+let snapshot: PlacementSnapshot;
+/** n3, which the tests remove, has osd.1. */
+const oneDiskEach = { n3: [10], n2: [10], n1: [10] };
+const fourDisks = { ...oneDiskEach, n1: [10, 10] };
+
+const ceph = cephOf(
+  () => snapshot,
+  () => `microceph_auto_${level}`,
+);
+const placement = placementOf(async () => {
+  if (!answers) throw new MicrocephError("DEADLINE_EXCEEDED", "no monitor answers");
+  const created = await snapshotOf({
+    hosts,
+    racks: level === "rack" ? { n1: "az.a", n2: "az.b", n3: "az.c" } : {},
+    pools: sizes.map((size) => ({ name: "data", size, storedGib, rule: `microceph_auto_${level}` })),
+  });
+  snapshot = await settled(created, [{ kind: "stop-osds", osds: down }]);
+  return isReported
+    ? snapshot
+    : { ...snapshot, osds: snapshot.osds.map((osd) => ({ ...osd, sizeBytes: 0 })) };
+});
 
 beforeEach(() => {
-  [sizes, usedKiB, answers, settings, hosts, decides] = [[2], gib, true, {}, peers, true];
-  rules = [hostRule];
+  [sizes, storedGib, answers, settings, hosts, decides] = [[2], 1, true, {}, oneDiskEach, true];
+  [level, down, isReported] = ["host", [], true];
   const nodes = Object.fromEntries(
-    peers.map((name, id) => [
+    peers.map((name, index) => [
       name,
-      { name, updatedAt: "", services: ["osd"], osds: [{ osd: id, uuid: `uuid-${id}`, path: "" }] },
+      {
+        name,
+        updatedAt: "",
+        services: ["osd"],
+        osds: [{ osd: 3 - index, uuid: `uuid-${3 - index}`, path: "" }],
+      },
     ]),
   );
   const cluster = {
@@ -69,7 +76,7 @@ beforeEach(() => {
     },
     voters: () => ["n1"],
     quorum: { report: () => ({ ok: decides }) },
-    deps: { cephNode: { commands: ceph } },
+    deps: { now: Date.now, cephNode: { commands: ceph, placement } },
   } as unknown as ClusterRuntime;
   daemon = { cluster } as unknown as Daemon;
 });
@@ -87,12 +94,12 @@ const plan = (change: object = {}) =>
 
 describe("the plan of a removal", () => {
   it("has nothing against it where the others can take over", async () => {
-    expect(await plan()).toMatchObject({ name: "n3", osds: [2], refused: null });
+    expect(await plan()).toMatchObject({ name: "n3", osds: [1], refused: null });
   });
 
   it.each<[string, () => void, string]>([
     ["too few OSDs", () => (sizes = [3]), "OSD_NEEDED"],
-    ["too little room", () => (usedKiB = 8 * gib), "OSD_NEEDED"],
+    ["too little room", () => (storedGib = 9), "OSD_NEEDED"],
   ])("tells what the removal would be refused for: %s", async (_what, arrange, code) => {
     arrange();
     expect((await plan()).refused?.code).toBe(code);
@@ -100,7 +107,7 @@ describe("the plan of a removal", () => {
 
   it("asks for the confirmation that the removal asks for, and changes nothing by itself", async () => {
     // Three OSDs are left, on two hosts.
-    hosts = [...peers, "n1"];
+    hosts = fourDisks;
     sizes = [3];
     expect((await plan()).refused?.code).toBe("DOWNGRADE_UNCONFIRMED");
     expect((await plan({ confirmDowngrade: true })).refused).toBeNull();
@@ -108,8 +115,8 @@ describe("the plan of a removal", () => {
   });
 
   it("leads from racks to hosts first, whatever is confirmed", async () => {
-    rules = [rackRule];
-    hosts = [...peers, "n1"];
+    level = "rack";
+    hosts = fourDisks;
     sizes = [3];
     const { refused } = await plan({ confirmDowngrade: true });
     expect([refused?.code, refused?.message]).toEqual([
@@ -133,30 +140,27 @@ describe("the plan of a removal", () => {
 });
 
 describe("a confirmed downgrade for a dead member, whose OSD Ceph shows as empty", () => {
-  const osdDf = async () => (await ceph.osdDf()).filter(({ id }) => id !== 2);
-  const giveWay = (change: object = {}) =>
+  const giveWay = () =>
     giveWayToLost(
       daemon.cluster as ClusterRuntime,
-      { ...ceph, osdDf, ...change },
-      { osds: [2], name: "n3", how: "" },
+      { osds: [1], name: "n3", how: "" },
       { confirmDowngrade: true, prohibitScaledown: false },
       { deadlineMs: 0 },
     );
   const skipped = (why: string) => ({ mode: "fewer-copies", warning: expect.stringContaining(why) });
   beforeEach(() => {
-    [hosts, sizes] = [[...peers, "n1"], [3]];
+    [hosts, sizes, down] = [fourDisks, [3], [1]];
   });
 
   it("is made where the third copy fits", async () => {
-    // Two copies take 15 GiB of 25.5.
-    usedKiB = 5 * gib;
+    storedGib = 8;
     expect(await giveWay()).toEqual({ mode: "drain" });
-    expect(settings["crush.failure-domain"]).toContain("uuid-2");
+    expect(settings["crush.failure-domain"]).toContain("uuid-1");
   });
 
   it.each<[string, () => void]>([
-    ["holds 9216 MiB, but the other OSDs can take only 7680 MiB", () => (usedKiB = 6 * gib)],
-    ["need at least 3 OSDs", () => (hosts = peers)],
+    ["would be 90 % full", () => (storedGib = 9)],
+    ["need at least 3 OSDs", () => (hosts = oneDiskEach)],
     ["no monitor answers", () => (answers = false)],
   ])("is skipped with a warning: %s", async (why, arrange) => {
     arrange();
@@ -164,10 +168,8 @@ describe("a confirmed downgrade for a dead member, whose OSD Ceph shows as empty
   });
 
   it("is not made while the room is unknown", async () => {
-    expect(await giveWay({ osdDf: async () => [] })).toEqual(skipped("has reported the usage"));
-    expect(await giveWay({ mgrStat: async () => ({ available: false }) })).toEqual(
-      skipped("has reported the usage"),
-    );
+    isReported = false;
+    expect(await giveWay()).toEqual(skipped("has reported the usage"));
   });
 });
 
@@ -197,6 +199,7 @@ it("a removal whose member dies meanwhile says so, and what helps", async () => 
     document: {
       view: () => ({
         labels: { [peer]: { leaving: "moving" } },
+        removals: {},
         nodes: { [peer]: { services: [], osds: [{ osd: 2 }] } },
       }),
     },

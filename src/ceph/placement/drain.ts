@@ -1,0 +1,106 @@
+import { counted } from "../../ids/counted.ts";
+import type { Forecast, PoolForecast } from "./forecast.ts";
+import { overfullOsds, overfullText, percent, summarize, unmappableText } from "./obstacles.ts";
+import type { GroupFacts, PlacementSnapshot } from "./snapshot.ts";
+
+/** A paused drain resumes only this far below the nearfull ratio, so that it does not start and stop repeatedly. */
+export const resumeMargin = 0.03;
+
+/** Flags with which an operator stops Ceph from moving data. */
+const freezingFlags = ["nobackfill", "norebalance", "norecover"];
+
+/**
+ * The pools that would keep a drain of these OSDs from ever finishing. Ceph releases an OSD only when each of its groups
+ * has a full set of other OSDs. It releases an OSD that is down only when every group of the cluster is clean.
+ * `after` is the prediction without the OSDs.
+ */
+export function stuckPools(
+  snapshot: PlacementSnapshot,
+  after: Forecast,
+  osds: readonly number[],
+): PoolForecast[] {
+  const isAnyDown = snapshot.osds.some(({ id, up }) => !up && osds.includes(id));
+  return after.pools.filter((pool) => {
+    const groups = snapshot.pools.find(({ name }) => name === pool.name)?.groups;
+    return pool.mapping.some((set, index) => {
+      if (set.filter((osd) => osd !== null).length >= pool.size) return false;
+      const group = groups?.[index];
+      return isAnyDown || group === undefined || group.acting.length === 0 || isOn(group, osds);
+    });
+  });
+}
+
+export function isOn({ acting }: GroupFacts, osds: readonly number[]): boolean {
+  return acting.some((osd) => osd !== null && osds.includes(osd));
+}
+
+/** Why data must not, or cannot, move off the OSDs now. */
+export interface DrainHold {
+  readonly kind: "too-full" | "unmappable" | "unknown";
+  /** The cause and the remedy. */
+  readonly reason: string;
+}
+
+/** Null if the drain can finish. `after` is the prediction without the OSDs. */
+export function drainHold(
+  snapshot: PlacementSnapshot,
+  after: Forecast,
+  osds: readonly number[],
+  isPaused: boolean,
+): DrainHold | null {
+  const { nearfull } = after.ratios;
+  const limit = isPaused ? nearfull - resumeMargin : nearfull;
+  const [fullest] = overfullOsds(after, limit);
+  if (fullest !== undefined) {
+    const cause =
+      fullest.fill > nearfull
+        ? overfullText(fullest, nearfull)
+        : `osd.${fullest.id} would be ${percent(fullest.fill)} full, and a paused drain resumes below ${percent(limit)}`;
+    return {
+      kind: "too-full",
+      reason: `${cause}. Add a disk to ${fullest.host ?? "the cluster"}, or delete data`,
+    };
+  }
+  const stuck = stuckPools(snapshot, after, osds);
+  if (stuck.length === 0) return null;
+  const remedy = "Add disks that the pool can use, or bring back the OSDs that are out";
+  return { kind: "unmappable", reason: `${summarize(stuck.map(unmappableText))}. ${remedy}` };
+}
+
+/** Why Ceph's recovery is not progressing, and what helps; null if no cause is known. `leaving` OSDs may be down. */
+export function recoveryBlocker(snapshot: PlacementSnapshot, leaving: readonly number[]): string | null {
+  const count = (state: RegExp): number =>
+    snapshot.pools.reduce(
+      (sum, { groups }) => sum + groups.filter((group) => state.test(group.state)).length,
+      0,
+    );
+  const groups = (number: number): string => counted(number, "placement group");
+  const flags = snapshot.flags.filter((flag) => freezingFlags.includes(flag));
+  if (flags.length > 0) {
+    const commands = flags.map((flag) => `ceph osd unset ${flag}`).join("; ");
+    return `Ceph moves no data while ${flags.join(" and ")} ${flags.length === 1 ? "is" : "are"} set. Run: ${commands}`;
+  }
+  if (count(/\b(backfilling|recovering)\b/) > 0) return null;
+
+  const lost = count(/\b(down|incomplete|\w*unfound)\b/);
+  if (lost > 0) {
+    const down = snapshot.osds.filter(({ up }) => !up).map(({ id }) => `osd.${id}`);
+    return `the data of ${groups(lost)} is only on OSDs that are down. Start ${down.join(" or ") || "them"} again; \`microceph doctor\` shows how`;
+  }
+  const tooFull = count(/_toofull\b/);
+  if (tooFull > 0) {
+    const targets = new Set(
+      snapshot.pools.flatMap((pool) =>
+        pool.groups
+          .filter(({ state }) => state.includes("_toofull"))
+          .flatMap(({ up, acting }) => up.filter((osd) => osd !== null && !acting.includes(osd))),
+      ),
+    );
+    const names = [...targets].map((osd) => `osd.${osd}`).join(", ") || "an OSD";
+    return `${groups(tooFull)} cannot move because ${names} would be too full. Add a disk to the same host, or delete data`;
+  }
+  const down = snapshot.osds.filter(({ id, up, reweight }) => !up && reweight > 0 && !leaving.includes(id));
+  if (down.length === 0) return null;
+  const names = down.map(({ id }) => `osd.${id}`).join(", ");
+  return `${names} ${down.length === 1 ? "is" : "are"} down, so some data cannot get all of its replicas. Start or replace ${names}; \`microceph disk list\` shows the cause`;
+}

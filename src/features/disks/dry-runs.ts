@@ -1,0 +1,73 @@
+import { evaluateNow } from "../../ceph/placement/evaluate.ts";
+import { obstaclesOf } from "../../ceph/placement/obstacles.ts";
+import { readReported } from "../../ceph/placement/read-reported.ts";
+import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
+import { counted } from "../../ids/counted.ts";
+import type { Handler } from "../../node/feature.ts";
+import { outlookOf } from "../../node/outlook.ts";
+import { refusalOf, shownRefusal } from "../../node/refusal.ts";
+import { commandsOf } from "../../node/runtime-of.ts";
+import { entryOf, leaverOf } from "./disk-removal.ts";
+import { checkLeaving, planReplacement } from "./disk-replacement.ts";
+import { planSpare } from "./removal-check.ts";
+import { spareConsent } from "./spare-consent.ts";
+
+const callMs = 20_000;
+
+/** `disk remove --dry-run`. Throws NOT_FOUND, USAGE. */
+export const planDiskRemoval: Handler<"planDiskRemoval"> = async (request, { cluster, signal }) => {
+  const osd = request.osdid;
+  const consent = spareConsent(request);
+  const call = { deadlineMs: callMs, signal };
+  const { destroyed } = await entryOf(commandsOf(cluster), osd, call);
+  if (!destroyed && !request.bypass_safety_checks) {
+    const { mode, downgrades, forecast, refusal } = await planSpare(cluster, leaverOf(osd), consent, call);
+    const warnings = [
+      ...(downgrades ? ["the failure domain would become osd, so replicas could share a host"] : []),
+      ...(mode === "fewer-copies" ? ["some data would have fewer replicas than configured"] : []),
+    ];
+    return { osd, outlook: outlookOf(forecast), warnings, refused: shownRefusal(refusal) };
+  }
+  // Nothing refuses this removal, so everything that speaks against it is a warning.
+  const { placement } = cluster.deps.cephNode;
+  const snapshot = await readReported(placement, call, [osd]);
+  const before = await placement.predict(snapshot, [], signal);
+  const after = await placement.predict(snapshot, [{ kind: "remove-osds", osds: [osd] }], signal);
+  const warnings = [...lossWarnings(snapshot, osd), ...obstaclesOf(before, after)];
+  return { osd, outlook: outlookOf(after), warnings, refused: null };
+};
+
+/** `disk replace --dry-run`. Throws NOT_FOUND, and the errors of a disk that cannot be used. */
+export const planDiskReplacement: Handler<"planDiskReplacement"> = async (request, { cluster, signal }) => {
+  const { osdid: osd, path: disk, wipe, encrypt, bypass_safety_checks: bypass } = request;
+  const call = { deadlineMs: callMs, signal };
+  const replacement = {
+    osd,
+    disk,
+    wipe,
+    encrypt,
+    bypass,
+    confirmNoRedundancy: request.confirm_no_redundancy,
+  };
+  const { entry, snapshot, verdict } = await planReplacement(cluster, replacement, call);
+  const warnings = [
+    ...(bypass ? lossWarnings(snapshot, osd) : []),
+    ...verdict.exposedPools.map(
+      (pool) => `pool ${pool} would have no redundancy until the new disk is filled`,
+    ),
+  ];
+  const refused =
+    shownRefusal(verdict.refusal) ??
+    (await refusalOf(() => checkLeaving(commandsOf(cluster), entry, bypass, call)));
+  return { osd, outlook: outlookOf(verdict.forecast), warnings, refused };
+};
+
+/** What is lost if an OSD is destroyed now, without moving its data. */
+function lossWarnings(snapshot: PlacementSnapshot, osd: number): string[] {
+  return evaluateNow(snapshot, [osd])
+    .pools.filter(({ unreadable }) => unreadable > 0)
+    .map(
+      ({ name, unreadable }) =>
+        `pool ${name} would lose data: ${counted(unreadable, "placement group")} cannot be read from the other running OSDs`,
+    );
+}

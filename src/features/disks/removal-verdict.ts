@@ -1,0 +1,143 @@
+import type { Change } from "../../ceph/placement/changes.ts";
+import { stuckPools } from "../../ceph/placement/drain.ts";
+import type { Forecast, PoolForecast } from "../../ceph/placement/forecast.ts";
+import { overfullOsds, overfullText, summarize, unmappableText } from "../../ceph/placement/obstacles.ts";
+import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
+import { type CrushStep, domainOfRule, type FailureDomain } from "../../ceph/plan/failure-domain.ts";
+import { modelChanges } from "../../control/crush-estimate.ts";
+import { isCephsOwn } from "../../control/crush-facts.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import { counted } from "../../ids/counted.ts";
+
+/** OSDs that are to be removed together. */
+export interface Leavers {
+  readonly osds: readonly number[];
+  /** The name of the OSD or the node, for messages. */
+  readonly name: string;
+  /** What the operator can do if too few OSDs would remain. */
+  readonly how: string;
+}
+
+export interface RemovalQuestion {
+  readonly leavers: Leavers;
+  readonly confirmDowngrade: boolean;
+  readonly prohibitScaledown: boolean;
+  /** OSDs whose removal was requested earlier. */
+  readonly alsoLeaving: readonly number[];
+  /** A change of the failure domain that the leader is about to make. It counts as made. */
+  readonly dueStep: CrushStep | null;
+  /** The change that the leader would make if a downgrade were confirmed; null if it would make none. */
+  readonly downgrade: CrushStep | null;
+}
+
+export interface RemovalVerdict {
+  readonly mode: "drain" | "fewer-copies";
+  /** True if the failure domain must be narrowed for the removal. */
+  readonly downgrades: boolean;
+  readonly forecast: Forecast;
+  /** OSD_NEEDED or DOWNGRADE_UNCONFIRMED; null if the removal can finish. */
+  readonly refusal: MicrocephError | null;
+}
+
+/** Decides whether the other OSDs can take all data, by the placement model. */
+export async function judgeRemoval(
+  snapshot: PlacementSnapshot,
+  question: RemovalQuestion,
+  predict: (changes: readonly Change[]) => Promise<Forecast>,
+): Promise<RemovalVerdict> {
+  const { leavers, downgrade } = question;
+  const { osds, name } = leavers;
+  const going = [...question.alsoLeaving, ...osds];
+  const down = snapshot.osds.filter(({ id, up, reweight }) => !up && reweight > 0 && !going.includes(id));
+  const downNote =
+    down.length === 0 ? "" : `. Not counted, because down: ${down.map(({ id }) => `osd.${id}`).join(", ")}`;
+  const changes: Change[] = [
+    ...modelChanges(snapshot, { moves: [], domain: question.dueStep }),
+    // An OSD that is down cannot take data, and may never come back.
+    { kind: "out-osds", osds: down.map(({ id }) => id) },
+    { kind: "remove-osds", osds: going },
+    ...shrinkCephsOwnPools(snapshot, going),
+  ];
+
+  const refused = (forecast: Forecast, refusal: MicrocephError): RemovalVerdict => ({
+    mode: "drain",
+    downgrades: false,
+    forecast,
+    refusal,
+  });
+  const tooFewOsds = (forecast: Forecast, pools: readonly PoolForecast[]): RemovalVerdict =>
+    refused(
+      forecast,
+      new MicrocephError(
+        "OSD_NEEDED",
+        `${name} is needed: without it, ${summarize(pools.map(unmappableText))} (${leavers.how})${downNote}`,
+        { data: { osds: [...osds], pools: pools.map((pool) => pool.name), ...countsOf(pools) } },
+      ),
+    );
+  const ifItFits = (forecast: Forecast, mode: RemovalVerdict["mode"], downgrades = false): RemovalVerdict => {
+    const overfull = overfullOsds(forecast);
+    const [fullest] = overfull;
+    if (fullest === undefined) return { mode, downgrades, forecast, refusal: null };
+    const causes = summarize(overfull.map((osd) => overfullText(osd, forecast.ratios.nearfull)));
+    const advice = `Add a disk to ${fullest.host ?? "the cluster"} or delete data first; \`microceph disk replace\` swaps a disk without needing free space`;
+    return refused(
+      forecast,
+      new MicrocephError("OSD_NEEDED", `${name} is needed: without it, ${causes}${downNote}. ${advice}`, {
+        data: { osds: [...osds], overfull: overfull.map(({ id, fill }) => ({ osd: id, fill })) },
+      }),
+    );
+  };
+
+  const forecast = await predict(changes);
+  const stuck = stuckPools(snapshot, forecast, osds);
+  if (stuck.length === 0) return ifItFits(forecast, "drain");
+
+  // Neither flag helps a pool that lacks OSDs, and neither gives up the shards of an erasure-coded pool.
+  const hopeless = stuck.filter(({ erasure, size, candidates }) => erasure || candidates.osds < size);
+  if (hopeless.length > 0) return tooFewOsds(forecast, hopeless);
+  if (question.prohibitScaledown) {
+    const blocked = stuck.filter(({ belowMinSize }) => belowMinSize > 0);
+    return blocked.length > 0 ? tooFewOsds(forecast, blocked) : ifItFits(forecast, "fewer-copies");
+  }
+
+  const others = stuck.filter(({ rule }) => domainOfRule(rule) === null);
+  if (others.length > 0 || downgrade === null)
+    return tooFewOsds(forecast, others.length > 0 ? others : stuck);
+  // From racks a confirmation would lead past hosts, down to disks. As in MicroCeph, it does not count there.
+  if (downgrade.from === "rack" || !question.confirmDowngrade) {
+    return refused(
+      forecast,
+      unconfirmed(leavers, downgrade.from, stuck[0]?.candidates.domains ?? 0, downNote),
+    );
+  }
+  const narrowed = await predict([...changes, ...modelChanges(snapshot, { moves: [], domain: downgrade })]);
+  const stillStuck = stuckPools(snapshot, narrowed, osds);
+  return stillStuck.length > 0 ? tooFewOsds(narrowed, stillStuck) : ifItFits(narrowed, "drain", true);
+}
+
+/** The leader lowers the size of Ceph's own pools to the number of OSDs that remain (`planPoolProfile`). */
+function shrinkCephsOwnPools({ osds, pools }: PlacementSnapshot, going: readonly number[]): Change[] {
+  const left = osds.filter(({ id, up, reweight }) => up && reweight > 0 && !going.includes(id)).length;
+  return pools
+    .filter(({ name, applications, size }) => isCephsOwn(name, applications) && size > left && left > 0)
+    .map(({ name }) => ({ kind: "set-pool", pool: name, size: left }));
+}
+
+function countsOf([pool]: readonly PoolForecast[]): { copies: number; left: number } {
+  return { copies: pool?.size ?? 0, left: pool?.candidates.osds ?? 0 };
+}
+
+function unconfirmed(
+  { name, osds }: Leavers,
+  level: FailureDomain,
+  left: number,
+  note: string,
+): MicrocephError {
+  const first = "microceph cluster failure-domain set host --confirm-failure-domain-downgrade";
+  const instead = level === "rack" ? `; to spread replicas over hosts instead, first run: ${first}` : "";
+  return new MicrocephError(
+    "DOWNGRADE_UNCONFIRMED",
+    `without ${name}, only ${counted(left, level)} would have OSDs, but replicas are spread over ${level}s (--prohibit-crush-scaledown keeps the rule, with fewer replicas)${instead}${note}`,
+    { data: { osds: [...osds], level } },
+  );
+}

@@ -1,0 +1,37 @@
+import { allowedBytes, crushSettings } from "../../ceph/plan/crush-spec.ts";
+import type { MovedData } from "../../control/crush-estimate.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import type { MemberContext } from "../../node/member/member-context.ts";
+import { crushOptions } from "./planner.ts";
+
+/** How long a consent to move data is valid, in milliseconds. */
+const consentMs = 86_400_000;
+/** A consent is a little larger than the estimate, because clients write while the change is made. */
+const consentMargin = 1.5;
+const consentFloorBytes = 2 ** 30;
+
+/** The bytes that a change of the CRUSH map may move now without a further question. */
+export function allowedMoveBytes(cluster: MemberContext): number {
+  const consent = cluster.document.view().settings[crushSettings.consent];
+  return allowedBytes(crushOptions.freeMoveBytes, consent, cluster.deps.now());
+}
+
+/** Throws CONSENT_NEEDED if more would move than is allowed. A given consent is stored, except in a dry run. */
+export function requireConsent(
+  cluster: MemberContext,
+  moved: MovedData,
+  { consent, dryRun }: { readonly consent: boolean; readonly dryRun?: boolean | undefined },
+): void {
+  if (moved.bytes <= allowedMoveBytes(cluster)) return;
+  if (!consent) {
+    throw new MicrocephError(
+      "CONSENT_NEEDED",
+      `About ${moved.bytes} bytes in ${moved.copies} copies of placement groups would move`,
+      { data: { bytes: moved.bytes, copies: moved.copies } },
+    );
+  }
+  if (dryRun) return;
+  const bytes = Math.ceil(moved.bytes * consentMargin) + consentFloorBytes;
+  const until = new Date(cluster.deps.now() + consentMs).toISOString();
+  cluster.document.setSetting(crushSettings.consent, JSON.stringify({ bytes, until }));
+}

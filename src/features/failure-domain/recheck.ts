@@ -1,0 +1,53 @@
+import { summarize } from "../../ceph/placement/obstacles.ts";
+import {
+  type FailureDomain,
+  isNarrower,
+  ourRules,
+  planFailureDomain,
+} from "../../ceph/plan/failure-domain.ts";
+import { readCrush, stayingOsds } from "../../control/crush-facts.ts";
+import type { ExecutorTools } from "../../control/executor-deps.ts";
+import type { PlannerDeps } from "../../control/planner-deps.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+
+export type RecheckDeps = Pick<ExecutorTools, "ceph"> & Pick<PlannerDeps, "removals" | "estimate">;
+
+/** These calls only read, so they may take longer than the lease. */
+const callMs = 30_000;
+
+/**
+ * Why a decided widening of the failure domain must no longer be applied; null if it is still right. OSDs can fail, or
+ * their removal can be requested, between the decision and its execution. Throws NOT_READY.
+ */
+export async function whyOutdated(
+  deps: RecheckDeps,
+  step: {
+    readonly from: FailureDomain;
+    readonly to: FailureDomain;
+    readonly pools: readonly string[] | undefined;
+  },
+  signal: AbortSignal,
+): Promise<string | null> {
+  const { from, to } = step;
+  if (isNarrower(to, from)) return null;
+  const call = { deadlineMs: callMs, signal };
+  const state = await readCrush(deps.ceph(), call);
+  if (state === "no manager") throw new MicrocephError("NOT_READY", "no Ceph manager is active");
+  if (state === "no OSDs") return "no OSD is running";
+  const { next, reasons } = planFailureDomain(
+    {
+      defaultRule: state.defaultRule,
+      spec: { level: to, downgrade: false },
+      pools: state.pools,
+      osds: stayingOsds(state.osds, deps.removals()),
+      stableMs: Number.POSITIVE_INFINITY,
+    },
+    { settleMs: 0 },
+  );
+  // An interrupted run has already changed the default rule, and only pools are left to follow.
+  if (state.defaultRule !== ourRules[to] && next?.to !== to) return reasons.join("; ");
+  if (state.unused) return null;
+  const domain = { to, pools: step.pools ?? next?.pools ?? [] };
+  const { obstacles } = await deps.estimate({ moves: [], domain }, call);
+  return obstacles.length === 0 ? null : summarize(obstacles);
+}

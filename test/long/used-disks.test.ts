@@ -1,0 +1,107 @@
+// Disks are removed and replaced on a cluster that is in use, while clients write. Ceph keeps its default ratios.
+import { afterAll, beforeAll, expect, it } from "vitest";
+import type { Job } from "../../src/api/contract/jobs.ts";
+import type { DiskPlan } from "../../src/features/disks/contract.ts";
+import type { StatusReport } from "../../src/features/status/contract.ts";
+import { minutes } from "../lab/support/cluster.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
+import { UsedCluster } from "../lab/support/used-cluster.ts";
+import { refusal, whileWriting } from "../lab/support/used-operations.ts";
+
+/** osd.1 to osd.3 are on n1, osd.4 and osd.5 on n2, and osd.6 and osd.7 on n3. */
+const disks = {
+  n1: [
+    { mib: 512, deviceClass: "hdd" },
+    { mib: 512, deviceClass: "hdd" },
+    { mib: 512, deviceClass: "ssd" },
+  ],
+  n2: [
+    { mib: 768, deviceClass: "hdd" },
+    { mib: 768, deviceClass: "ssd" },
+  ],
+  n3: [
+    { mib: 1024, deviceClass: "hdd" },
+    { mib: 640, deviceClass: "ssd" },
+  ],
+} as const;
+
+labSuite("the disks of a used cluster", () => {
+  let used: UsedCluster;
+
+  const weightOf = async (osd: number): Promise<number | undefined> => {
+    const [tree] = await used.commands({ prefix: "osd tree" });
+    return (tree as { nodes: { id: number; crush_weight?: number }[] }).nodes.find(({ id }) => id === osd)
+      ?.crush_weight;
+  };
+  const planOf = async (osd: number): Promise<DiskPlan> =>
+    JSON.parse(
+      (await used.cluster.cli("n2", "disk", "remove", String(osd), "--dry-run", "--format", "json")).stdout,
+    );
+
+  beforeAll(async () => {
+    used = await UsedCluster.up("used-disks", { disks, fill: 0.48 });
+  }, 600_000);
+  afterAll(() => used?.down());
+
+  it("refuses a removal that would fill the host's other OSD, and changes nothing", async () => {
+    const expected = /osd\.5 on n2 would be (8[5-9]|9\d|1\d\d) % full, which is [\d.]+ MiB above.*OSD_NEEDED/;
+    expect(await refusal(used, "disk remove osd.4 --dry-run")).toMatch(expected);
+    expect(await refusal(used, "disk remove osd.4")).toMatch(expected);
+    expect(await weightOf(4)).toBeGreaterThan(0);
+    expect(
+      await used.cluster.run("n2", "disk", "remove", "4", "--bypass-safety-checks", "--dry-run"),
+    ).toMatch(/Warning: osd\.5 on n2/);
+  });
+
+  it("refuses to remove a host's last SSD under an SSD rule", async () => {
+    expect(await refusal(used, "disk remove osd.3")).toMatch(
+      /pool fast keeps 3 replicas .* 3 ssd OSDs.*OSD_NEEDED/,
+    );
+  });
+
+  it("pauses a drain when new data would fill an OSD, and finishes it when a disk is added", async () => {
+    const { lab, cluster } = used;
+    expect((await planOf(1)).refused).toBeNull();
+    await used.commands({ prefix: "osd set", key: "norebalance" });
+    const { id } = ((await lab.api("n2", "DELETE", "/1.0/disks/1", {})).body as { metadata: Job }).metadata;
+    const jobReports = (pattern: RegExp): Promise<boolean> =>
+      lab.waitFor(
+        `the job to report ${pattern}`,
+        async (note) => {
+          const job = JSON.stringify(await lab.get("n2", `/1.0/jobs/${id}`));
+          note(job);
+          return pattern.test(job);
+        },
+        { ...minutes(3), everyMs: 1000 },
+      );
+    await jobReports(/ceph osd unset norebalance/);
+    expect(await weightOf(1)).toBe(0);
+    const { conditions } = (await lab.get("n3", "/1.0/status")) as StatusReport;
+    expect(conditions.map(({ code }) => code).filter((code) => code.startsWith("OSD_"))).toEqual([
+      "OSD_DRAINING",
+    ]);
+
+    // The cluster stays far from full, but n1 can no longer hold everything on two disks.
+    await used.write("data", 190 * 2 ** 20);
+    await jobReports(/paused: osd\.[23] on n1 would be \d+ % full.*Add a disk to n1/);
+    expect(await weightOf(1)).toBeGreaterThan(0);
+
+    const fullest = await whileWriting(used, async () => {
+      await used.commands({ prefix: "osd unset", key: "norebalance" });
+      await cluster.run("n1", "disk", "add", ...(await lab.disk("n1", "1G")));
+      await jobReports(/"state":"(?!running)/);
+    });
+    expect(await weightOf(1)).toBeUndefined();
+    expect(fullest).toBeLessThan(0.85);
+  }, 600_000);
+
+  it("asks before a replacement leaves the 2+1 pool without redundancy, and then replaces the disk", async () => {
+    const [path = ""] = await used.lab.disk("n2", "768M");
+    const expected = /coded would have no redundancy.*--confirm-no-redundancy.*OSD_NEEDED/;
+    expect(await refusal(used, `disk replace 4 ${path} --dry-run`)).toMatch(expected);
+    expect(await refusal(used, `disk replace 4 ${path}`)).toMatch(expected);
+    await whileWriting(used, () =>
+      used.cluster.run("n1", "disk", "replace", "4", path, "--confirm-no-redundancy"),
+    );
+  }, 600_000);
+});
