@@ -20,6 +20,7 @@ const benches: Readonly<Record<string, () => Promise<{ readonly bench: Bench }>>
   join: () => import("./join.ts"),
   lease: () => import("./lease.ts"),
   package: () => import("./package.ts"),
+  placement: () => import("./placement.ts"),
   rest: () => import("./rest.ts"),
   runtime: () => import("./runtime.ts"),
   spread: () => import("./spread.ts"),

@@ -5,7 +5,9 @@ import type { HolderContext, MemberContext } from "../../../src/node/member/memb
 
 /** Without a member: those that need one cannot be run. */
 const decisionsWith = (deps: Partial<PlannerDeps>) =>
-  features.flatMap(({ decisions }) => decisions?.({} as MemberContext, deps as HolderContext) ?? []);
+  features.flatMap(
+    ({ decisions }) => decisions?.({ deps: { cephNode: {} } } as MemberContext, deps as HolderContext) ?? [],
+  );
 
 export const registeredExecutors = decisionsWith({}).flatMap(({ executors = [] }) => executors);
 
