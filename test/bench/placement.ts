@@ -10,8 +10,8 @@ const disks = [4000, 4000, 8000, 8000, 8000, 8000, 12_000, 12_000, "2000 ssd", "
 const cluster: TestCluster = {
   hosts: Object.fromEntries(Array.from({ length: 10 }, (_, index) => [`n${index + 1}`, disks])),
   pools: [
-    { name: "images", groups: 2048, storedGib: 70_000 },
-    { name: "archive", groups: 1024, size: 6, dataShards: 4, storedGib: 80_000 },
+    { name: "images", groups: 2048, storedGib: 40_000 },
+    { name: "archive", groups: 1024, size: 6, dataShards: 4, storedGib: 40_000 },
     { name: "files", groups: 512, storedGib: 10_000 },
     { name: "fast", groups: 256, rule: "ssd", storedGib: 2000 },
     { name: "metadata", groups: 128, rule: "ssd", storedGib: 50 },

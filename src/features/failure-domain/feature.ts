@@ -13,8 +13,8 @@ export const feature: Feature<typeof failureDomainEndpoints> = {
   jobs: [planDomainJob, setDomainJob, setZoneJob],
   decisions: (_, holder) => ({
     planners: { crush: unlessGuest(holder, crushPlanner(crushOptions, holder)) },
-    executors: ({ callMs }, { ceph }) =>
-      crushExecutors({ ceph, callMs, removals: holder.removals, estimate: holder.estimate }),
+    executors: ({ callMs, removals }, { ceph }) =>
+      crushExecutors({ ceph, callMs, removals, estimate: holder.estimate }),
   }),
   handlers: {
     planFailureDomain: (request, { start }) => start(planDomainJob, request),
