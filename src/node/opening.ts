@@ -14,7 +14,7 @@ export interface Opening {
 }
 
 /** Milliseconds after its start in which a cluster that is there admits a fresh node; nothing is to hold that up. */
-const admittedMs = 1_000;
+const admittedMs = 2_000;
 
 /** Take them in the order that suits the node. */
 export function open(steps: Opening): Promise<void> {

@@ -6,10 +6,7 @@ import { additionalsFor, difference, type Identity, type RecordSet, recordSet } 
 import { identityOf, type ResourceRecord } from "./records.ts";
 import { answerQuery, replyToSimpleResolver, type Sender } from "./responder.ts";
 
-/**
- * Milliseconds of random wait before probing anew, so that hosts spread (RFC 6762 section 8.1). A link's very first probe
- * does not wait: the daemon's start and its looks at the interfaces spread hosts more widely than this.
- */
+/** Longest random wait before probing, so that hosts that start together do not collide (RFC 6762 section 8.1). */
 const probeSpreadMs = 250;
 /** Milliseconds between the announcements (RFC 6762 section 8.3: at least two, one second apart). */
 const announceAgainMs = 1_000;
@@ -49,7 +46,7 @@ export class LinkPublisher {
     if (before === null || !haveSameNames(before, after)) {
       if (before !== null) this.#immediate.push(...this.goodbye());
       this.#set = after;
-      this.#probe(Math.max(before === null ? now : now + this.#random() * probeSpreadMs, notBefore));
+      this.#probe(Math.max(now + this.#random() * probeSpreadMs, notBefore));
       return;
     }
     this.#set = after;

@@ -112,8 +112,8 @@ export class Greeter {
   }
 
   /**
-   * Since when this node has a link that works: its start, if a lobby was sighted by mDNS, or knocked, before its
-   * second probe; else when the first one was. Null while none was.
+   * Since when this node has a link that works: its start, if a lobby was sighted by mDNS, or knocked, within one
+   * probe interval; else when the first one was. Null while none was.
    */
   get lookingSince(): number | null {
     return this.#lookingSince;

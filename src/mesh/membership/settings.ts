@@ -41,10 +41,11 @@ export const protocolTimes = {
   /** Between two of the probes that a node sends after its start (RFC 6762 section 8.1). */
   probeMs: 250,
   /**
-   * A fresh node takes no member's claim so shortly after it has a link. By then it has asked by mDNS and has
-   * probed twice, and others greet whoever probes: one of these shows a second cluster, unless all are lost or late.
+   * A fresh node accepts no member's claim until it has listened for this long. By then it has sent an mDNS query and
+   * three probes, and a responder that may repeat a record only once a second (RFC 6762 section 6) has answered. Wi-Fi
+   * delays multicast by some hundred milliseconds, so a shorter time could hide a second cluster.
    */
-  lookAroundMs: 400,
+  lookAroundMs: 1_000,
   /** Deadline of one lobby request. */
   askMs: 3_000,
   /** Pause between two questions of a claimed node after its claim. */

@@ -63,15 +63,15 @@ beforeEach(() => {
 });
 
 describe("start", () => {
-  it("probes three times, then announces twice, one second apart, and says nothing more", () => {
+  it("waits at random, probes three times, then announces twice, one second apart, and says nothing more", () => {
     rig.run(quiet);
     const all = "PTR PTR SRV TXT A AAAA";
     expect(rig.take()).toEqual([
-      [0, "query", ""],
-      [250, "query", ""],
-      [500, "query", ""],
-      [750, "response", all],
-      [1750, "response", all],
+      [125, "query", ""],
+      [375, "query", ""],
+      [625, "query", ""],
+      [875, "response", all],
+      [1875, "response", all],
     ]);
     expect(rig.publisher.due()).toBe(Number.POSITIVE_INFINITY);
   });
@@ -118,7 +118,7 @@ describe("start", () => {
       authorities: [records.location("n1", "n1", 7001)],
     });
     rig.run(quiet);
-    expect(rig.take().map(([at]) => at)).toEqual([0, 1125, 1375, 1625, 1875, 2875]);
+    expect(rig.take().map(([at]) => at)).toEqual([125, 1125, 1375, 1625, 1875, 2875]);
   });
 });
 

@@ -59,9 +59,9 @@ const rows: Row[] = [
   ["a closed window", { windowOpen: false }, byFounder("a"), "window-closed"],
   ["a closed window", { windowOpen: false }, byMember(), "window-closed"],
   ["a node that has just started", { startedAt: now - 2_000 }, byFounder("a"), "listening"],
-  ["a node that has just started", { startedAt: now - 399, lookingSince: null }, byMember(), "listening"],
-  ["a node that saw nobody before", { lookingSince: now - 399 }, byMember(), "listening"],
-  ["a node that saw the first some time ago", { lookingSince: now - 400 }, byMember(), "hold"],
+  ["a node that has just started", { startedAt: now - 999, lookingSince: null }, byMember(), "listening"],
+  ["a node that saw nobody before", { lookingSince: now - 999 }, byMember(), "listening"],
+  ["a node that saw the first some time ago", { lookingSince: now - 1_000 }, byMember(), "hold"],
   ["a lobby that was not asked yet", { untried: 1 }, byMember(), "listening"],
   ["a lobby not asked yet, and told to join", { untried: 1, joining: cluster("1") }, byMember(), "hold"],
   [
@@ -124,8 +124,8 @@ describe("decideClaim", () => {
   });
 
   it.each<[string, Partial<ClaimFacts>, number | undefined]>([
-    ["what is left of its look around", { lookingSince: now - 150 }, 250],
-    ["no more than a whole one after the clock was set back", { lookingSince: now + 60_000 }, 400],
+    ["what is left of its look around", { lookingSince: now - 150 }, 850],
+    ["no more than a whole one after the clock was set back", { lookingSince: now + 60_000 }, 1_000],
     ["nothing while it waits for a lobby", { untried: 1 }, undefined],
   ])("tells a member %s", (_, changes, retryInMs) => {
     expect(Reflect.get(decideClaim({ ...facts, ...changes }, byMember()), "retryInMs")).toBe(retryInMs);
