@@ -19,8 +19,16 @@ export const commands: CliCommand[] = [
   )
     .argument("<file>", "backup file to create")
     .option(...passphraseOption)
-    .run(async ({ client, io, print }, file, options) => {
+    .run(async ({ client, io, print, tell }, file, options) => {
       const [passphrase] = await passphraseOf(io, options.passphraseFile);
+      const blank = blankOf(passphrase);
+      if (blank !== null) {
+        tell(
+          blank,
+          (text) =>
+            `Warning: ${text}, which is part of it. If that is a mistake, remove the blank and back up again.\n`,
+        );
+      }
       const reply = await client.backup({ path: resolve(file), passphrase });
       await print(reply, writtenText);
     }),
@@ -34,10 +42,14 @@ export const commands: CliCommand[] = [
     .run(async ({ client, io, print }, file, options) => {
       const [meant, undecoded = meant] = await passphraseOf(io, options.passphraseFile);
       const restore = (passphrase: string) => client.restore({ path: resolve(file), passphrase });
-      const reply = await restore(meant).catch((error: unknown) => {
-        if (undecoded === meant || !isMicrocephError(error, "BACKUP_REFUSED")) throw error;
-        return restore(undecoded);
-      });
+      const reply = await restore(meant)
+        .catch((error: unknown) => {
+          if (undecoded === meant || !isMicrocephError(error, "BACKUP_REFUSED")) throw error;
+          return restore(undecoded);
+        })
+        .catch((error: unknown) => {
+          throw withBlankNamed(error, meant);
+        });
       await print(reply, restoredText);
     }),
 ];
@@ -60,6 +72,22 @@ async function passphraseOf(io: CliIo, file: string | undefined): Promise<[strin
     "USAGE",
     `a passphrase is required: use --passphrase-file FILE, or set $${variable}`,
   );
+}
+
+/** Describes a blank at either end of a passphrase, where an editor does not show it. */
+function blankOf(passphrase: string): string | null {
+  if (passphrase !== passphrase.trimEnd()) return "the passphrase ends with a blank";
+  return passphrase === passphrase.trimStart() ? null : "the passphrase begins with a blank";
+}
+
+function withBlankNamed(error: unknown, passphrase: string): unknown {
+  if (!isMicrocephError(error, "BACKUP_REFUSED") || !error.message.includes("passphrase")) return error;
+  const blank = blankOf(passphrase);
+  const hint =
+    blank === null
+      ? "Check the passphrase. If the file that was used for the backup had a blank at the end of its line, that blank is part of the passphrase."
+      : `Note that ${blank}. Remove the blank and try again.`;
+  return new MicrocephError(error.code, error.message, { data: error.data, hint });
 }
 
 function firstLine(text: string): string {
