@@ -289,6 +289,14 @@ export const errorCodes = {
     meaning: "The file system that holds the state directory is full.",
     remedy: "Free some space on that file system, then try again. No partly written file is left behind.",
   },
+  STATE_READ_ONLY: {
+    http: 507,
+    exit: 1,
+    meaning:
+      "The file system that holds the state directory is mounted read-only. Linux also does this by itself after disk errors.",
+    remedy:
+      "Look for disk errors with `journalctl -k -p err`. If there are any, repair the file system or replace the disk. Otherwise mount it read-write. Then restart microcephd.",
+  },
   NEEDS_ROOT: {
     http: 403,
     exit: 2,
@@ -521,7 +529,7 @@ export const errorCodes = {
     meaning:
       "The setting cannot be changed this way, or the Ceph option would have no effect because MicroCeph writes it to every ceph.conf or the OSD scheduler overrides it.",
     remedy:
-      "Use the alternative that the message names. Addresses and networks are managed automatically. `microceph cluster config list` shows the current options.",
+      "Use the alternative that the message names. `microceph cluster network show` shows the networks, and `microceph cluster config list` shows the current options.",
   },
   GATEWAY_NEEDED: {
     http: 503,

@@ -1,9 +1,12 @@
 import { mkdir } from "node:fs/promises";
 import { pino } from "pino";
 import { isMicrocephError, MicrocephError, messageOf } from "../errors/microceph-error.ts";
+import { isOnReadOnlyFileSystem, readOnly } from "../state/store/store-errors.ts";
 import { installedVersions } from "../version/installed.ts";
+import { interfaceProblem } from "./chosen-interfaces.ts";
 import { Daemon } from "./daemon.ts";
 import { daemonUsage, parseSettings } from "./settings.ts";
+import { isStoredMember } from "./stored-membership.ts";
 
 function say(text: string): void {
   process.stdout.write(text);
@@ -17,6 +20,7 @@ function fail(error: unknown): never {
 }
 
 async function makeStateDir(stateDir: string): Promise<void> {
+  if (isOnReadOnlyFileSystem(stateDir)) throw readOnly(stateDir);
   try {
     await mkdir(stateDir, { recursive: true, mode: 0o755 });
   } catch (error) {
@@ -24,7 +28,7 @@ async function makeStateDir(stateDir: string): Promise<void> {
     if (code === "EEXIST" || code === "ENOTDIR") {
       throw new MicrocephError("USAGE", `--state-dir ${stateDir} is not a directory`, { cause: error });
     }
-    if (["EACCES", "EPERM", "EROFS"].includes(code)) {
+    if (["EACCES", "EPERM"].includes(code)) {
       throw new MicrocephError("PERMISSION_DENIED", `no permission to create ${stateDir}`, { cause: error });
     }
     if (code === "ENOSPC" || code === "EDQUOT") {
@@ -35,11 +39,16 @@ async function makeStateDir(stateDir: string): Promise<void> {
 }
 
 async function main(): Promise<void> {
-  const parsed = parseSettings(process.argv.slice(2), process.env);
+  // Files get the same modes however the daemon was started. Secrets are created with modes of their own.
+  process.umask(0o022);
+  const parsed = parseSettings(process.argv.slice(2), process.env, isStoredMember);
   if (parsed === "help") return say(daemonUsage);
   if (parsed === "version") return say(await installedVersions());
   const settings = parsed;
   const log = pino({ level: settings.logLevel, base: { node: settings.name } });
+  for (const mistake of settings.mistakes ?? []) log.warn({ mistake }, "ignored a mistake in the settings");
+  const problem = interfaceProblem(settings.interfaces);
+  if (problem !== null) log.warn({ problem }, "a configured interface is not usable");
   await makeStateDir(settings.stateDir);
   let daemon = new Daemon(settings, { log, onReset });
 

@@ -1,7 +1,17 @@
 import type { MeshStatus } from "../features/mesh/contract.ts";
+import { interfaceProblem } from "./chosen-interfaces.ts";
 import { clusterFacts } from "./member/cluster-report.ts";
 import type { NodeContext } from "./node-context.ts";
 import { lobbyPending } from "./nodes-in-sight.ts";
+
+/** What a node waits for. A fresh node cannot see other nodes through a wrong `--interface`, so that comes first. */
+export function waitingFor(
+  { settings }: Pick<NodeContext, "settings">,
+  membership: { readonly state: string; readonly waitingFor: string | null },
+): string | null {
+  const problem = membership.state === "fresh" ? interfaceProblem(settings.interfaces) : null;
+  return [problem, membership.waitingFor].filter((text) => text !== null).join("; meanwhile ") || null;
+}
 
 /** What this node knows of the mesh now; nobody is asked. */
 export function meshStatusOf(daemon: NodeContext): MeshStatus {
@@ -17,7 +27,7 @@ export function meshStatusOf(daemon: NodeContext): MeshStatus {
       handle: cluster?.handle ?? null,
       state: membership.state,
       window: membership.window,
-      waitingFor: membership.waitingFor,
+      waitingFor: waitingFor(daemon, membership),
     },
     cluster: view?.cluster ?? null,
     lease: view?.lease ?? { holder: null, epoch: null, quorum: "none", lastDecision: null },

@@ -5,27 +5,35 @@ import { savedText } from "../files/saved-text.ts";
 /** Not `util.parseEnv`: it ends a value at an escaped quote, which systemd takes. */
 const assignment = /^[ \t]*(?:export[ \t]+)?(\w+)[ \t]*=[ \t]*(?:"((?:\\.|[^"\\])*)"|'([^']*)'|(.*))/gm;
 
+export interface SettingsFile {
+  readonly variables: Readonly<Record<string, string | undefined>>;
+  /** Text that is neither an assignment nor a comment. */
+  readonly strayLines: readonly string[];
+}
+
 /**
- * The variables of a file like /etc/default/microcephd; none when it is missing. systemd reads it, too, but keeps a comment
- * in the value before it, and skips what follows `export` or a byte-order mark: a node meant to be shut would be open.
+ * Reads a file like /etc/default/microcephd, which may be missing. systemd reads the file too, but it keeps a trailing
+ * comment in the value and skips lines after `export` or a byte-order mark, so a node meant to be shut would be open.
  */
-export function readSettingsFile(path: string): Record<string, string | undefined> {
+export function readSettingsFile(path: string): SettingsFile {
   let text: string;
   try {
     text = savedText(readFileSync(path));
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return {};
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return { variables: {}, strayLines: [] };
     throw new MicrocephError("USAGE", `cannot read ${path}: ${messageOf(error)}`, { cause: error });
   }
   const lines = text.split(/\r\n?|\n/).filter((line) => !/^\s*[#;]/.test(line));
-  const said = [...lines.join("\n").replaceAll("\\\n", "").matchAll(assignment)];
-  return Object.fromEntries(
-    said.map(([, name, double, single, bare]) => [
+  const content = lines.join("\n").replaceAll("\\\n", "");
+  const variables = Object.fromEntries(
+    [...content.matchAll(assignment)].map(([, name, double, single, bare]) => [
       name,
       (double?.replace(/\\(["\\$`])/g, "$1") ?? single ?? bare?.replace(/(^|\s)#.*/, ""))?.trim() ||
         undefined,
     ]),
   );
+  const rest = content.replace(assignment, "").split("\n");
+  return { variables, strayLines: rest.map((line) => line.trim()).filter((line) => /^[^#;]/.test(line)) };
 }
 
 /** The words of a command line; quotes hold blanks together. */

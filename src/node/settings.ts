@@ -1,6 +1,8 @@
 import { hostname } from "node:os";
 import { parseArgs } from "node:util";
 import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
+import { closest } from "../ids/closest.ts";
+import { nameProblem, oneOf, settingNames } from "./setting-names.ts";
 import { readSettingsFile, wordsOf } from "./settings-file.ts";
 import { parsePeer, type StaticPeer } from "./static-peers.ts";
 
@@ -35,6 +37,8 @@ export interface DaemonSettings {
   readonly snap: string | undefined;
   /** Lobbies to greet by unicast, where no multicast goes. */
   readonly peers: readonly StaticPeer[];
+  /** Mistakes in the settings file or the environment that a member ignores. Absent if there are none. */
+  readonly mistakes?: readonly string[];
 }
 
 export const defaultStateDir = "/var/lib/microceph";
@@ -42,6 +46,7 @@ export const defaultStateDir = "/var/lib/microceph";
 /** Longest path that leaves room for the sockets below it: sun_path holds 108 bytes (unix(7)). */
 const longestStateDir = 60;
 
+const admissionModes: readonly AdmissionMode[] = ["auto", "approve", "closed"];
 const logLevels: readonly string[] = ["fatal", "error", "warn", "info", "debug", "trace", "silent"];
 
 const flags = {
@@ -76,8 +81,8 @@ The MicroCeph Mesh daemon discovers other nodes, joins or creates a cluster, and
                            (default: auto for 24 hours; env: MICROCEPH_ADMISSION)
   --window-shut            Do not join a cluster until "microceph mesh join" opens the join window
                            (default: the window is open for 24 hours; env: MICROCEPH_WINDOW=shut)
-  --interface NAME         Network interface for discovery and for this node's addresses; can be repeated
-                           (default: all except loopback)
+  --interface NAME         Network interface for discovery and for this node's addresses; can be repeated,
+                           or be a comma-separated list (default: all interfaces)
   --peer ADDRESS[:PORT]    Node to contact directly when multicast does not reach it; can be repeated
                            ("microceph mesh add" does the same at run time)
   --name NAME              Name of this node, without a domain (default: the host name)
@@ -109,11 +114,6 @@ function wholeNumber(
   return value;
 }
 
-function logLevel(text: string): string {
-  if (logLevels.includes(text)) return text;
-  throw new MicrocephError("USAGE", `--log-level must be one of ${logLevels.join(", ")}, not "${text}"`);
-}
-
 /** A name that others see: as long as the messages of the lobby carry, and nothing that steers a terminal. */
 function shownName(text: string, flag: string): string {
   if (/^[\x20-\x7e\u00a1-\ud7ff]{1,63}$/u.test(text) && text.trim() !== "") return text;
@@ -126,28 +126,94 @@ function hostName(): string {
   return label.replace(/[^\x21-\x7e]/g, "-").slice(0, 63) || "node";
 }
 
-function runnerKind(text: string): RunnerKind {
-  if (text === "process" || text === "systemd") return text;
-  throw new MicrocephError("USAGE", `--runner must be process or systemd, not "${text}"`);
+/** Linux allows 15 bytes in a name, and neither blanks nor slashes. */
+function interfaceNames(lists: readonly string[]): string[] {
+  const names = lists.flatMap((list) => list.split(",")).map((name) => name.trim());
+  const wrong = names.find((name) => !/^[^\s/]+$/.test(name) || Buffer.byteLength(name) > 15);
+  if (wrong === undefined) return names;
+  throw new MicrocephError("USAGE", `--interface must name interfaces, such as eth0,eth1, not "${wrong}"`);
 }
 
-function admissionMode(text: string | undefined): AdmissionMode | undefined {
-  if (text === undefined || text === "auto" || text === "approve" || text === "closed") return text;
-  throw new MicrocephError("USAGE", `--admission must be auto, approve or closed, not "${text}"`);
-}
+type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Parse the command line; `"version"` or `"help"` when only that was asked for. */
+const typographicQuote = /(?:^|[\s=])[\u00ab\u00bb\u2018-\u201f]/;
+
+/**
+ * Parses the command line, the settings file and the environment. Returns `"version"` or `"help"` if only that was
+ * requested. Every mistake throws USAGE, with one exception: a member must start its Ceph daemons after a boot, so it
+ * ignores mistakes outside the command line, lists them, and falls back to the strict security settings.
+ */
 export function parseSettings(
   args: readonly string[],
-  inherited: Readonly<Record<string, string | undefined>>,
+  inherited: Environment,
+  isMember: (stateDir: string) => boolean = () => false,
 ): DaemonSettings | "version" | "help" {
-  const file = parse(args).settings;
-  const environment = file === undefined ? inherited : { ...inherited, ...readSettingsFile(file) };
-  const values = parse(
-    file === undefined ? args : [...args, ...wordsOf(environment.MICROCEPH_OPTIONS ?? "")],
-  );
-  if (values.help) return "help";
-  if (values.version) return "version";
+  const { settings: path, help, version } = parse(args);
+  if (help) return "help";
+  if (version) return "version";
+  const file = path === undefined ? undefined : readSettingsFile(path);
+  const given = { ...inherited, ...file?.variables };
+  const environment: Record<string, string | undefined> = { ...given };
+  for (const name of settingNames) if (name !== "MICROCEPH_STATE_DIR") delete environment[name];
+  let settings = settingsOf(args, environment);
+
+  const mistakes = [
+    ...(file?.strayLines ?? []).map((line) => `"${line.slice(0, 80)}" is not of the form NAME=VALUE`),
+    ...Object.keys(given).flatMap(
+      (name) => nameProblem(name, Object.hasOwn(file?.variables ?? {}, name)) ?? [],
+    ),
+  ];
+  /** Adopts the settings that result from these words and variables, or returns what is wrong with them. */
+  const attempt = (words: readonly string[], variables: Environment, text: string): string | null => {
+    if (typographicQuote.test(text)) return `${text} has typographic quotes; use straight quotes (") or none`;
+    try {
+      settings = settingsOf(words, variables);
+      return null;
+    } catch (error) {
+      return `${text}: ${messageOf(error)}`;
+    }
+  };
+  for (const name of settingNames.filter((one) => one !== "MICROCEPH_OPTIONS" && given[one])) {
+    const mistake = attempt(args, { ...environment, [name]: given[name] }, `${name}=${given[name]}`);
+    if (mistake === null) environment[name] = given[name];
+    else mistakes.push(mistake);
+  }
+  const options = file === undefined ? [] : wordsOf(given.MICROCEPH_OPTIONS ?? "");
+  if (attempt([...args, ...options], environment, options.join(" ")) !== null) {
+    // One wrong option must not discard the others, such as a port or the state directory.
+    const words = [...args];
+    for (const option of optionsIn(options)) {
+      const mistake = attempt([...words, ...option], environment, option.join(" "));
+      if (mistake === null) words.push(...option);
+      else mistakes.push(`MICROCEPH_OPTIONS: ${mistake}`);
+    }
+  }
+  if (mistakes.length === 0) return settings;
+  if (isMember(settings.stateDir)) {
+    const admission = settings.admission === "closed" ? "closed" : "approve";
+    return { ...settings, admission, windowShut: true, mistakes };
+  }
+  throw new MicrocephError("USAGE", mistakes.join("\n"), {
+    hint: `Correct ${path ?? "the environment"}, then start microcephd again. Until then this node neither joins nor creates a cluster.`,
+  });
+}
+
+/** Groups words into options, each with its value. */
+function optionsIn(words: readonly string[]): string[][] {
+  const options: string[][] = [];
+  for (const word of words) {
+    const last = options.at(-1);
+    const takesValue = last?.length === 1 && !last[0]?.includes("=") && last[0] !== "--window-shut";
+    if (takesValue && !word.startsWith("-")) last.push(word);
+    else options.push([word]);
+  }
+  return options;
+}
+
+function settingsOf(args: readonly string[], environment: Environment): DaemonSettings {
+  const values = parse(args);
+  const admission = values.admission ?? environment.MICROCEPH_ADMISSION?.toLowerCase();
+  const window = environment.MICROCEPH_WINDOW?.toLowerCase() ?? "open";
   const stateDir = values["state-dir"] ?? environment.MICROCEPH_STATE_DIR ?? defaultStateDir;
   if (!stateDir.startsWith("/") || Buffer.byteLength(stateDir) > longestStateDir) {
     throw new MicrocephError(
@@ -163,20 +229,29 @@ export function parseSettings(
   return {
     stateDir,
     name: values.name === undefined ? hostName() : shownName(values.name.split(".")[0] ?? "", "--name"),
-    admission: admissionMode(values.admission ?? environment.MICROCEPH_ADMISSION?.toLowerCase()),
+    admission: admission === undefined ? undefined : oneOf(admission, "--admission", admissionModes),
     expect: wholeNumber(values.expect ?? environment.MICROCEPH_EXPECT, "--expect", 3, 2, 1000),
-    windowShut: values["window-shut"] ?? /^(?:shut|closed)$/i.test(environment.MICROCEPH_WINDOW ?? ""),
+    windowShut:
+      oneOf(window, "the join window", ["shut", "closed", "open"]) !== "open" ||
+      values["window-shut"] === true,
     extraCephConfig: values["extra-ceph-config"],
     leaseTtlSeconds: wholeNumber(values["lease-ttl"], "--lease-ttl", 10, 2, 60),
     lobbyPort,
     meshPort,
-    interfaces: values.interface,
+    interfaces: values.interface && interfaceNames(values.interface),
     clusterName: shownName(values["cluster-name"] ?? "microceph", "--cluster-name"),
     peers: (values.peer ?? []).map((text) => parsePeer(text, lobbyPort)),
-    runner: runnerKind(values.runner ?? environment.MICROCEPH_RUNNER ?? "process"),
+    runner: oneOf(values.runner ?? environment.MICROCEPH_RUNNER ?? "process", "--runner", [
+      "process",
+      "systemd",
+    ]),
     // A daemon that is started from the shell of another snap has that one's variables.
     snap: environment.MICROCEPH_PROGRAMS === "inherit" ? environment.SNAP_INSTANCE_NAME : undefined,
-    logLevel: logLevel(values["log-level"] ?? environment.MICROCEPH_LOG_LEVEL ?? "info"),
+    logLevel: oneOf(
+      values["log-level"] ?? environment.MICROCEPH_LOG_LEVEL ?? "info",
+      "--log-level",
+      logLevels,
+    ),
   };
 }
 
@@ -184,6 +259,10 @@ function parse(args: readonly string[]) {
   try {
     return parseArgs({ args: [...args], options: flags, strict: true, allowPositionals: false }).values;
   } catch (error) {
-    throw new MicrocephError("USAGE", messageOf(error), { cause: error });
+    const unknown = /^Unknown option '--([^']+)'/.exec(messageOf(error))?.[1];
+    const meant = unknown === undefined ? undefined : closest(unknown, Object.keys(flags));
+    const text =
+      meant === undefined ? messageOf(error) : `Unknown option '--${unknown}'; did you mean --${meant}?`;
+    throw new MicrocephError("USAGE", text, { cause: error });
   }
 }

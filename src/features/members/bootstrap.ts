@@ -5,6 +5,7 @@ import type { Json } from "../../ids/json.ts";
 import { checkNetworks, networkAlone, ownNetworks } from "../../mesh/membership/public-network.ts";
 import { untilFirstMonitor } from "../../node/ceph-wait.ts";
 import { chooseAddress } from "../../node/chosen-address.ts";
+import { interfaceProblem } from "../../node/chosen-interfaces.ts";
 import { defineJob, type NodeWork } from "../../node/define-job.ts";
 import { addressIn, assertOwnAddress, interfaceFacts } from "../../node/interface-facts.ts";
 import { foundingRequestKey } from "../../node/member/genesis.ts";
@@ -66,6 +67,8 @@ export function checkHost(
     throw new MicrocephError("MISSING_PROGRAM", `${missing.join(" and ")} ${are} not installed on this node`);
   }
   const interfaces = interfaceFacts(daemon.settings.interfaces);
+  const problem = interfaces.length === 0 ? interfaceProblem(daemon.settings.interfaces) : null;
+  if (problem !== null) throw new MicrocephError("NO_PUBLIC_NETWORK", problem);
   for (const address of [request.microcephIp, request.monIp]) {
     if (address !== undefined) assertOwnAddress(interfaces, address);
   }

@@ -7,15 +7,20 @@ import { openWindow } from "../../node/node-reset.ts";
 import { candidate, inSight } from "../../node/nodes-in-sight.ts";
 import { parsePeer } from "../../node/static-peers.ts";
 import { warning } from "../status/condition.ts";
+import { admissionPeriodPlanner } from "./admission-period.ts";
 import { meshEndpoints, type NamedNodes } from "./contract.ts";
+import { settingsConditions } from "./settings-conditions.ts";
 
 const dayMs = 86_400_000;
 
 /** Who is there, who may join, and where other nodes are. */
 export const feature: Feature<typeof meshEndpoints> = {
   endpoints: meshEndpoints,
-  conditions: (_, { conflicts }) =>
-    conflicts.map(({ kind, detail }) => warning(kind.toUpperCase().replaceAll("-", "_"), detail)),
+  conditions: ({ settings }, { conflicts }) => [
+    ...conflicts.map(({ kind, detail }) => warning(kind.toUpperCase().replaceAll("-", "_"), detail)),
+    ...settingsConditions(settings),
+  ],
+  decisions: (member) => ({ planners: { admissionPeriod: admissionPeriodPlanner(member) } }),
   handlers: {
     mesh: (_, { daemon }) => meshStatusOf(daemon),
     approve: ({ nodes, all }, { cluster }) => {

@@ -6,7 +6,7 @@ import { configuredDisks } from "../../node/member/cluster-report.ts";
 import { limitVoters, settingsOf, votersSetting } from "../../node/member/electorate.ts";
 import { checkSetting } from "../../node/member/losses.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
-import { meshStatusOf } from "../../node/mesh-status.ts";
+import { meshStatusOf, waitingFor } from "../../node/mesh-status.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { shownHealth } from "../../node/shown-health.ts";
 import { productVersion } from "../../version/version.ts";
@@ -94,7 +94,8 @@ export const feature: Feature<typeof statusEndpoints> = {
   },
 };
 
-function readiness({ cluster, membership }: NodeContext): Readiness {
+function readiness(daemon: NodeContext): Readiness {
+  const { cluster, membership } = daemon;
   if (isDeferred(cluster?.journal.entries() ?? [])) {
     return { ready: false, storage: false, deferred: true, waitingFor: deferredText };
   }
@@ -102,7 +103,9 @@ function readiness({ cluster, membership }: NodeContext): Readiness {
   return {
     ready,
     storage: ready && (cluster?.cephView.storageReady ?? false),
-    waitingFor: ready ? null : (membership.status().waitingFor ?? "Ceph's monitors do not answer yet"),
+    waitingFor: ready
+      ? null
+      : (waitingFor(daemon, membership.status()) ?? "Ceph's monitors do not answer yet"),
   };
 }
 

@@ -3,6 +3,7 @@ import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import { hashOfToken, isTokenProved, tokenIdOf } from "../../mesh/identity/token-proof.ts";
 import { approvalMs } from "../../mesh/membership/admission-plan.ts";
 import type { ShownToken } from "../../mesh/membership/context.ts";
+import { clockSkewMs } from "../../state/document/approval-policy.ts";
 import type { JoinToken } from "../../state/document/cluster-document.ts";
 import type { DocumentStore } from "../../state/document/document-store.ts";
 import { admitKind } from "../../state/journal/members.ts";
@@ -59,7 +60,7 @@ export function honourToken(
   if (token === undefined || !isRight(token, shown, cluster, peer)) return false;
   const holder = tokenHolder(id, usersOf(words), tokenAdmissions(cluster.journal.entries()));
   if (holder !== null) return holder === peer;
-  if (token.used === null ? Date.parse(token.expiresAt) <= now : token.used.peer !== peer) return false;
+  if (token.used === null ? !isCurrent(token, now) : token.used.peer !== peer) return false;
   if (cluster.document.view().admission.mode === "closed") return "closed";
   if (token.used !== null) return true;
   const { at: _at, by: _by, ...kept } = token;
@@ -77,8 +78,13 @@ export function openTokens(
   now: number,
 ): [string, JoinToken][] {
   return Object.entries(document.view().tokens).flatMap(([id, [token]]): [string, JoinToken][] =>
-    token?.name === name && token.used === null && Date.parse(token.expiresAt) > now ? [[id, token]] : [],
+    token?.name === name && token.used === null && isCurrent(token, now) ? [[id, token]] : [],
   );
+}
+
+/** A token that is dated in the future would not expire when it should. */
+function isCurrent({ at, expiresAt }: JoinToken, now: number): boolean {
+  return Date.parse(expiresAt) > now && Date.parse(at) - now <= clockSkewMs;
 }
 
 function isRight(

@@ -1,4 +1,5 @@
 import type { PeerId } from "../../ids/ids.ts";
+import { clockSkewMs } from "./approval-policy.ts";
 
 /** auto: claim every fresh node seen; approve: list it until an operator says so; closed: neither. */
 export type AdmissionMode = "auto" | "approve" | "closed";
@@ -43,6 +44,19 @@ export function resolveAdmission(specs: readonly AdmissionRequest[], now: number
   );
   const until = mode === "auto" ? earliest(specs) : null;
   return { mode, until, reason: reasonOf(specs, mode), specs };
+}
+
+/**
+ * If automatic admission was opened by a clock that ran ahead: the end of a period of the same length that starts now.
+ * Otherwise null. The result is always earlier than the stored end, so a clock that runs behind cannot extend a period.
+ */
+export function correctedAdmissionEnd({ mode, until, specs }: Admission, now: number): string | null {
+  if (mode !== "auto" || until === null) return null;
+  const ends = specs.flatMap((spec) => {
+    const aheadMs = Date.parse(spec.at) - now;
+    return spec.until !== null && aheadMs > clockSkewMs ? [Date.parse(spec.until) - aheadMs] : [];
+  });
+  return ends.length === 0 ? null : new Date(Math.min(...ends, Date.parse(until))).toISOString();
 }
 
 function modeAt(spec: AdmissionRequest, now: number): AdmissionMode {

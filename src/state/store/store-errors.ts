@@ -1,3 +1,5 @@
+import { accessSync, constants } from "node:fs";
+import { dirname } from "node:path";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 
 /** Primary result codes of SQLite (https://www.sqlite.org/rescode.html). */
@@ -10,7 +12,7 @@ function primaryCode(error: unknown): number | undefined {
   return typeof code === "number" ? code & 0xff : undefined;
 }
 
-/** What SQLite or the file system threw, as an error with a code: STATE_CORRUPT, DISK_FULL, or unchanged. */
+/** What SQLite or the file system threw, as an error with a code: STATE_CORRUPT, DISK_FULL, STATE_READ_ONLY, or unchanged. */
 export function storeError(error: unknown, path: string): unknown {
   if (isMicrocephError(error)) return error;
   const code = primaryCode(error);
@@ -23,7 +25,27 @@ export function storeError(error: unknown, path: string): unknown {
       cause: error,
     });
   }
-  return error;
+  // SQLite reports a file system that has become read-only as one of several general I/O errors.
+  return isOnReadOnlyFileSystem(dirname(path)) ? readOnly(dirname(path), error) : error;
+}
+
+/** For a directory that does not exist yet, its nearest parent decides. */
+export function isOnReadOnlyFileSystem(directory: string): boolean {
+  try {
+    accessSync(directory, constants.W_OK);
+    return false;
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    const parent = dirname(directory);
+    return code === "ENOENT" && parent !== directory ? isOnReadOnlyFileSystem(parent) : code === "EROFS";
+  }
+}
+
+export function readOnly(directory: string, cause?: unknown): MicrocephError {
+  return new MicrocephError("STATE_READ_ONLY", `${directory} is on a read-only file system`, {
+    data: { path: directory },
+    cause,
+  });
 }
 
 /** The error that says which file of the state is damaged, and how. */

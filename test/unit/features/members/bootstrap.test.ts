@@ -16,7 +16,7 @@ class FakeDaemon {
   readonly store = new Map<string, Json>();
   readonly calls: string[] = [];
   /** No interface of this host: its addresses are none of the test's. */
-  readonly settings = { interfaces: ["none0"], meshPort: 0 };
+  readonly settings = { interfaces: [], meshPort: 0 };
   readonly identity = { peerId: "self" };
   /** What the programs say, which takes a moment after the start. */
   versions = { ceph: "", etcd: "" };

@@ -94,6 +94,14 @@ describe("join tokens", () => {
     expect(listTokens(one.document)).toEqual([{ name: "n3", expires_at, used_by: null }]);
   });
 
+  it("are invalid after a clock that ran a year ahead is corrected", () => {
+    now = start + 365 * 86_400_000;
+    const { token } = make();
+    now = start;
+    expect(honour(one, peer(7), secretOf(token))).toBe(false);
+    expect(honour(one, peer(7), secretOf(make().token))).toBe(true);
+  });
+
   it("let the first node in that shows them, at any member, and no other", () => {
     const { token } = make();
     merge(one, two);

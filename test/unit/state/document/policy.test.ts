@@ -3,6 +3,7 @@ import type { PeerId } from "../../../../src/ids/ids.ts";
 import {
   type AdmissionMode,
   type AdmissionRequest,
+  correctedAdmissionEnd,
   foundingAdmission,
   resolveAdmission,
 } from "../../../../src/state/document/admission-policy.ts";
@@ -19,6 +20,17 @@ const spec = (mode: AdmissionMode, until: number | null = null): AdmissionReques
   until: until === null ? null : at(until),
   at: at(-1),
   by,
+});
+
+test.each<[string, AdmissionRequest[], string | null]>([
+  ["a day that was dated a year ahead starts now", [{ ...spec("auto", 8784), at: at(8760) }], at(24)],
+  ["a long period from a correct clock is kept", [spec("auto", 8784)], null],
+  ["a small difference between clocks is ignored", [{ ...spec("auto", 25), at: at(1) }], null],
+  ["a period without an end is kept", [{ ...spec("auto"), at: at(8760) }], null],
+  ["a concurrent earlier end is kept", [{ ...spec("auto", 8784), at: at(8760) }, spec("auto", 2)], at(2)],
+  ["closed admission is not opened", [{ ...spec("auto", 8784), at: at(8760) }, spec("closed")], null],
+])("correctedAdmissionEnd: %s", (_name, specs, end) => {
+  expect(correctedAdmissionEnd(resolveAdmission(specs, now), now)).toBe(end);
 });
 
 describe("resolveAdmission", () => {

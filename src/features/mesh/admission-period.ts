@@ -1,0 +1,14 @@
+import type { Planner } from "../../control/controller.ts";
+import type { MemberContext } from "../../node/member/member-context.ts";
+import { correctedAdmissionEnd } from "../../state/document/admission-policy.ts";
+
+/** Restarts a period of automatic admission that was dated by a clock that ran ahead. Only the leader admits nodes. */
+export function admissionPeriodPlanner({ document, deps }: MemberContext): Planner {
+  return async () => {
+    const until = correctedAdmissionEnd(document.view().admission, deps.now());
+    if (until === null) return [];
+    document.setAdmission("auto", until);
+    deps.log.warn({ until }, "the period of automatic admission was dated in the future, and was shortened");
+    return [];
+  };
+}
