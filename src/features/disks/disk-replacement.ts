@@ -11,7 +11,7 @@ import { readReported } from "../../ceph/placement/read-reported.ts";
 import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
 import type { AddRequestDraft } from "../../control/add-request.ts";
 import { purgedOsds } from "../../control/osd-removal.ts";
-import { MicrocephError } from "../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
 import { type Call, shown } from "../../node/call.ts";
 import { DecisionWait } from "../../node/decision-wait.ts";
@@ -25,7 +25,11 @@ import type { DiskReport } from "./contract.ts";
 import { addDisksJob } from "./disk-jobs.ts";
 import { cancelDiskRemoval, entryOf, isThere } from "./disk-removal.ts";
 import { DrainProgress } from "./drain-progress.ts";
-import { judgeReplacement, type ReplacementVerdict } from "./replacement-verdict.ts";
+import {
+  judgeReplacement,
+  type ReplacementQuestion,
+  type ReplacementVerdict,
+} from "./replacement-verdict.ts";
 
 const replacementRequest = z.object({
   osd: z.int().min(0),
@@ -174,19 +178,25 @@ async function check(
   signal: AbortSignal,
 ): Promise<Memory> {
   const call: CallOptions = { deadlineMs: callMs, signal };
-  const { entry, verdict } = await planReplacement(cluster, request, call);
-  if (verdict.refusal !== null) throw verdict.refusal;
+  const entry = await entryOf(commandsOf(cluster), request.osd, call);
+  const disk = await checkNewDisk(cluster, request);
+  try {
+    const { verdict } = await predictReplacement(cluster, request, disk, call);
+    if (verdict.refusal !== null) throw verdict.refusal;
+  } catch (error) {
+    // The bypass is the last resort, so it must also work when no prediction is possible.
+    const isBypassed = request.bypass && isMicrocephError(error) && error.code !== "DISK_TOO_SMALL";
+    if (!isBypassed || signal.aborted) throw error;
+  }
   return checkLeaving(commandsOf(cluster), entry, request.bypass, call);
 }
 
-/** Checks the new disk and asks the placement model. Changes nothing. Throws if the disk cannot be used. */
-export async function planReplacement(
+/** Changes nothing. Throws if the disk cannot be used. */
+export async function checkNewDisk(
   cluster: MemberContext,
-  { osd, disk, wipe, encrypt, bypass, confirmNoRedundancy }: DiskReplacementRequest,
-  call: CallOptions,
-): Promise<{ entry: OsdDumpEntry; snapshot: PlacementSnapshot; verdict: ReplacementVerdict }> {
-  const { deps, placement } = cluster.deps.cephNode;
-  const entry = await entryOf(commandsOf(cluster), osd, call);
+  { osd, disk, wipe, encrypt }: DiskReplacementRequest,
+): Promise<ReplacementQuestion["disk"]> {
+  const { deps } = cluster.deps.cephNode;
   if (encrypt) {
     const support = await encryptionSupport(deps);
     if (!support.supported) throw notSupported(support.reason);
@@ -197,12 +207,22 @@ export async function planReplacement(
   if ((await deps.guard.ownerOf(path)) !== `osd.${osd}`) {
     await (wipe ? deps.guard.toWipe(disk) : deps.guard.toFill(disk));
   }
+  return { path, bytes };
+}
+
+export async function predictReplacement(
+  cluster: MemberContext,
+  { osd, bypass, confirmNoRedundancy }: DiskReplacementRequest,
+  disk: ReplacementQuestion["disk"],
+  call: CallOptions,
+): Promise<{ snapshot: PlacementSnapshot; verdict: ReplacementVerdict }> {
+  const { placement } = cluster.deps.cephNode;
   const snapshot = await (bypass ? placement.read(call) : readReported(placement, call, [osd]));
-  const question = { osd, disk: { path, bytes }, bypass, confirmNoRedundancy };
+  const question = { osd, disk, bypass, confirmNoRedundancy };
   const verdict = await judgeReplacement(snapshot, question, (changes) =>
     placement.predict(snapshot, changes, call.signal),
   );
-  return { entry, snapshot, verdict };
+  return { snapshot, verdict };
 }
 
 /** Throws OSD_NEEDED if the OSD is down and Ceph reports data that only this OSD has. */

@@ -8,7 +8,7 @@ import { outlookOf } from "../../node/outlook.ts";
 import { refusalOf, shownRefusal } from "../../node/refusal.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { entryOf, leaverOf } from "./disk-removal.ts";
-import { checkLeaving, planReplacement } from "./disk-replacement.ts";
+import { checkLeaving, checkNewDisk, predictReplacement } from "./disk-replacement.ts";
 import { planSpare } from "./removal-check.ts";
 import { spareConsent } from "./spare-consent.ts";
 
@@ -49,7 +49,9 @@ export const planDiskReplacement: Handler<"planDiskReplacement"> = async (reques
     bypass,
     confirmNoRedundancy: request.confirm_no_redundancy,
   };
-  const { entry, snapshot, verdict } = await planReplacement(cluster, replacement, call);
+  const entry = await entryOf(commandsOf(cluster), osd, call);
+  const newDisk = await checkNewDisk(cluster, replacement);
+  const { snapshot, verdict } = await predictReplacement(cluster, replacement, newDisk, call);
   const warnings = [
     ...(bypass ? lossWarnings(snapshot, osd) : []),
     ...verdict.exposedPools.map(

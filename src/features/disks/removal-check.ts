@@ -11,6 +11,7 @@ import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microc
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { allowedMoveBytes } from "../failure-domain/consent.ts";
+import { lastSize } from "../failure-domain/planner.ts";
 import { judgeRemoval, type Leavers, type RemovalQuestion, type RemovalVerdict } from "./removal-verdict.ts";
 
 /** MicroCeph's options, for what would leave fewer hosts or racks with OSDs than there are copies. */
@@ -32,7 +33,7 @@ export async function planSpare(
   const alsoLeaving = leavingOsds(cluster.document.view().removals).filter(
     (osd) => !leavers.osds.includes(osd),
   );
-  const steps = await domainSteps(cluster, snapshot, alsoLeaving, leavers.osds, call);
+  const steps = await leaderSteps(cluster, snapshot, alsoLeaving, leavers.osds, call);
   return judgeRemoval(
     snapshot,
     { leavers, confirmDowngrade, prohibitScaledown, alsoLeaving, ...steps },
@@ -83,16 +84,16 @@ export async function giveWayToLost(
 }
 
 /** Asks the leader's own planner what it is about to do, and what it would do for a confirmed downgrade. */
-async function domainSteps(
+async function leaderSteps(
   cluster: MemberContext,
   snapshot: PlacementSnapshot,
   alsoLeaving: readonly number[],
   leavers: readonly number[],
   call: CallOptions,
-): Promise<Pick<RemovalQuestion, "dueStep" | "downgrade">> {
+): Promise<Pick<RemovalQuestion, "dueStep" | "downgrade" | "shrinksOwnPools">> {
   const state = await readCrush(commandsOf(cluster), call);
   if (state === "no manager") throw new MicrocephError("DEADLINE_EXCEEDED", "no Ceph manager is active");
-  if (state === "no OSDs") return { dueStep: null, downgrade: null };
+  if (state === "no OSDs") return { dueStep: null, downgrade: null, shrinksOwnPools: false };
   const { settings, removals } = cluster.document.view();
   const spec = parseDomainSpec(settings[crushSettings.spec]);
   const facts = {
@@ -134,5 +135,10 @@ async function domainSteps(
     },
     { settleMs: 0 },
   );
-  return { dueStep, downgrade: next?.to === "osd" && next.from !== "osd" ? next : null };
+  return {
+    dueStep,
+    downgrade: next?.to === "osd" && next.from !== "osd" ? next : null,
+    shrinksOwnPools:
+      state.chosenSize === undefined || state.chosenSize === lastSize(cluster.journal.entries()),
+  };
 }

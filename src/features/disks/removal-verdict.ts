@@ -28,6 +28,8 @@ export interface RemovalQuestion {
   readonly dueStep: CrushStep | null;
   /** The change that the leader would make if a downgrade were confirmed; null if it would make none. */
   readonly downgrade: CrushStep | null;
+  /** False once an operator has set the default size: the leader then leaves Ceph's own pools alone. */
+  readonly shrinksOwnPools: boolean;
 }
 
 export interface RemovalVerdict {
@@ -56,7 +58,7 @@ export async function judgeRemoval(
     // An OSD that is down cannot take data, and may never come back.
     { kind: "out-osds", osds: down.map(({ id }) => id) },
     { kind: "remove-osds", osds: going },
-    ...shrinkCephsOwnPools(snapshot, going),
+    ...(question.shrinksOwnPools ? shrinkCephsOwnPools(snapshot, going) : []),
   ];
 
   const refused = (forecast: Forecast, refusal: MicrocephError): RemovalVerdict => ({

@@ -223,7 +223,7 @@ function crushProposal(kind: string, body: Json, reason: string): Proposal {
 }
 
 /** Copies that the last decision gave to new pools; null before the first. Another number is a user's choice. */
-function lastSize(entries: readonly Entry[]): number | null {
+export function lastSize(entries: readonly Entry[]): number | null {
   const made = entries.filter(({ kind, state }) => kind === kinds.poolProfile && state === "done");
   return made.map(({ body }) => poolProfileBody.parse(body)).findLast(({ only }) => !only)?.size ?? null;
 }

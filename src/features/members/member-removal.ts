@@ -16,7 +16,7 @@ import type { NodeContext } from "../../node/node-context.ts";
 import { outlookOf } from "../../node/outlook.ts";
 import { shownRefusal } from "../../node/refusal.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
-import { runtimeOf } from "../../node/runtime-of.ts";
+import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
 import { osdUuid } from "../../state/document/entry-schemas.ts";
 import { DrainProgress } from "../disks/drain-progress.ts";
 import { checkSpare, giveWayToLost, planSpare, spareConsent } from "../disks/removal-check.ts";
@@ -50,6 +50,8 @@ const memorySchema = z.object({
 const callMs = 60_000;
 /** A plan is told at once, with what is known. */
 const planMs = 1_500;
+/** Once Ceph has answered, the prediction may take longer. */
+const predictionMs = 20_000;
 const lowerHint = "reduce the pools' replica count first, or add disks to other members";
 
 /**
@@ -69,14 +71,16 @@ export async function planRemoval(
   if (plan.refused) return plan;
   const { osds, name, dead, steps } = plan;
   if (osds.length === 0) return plan;
-  const call = { deadlineMs: planMs, signal };
   try {
+    await commandsOf(cluster).mgrStat({ deadlineMs: planMs, signal });
+    // The manager may have died with the member, and the removal must not wait for its successor.
+    const call = { deadlineMs: dead ? planMs : predictionMs, signal };
     const { forecast, refusal } = await planSpare(cluster, { osds, name, how: lowerHint }, request, call);
     // The disks of a dead member are lost already, so nothing refuses their removal.
     return { ...plan, outlook: outlookOf(forecast), refused: dead ? null : shownRefusal(refusal) };
   } catch (error) {
+    if (dead && isMicrocephError(error)) return plan;
     if (!isUnanswered(error)) throw error;
-    if (dead) return plan;
     const later = "check that its disks can be removed safely, as soon as Ceph responds";
     return { ...plan, steps: [later, ...steps] };
   }

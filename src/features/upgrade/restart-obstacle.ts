@@ -1,4 +1,5 @@
 import type { CallOptions } from "../../ceph/command/commands.ts";
+import type { PoolForecast } from "../../ceph/placement/forecast.ts";
 import { summarize } from "../../ceph/placement/obstacles.ts";
 import type { Placement } from "../../ceph/placement/placement-model.ts";
 import type { RollingStep } from "../../ceph/plan/rolling.ts";
@@ -15,14 +16,11 @@ export async function restartObstacle(
 ): Promise<string | null> {
   const osds = steps.filter(({ type }) => type === "osd").map(({ id }) => Number(id));
   if (osds.length === 0) return null;
-  const snapshot = await placement.read({ ...call, brief: true }).catch((error: unknown) => {
-    // Without a manager nothing restarts anyway, and each OSD is checked again when its turn comes.
-    if (isMicrocephError(error, "NOT_READY")) return null;
+  const pools = await cleanPools(placement, call).catch((error: unknown) => {
+    // This is only an early warning: each OSD is checked again when its turn comes.
+    if (isMicrocephError(error) && !call.signal?.aborted) return [];
     throw error;
   });
-  if (snapshot === null) return null;
-  const allUp = { ...snapshot, osds: snapshot.osds.map((osd) => ({ ...osd, up: true })) };
-  const { pools } = await placement.predict(allUp, [], call.signal);
   const causes = pools.flatMap(({ name, tolerates }) => {
     const osd = tolerates.criticalOsds.find((id) => osds.includes(id));
     return osd === undefined
@@ -30,4 +28,10 @@ export async function restartObstacle(
       : [`data is not served while osd.${osd} restarts: pool ${name} has no replica to spare`];
   });
   return causes.length === 0 ? null : `${summarize(causes)}. Use --force to accept the interruption`;
+}
+
+async function cleanPools(placement: Placement, call: CallOptions): Promise<readonly PoolForecast[]> {
+  const snapshot = await placement.read({ ...call, brief: true });
+  const allUp = { ...snapshot, osds: snapshot.osds.map((osd) => ({ ...osd, up: true })) };
+  return (await placement.predict(allUp, [], call.signal)).pools;
 }

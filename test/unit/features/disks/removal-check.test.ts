@@ -9,6 +9,8 @@ interface Situation extends Partial<SpareConsent> {
   readonly level?: "osd" | "host" | "rack";
   readonly before?: readonly Change[];
   readonly alsoLeaving?: number;
+  /** The size of new pools, if an operator has set it. */
+  readonly defaultSize?: string;
 }
 
 async function remove(osds: number[], layout: TestCluster, situation: Situation = {}) {
@@ -25,7 +27,11 @@ async function remove(osds: number[], layout: TestCluster, situation: Situation 
     () => snapshot,
     () => `microceph_auto_${level}`,
   );
+  const { configGet } = commands;
+  commands.configGet = async (who, key) =>
+    key === "osd_pool_default_size" ? situation.defaultSize : configGet(who, key);
   const cluster = {
+    journal: { entries: () => [] },
     document: { view: () => ({ removals, settings: {} }) },
     deps: { now: Date.now, cephNode: { commands, placement: placementOf(() => snapshot) } },
   } as unknown as MemberContext;
@@ -137,6 +143,7 @@ describe("the failure domain", () => {
       pools: [{ name, rule: "microceph_auto_osd" }],
     });
     expect(await remove([1], layout(".mgr"), { level: "osd" })).toBe("drain");
+    expect(await remove([1], layout(".mgr"), { level: "osd", defaultSize: "2" })).toContain("pool .mgr");
     expect(await remove([1], layout("data"), { level: "osd" })).toContain("need at least 3 OSDs");
   });
 });
