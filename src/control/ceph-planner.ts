@@ -114,7 +114,11 @@ export function cephPlanners(
     if (plan.next === null && ceph !== null && !isAtRest) {
       const quorum = moved
         ? await quorumOrNull(ceph, { deadlineMs: movedCallMs, signal })
-        : await ceph.quorumStatus({ deadlineMs: callMs, signal });
+        : await ceph.quorumStatus({ deadlineMs: callMs, signal }).catch((error: unknown) => {
+            // The reasons of the last plan would describe a cluster that has changed since.
+            deps.explain("seats", [...desired.reasons, ...plan.reasons]);
+            throw error;
+          });
       if (quorum === null) return moves.renumbering(members);
       monmap = quorum.monMap;
       const seen = monitorsIn(quorum);
@@ -127,7 +131,7 @@ export function cephPlanners(
         ? `the cluster has the ${counted(plan.target, "voter")} and ${counted(plan.target, "monitor")} that it needs`
         : reason,
     );
-    const { next } = plan;
+    const next = plan.next ?? (monmap && removedByHand(deps.entries(), monmap, members));
     deps.explain("seats", [...desired.reasons, ...reasons, ...(next === null ? [] : [next.reason])]);
     if (plan.handOver) deps.handOver();
     if (next === null) return [];
@@ -317,18 +321,40 @@ function moveWatch(deps: PlannerDeps) {
 
 /** Whether the journal's monitors and the voters are those wanted, so that Ceph need not be asked. */
 function isSettled(
-  deps: Pick<PlannerDeps, "entries" | "monitorsLost">,
+  deps: Pick<PlannerDeps, "entries" | "monitorsLost" | "mappedMonitors">,
   members: readonly QuorumMember[],
   voters: readonly PeerId[],
   target: number,
 ): boolean {
   const monitors = decidedMonitors(deps.entries());
   if (deps.monitorsLost([...monitors]).length > 0) return false;
+  const mapped = deps.mappedMonitors?.();
+  if (mapped && members.some(({ handle }) => mapped.includes(handle) !== monitors.has(handle))) return false;
   const leaves = members.some(
     ({ leaving, seats, handle, peer }) =>
       (leaving !== null || seats === "away") && (monitors.has(handle) || voters.includes(peer)),
   );
   return !leaves && monitors.size === target && voters.length === target;
+}
+
+/** A monitor that left the map without a decision, and is not needed again. The decision makes its host clean up. */
+function removedByHand(
+  entries: readonly Entry[],
+  map: MonMap,
+  members: readonly QuorumMember[],
+): QuorumStep | null {
+  const decided = decidedMonitors(entries);
+  const gone = members.find(
+    ({ handle }) => decided.has(handle) && map.monitors.every(({ name }) => name !== handle),
+  );
+  if (gone === undefined) return null;
+  const { peer, handle } = gone;
+  return {
+    kind: "monitor-out",
+    peer,
+    handle,
+    reason: `the monitor ${handle} was removed with Ceph's own commands`,
+  };
 }
 
 const placedBody = bootstrapBody.pick({ handle: true, address: true, v2Only: true });

@@ -46,7 +46,11 @@ export const monitorBody = z.object({
 /** Give `client.admin` and `mon.` other keys, because of a member that is gone. */
 export const rekeyBody = z.object({ peer: brandedPeer, handle: brandedHandle });
 /** Take a monitor out of the monitor map that the plan was made from. */
-export const monitorOutBody = voterOutBody.extend({ monmapEpoch: monitorBody.shape.monmapEpoch });
+export const monitorOutBody = voterOutBody.extend({
+  monmapEpoch: monitorBody.shape.monmapEpoch,
+  /** The map has two monitors and no quorum, so the decision's agent, which runs the other one, rewrites the map. */
+  withoutQuorum: z.object({ declaredDead: z.boolean() }).optional(),
+});
 /** All monitors at once at the addresses that their hosts have now: the whole new map. */
 export const renumberBody = z.object({
   publicNetwork: z.string().max(1024),
@@ -216,8 +220,9 @@ export function laneOf(entry: Pick<Entry, "kind" | "body">): string {
     case kinds.bootstrap:
     case kinds.takeOver:
     case kinds.monitor:
-    case kinds.monitorOut:
       return lanes.monitors;
+    case kinds.monitorOut:
+      return fieldsOf(entry.body).withoutQuorum === undefined ? lanes.monitors : lanes.rebuild;
     case kinds.renumber:
       return renumberBody.pick({ bereft: true }).safeParse(entry.body).data?.bereft
         ? lanes.rebuild

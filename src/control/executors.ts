@@ -2,6 +2,7 @@ import type { CephCommands } from "../ceph/command/commands.ts";
 import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
 import type { Json } from "../ids/json.ts";
 import type { Entry } from "../state/journal/types.ts";
+import { continueAloneExecutor } from "./continue-alone.ts";
 import type { Executor, Outcome } from "./controller.ts";
 import { bootstrapBody, kinds, monitorBody, monitorOutBody, voterBody, voterOutBody } from "./decisions.ts";
 import { agentGone, because, done } from "./done.ts";
@@ -115,7 +116,8 @@ export function cephExecutors(
   };
 
   const monitorOut: Executor = async (entry, signal) => {
-    const { handle, monmapEpoch } = monitorOutBody.parse(entry.body);
+    const { handle, monmapEpoch, withoutQuorum } = monitorOutBody.parse(entry.body);
+    if (withoutQuorum !== undefined) return continueAloneExecutor({ ceph, give, withdraw })(entry, signal);
     const { quorum, monMap } = await ceph().quorumStatus({ deadlineMs: deps.callMs(), signal });
     if (!monMap.monitors.some(({ name }) => name === handle)) {
       return done(because(`removed the monitor ${handle} from the map`, entry), { epoch: monMap.epoch });

@@ -18,6 +18,7 @@ import {
   monState,
   prepareMon,
   removeMon,
+  setMonAside,
   startMon,
   storeFsid,
   waitMonInQuorum,
@@ -29,6 +30,7 @@ import { MicrocephError } from "../errors/microceph-error.ts";
 import type { OsdId } from "../ids/ids.ts";
 import type { Step, Undo } from "./agent.ts";
 import type { CephNode } from "./ceph-node.ts";
+import { continueAloneStep, continueAloneUndo } from "./continue-alone.ts";
 import {
   bootstrapBody,
   bootstrapPayload,
@@ -46,6 +48,8 @@ import { contributeMaps, type GatherMaps, rebuildStep, rebuildUndo } from "./reb
 import { rekeyStep } from "./rekey.ts";
 import { renumberStep, renumberUndo } from "./renumber.ts";
 
+/** The decision for which the store of this node's monitor was created. */
+const storeDecisionKey = "ceph/mon-store-decision";
 const quorumDeadlineMs = 90_000;
 /** For a monitor that was just started to listen, before it is waited for anyway. */
 const listenMs = { deadlineMs: 5_000, intervalMs: 20 };
@@ -99,13 +103,22 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
     return { monitor: handle };
   };
 
-  const monitor: Step = async ({ number, body, payload }, { confirm, signal }) => {
+  const monitor: Step = async ({ entry, number, body, payload }, { confirm, signal }) => {
     const { address } = monitorBody.parse(body);
     const { access, monKey } = monitorPayload.parse(payload);
     await node.configure(access);
-    const running = await monState(deps, handle);
+    let running = await monState(deps, handle);
     if (!running?.quorum.includes(handle)) {
       const { fsid, monitors } = access;
+      // A monitor that was removed from the map refuses to start on its former store ("must have been removed").
+      if (deps.memory.get(storeDecisionKey) !== entry && monitors.every(({ name }) => name !== handle)) {
+        if ((await storeFsid(deps, handle)) === fsid) {
+          await confirm();
+          await setMonAside(deps, handle);
+          running = undefined;
+        }
+        deps.memory.put(storeDecisionKey, entry);
+      }
       await prepareMon(deps, { handle, fsid, monitors, monKey, signal });
       // From its start on the monitor adds itself to the map: this is the act that cannot be taken back.
       await confirm();
@@ -157,6 +170,7 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
   return {
     [kinds.bootstrap]: (order, tools) => node.duringFirstStart(() => bootstrap(order, tools)),
     [kinds.monitor]: (order, tools) => node.inOrder(() => monitor(order, tools)),
+    [kinds.monitorOut]: continueAloneStep(node),
     [kinds.renumber]: renumberStep(node),
     [kinds.rekey]: rekeyStep(node),
     [kinds.networks]: networksStep(node),
@@ -207,6 +221,7 @@ export function cephUndo(node: CephNode): Record<string, Undo> {
   };
   return {
     [kinds.monitor]: monitor,
+    [kinds.monitorOut]: continueAloneUndo(node),
     [kinds.daemon]: daemon,
     [kinds.osdPurge]: startOsdAgain,
     [kinds.renumber]: renumberUndo(node),

@@ -230,7 +230,7 @@ async function extractMonMap(
 }
 
 /** The monitors that `monmaptool --print` shows: `0: [v2:10.0.0.1:3300/0,v1:10.0.0.1:6789/0] mon.n1`. */
-function printedMonitors(text: string): PlacedMonitor[] {
+export function printedMonitors(text: string): PlacedMonitor[] {
   return [...text.matchAll(/^\d+: (\S+) mon\.(\S+)$/gm)].map(([, vector = "", name = ""]) => ({
     name,
     addresses: [...vector.matchAll(/(v1|v2|any):([^,]+?)\/\d+/g)].map(([, type, address = ""]) => ({

@@ -2,9 +2,11 @@ import { kinds } from "../../control/decisions.ts";
 import { unlessGuest } from "../../control/origin.ts";
 import { rebuildExecutor } from "../../control/rebuild.ts";
 import type { Feature } from "../../node/feature.ts";
+import { monitorReportOf } from "../../node/member/monitor-report.ts";
 import { recoveryEndpoints } from "./contract.ts";
 import { monitorRebuildPlanner } from "./monitor-rebuild.ts";
 import { planMonitorRebuild, rebuildJob, rebuildMonitors } from "./monitor-recovery.ts";
+import { monitorSurvivorPlanner } from "./monitor-survivor.ts";
 import { planRecovery, recover, recoverJob } from "./recovery.ts";
 import { tellKeys } from "./tell-keys.ts";
 
@@ -13,8 +15,18 @@ export const feature: Feature<typeof recoveryEndpoints> = {
   endpoints: recoveryEndpoints,
   jobs: [recoverJob, rebuildJob],
   upkeep: tellKeys,
-  decisions: (member) => ({
-    planners: { monitorRebuild: unlessGuest(member.journal, monitorRebuildPlanner(member)) },
+  decisions: (member, holder) => ({
+    planners: {
+      monitorRebuild: unlessGuest(member.journal, monitorRebuildPlanner(member)),
+      monitorSurvivor: unlessGuest(
+        member.journal,
+        monitorSurvivorPlanner({
+          ...holder,
+          isCephSilent: () => member.cephView.silent,
+          report: (peer, signal) => monitorReportOf(member, peer, signal),
+        }),
+      ),
+    },
     executors: (deps) => ({ [kinds.rebuild]: rebuildExecutor(deps) }),
   }),
   handlers: {

@@ -65,7 +65,10 @@ async function survey(cluster: MemberContext, signal: AbortSignal): Promise<Surv
   const names = there.map(({ name }) => name).join(", ");
   const refused = ((): string | null => {
     if (quorum.report().ok || there.length * 2 > voting.length) {
-      return `a majority of the voters is reachable (${names || "another side"}), so no recovery is needed`;
+      const majority = `a majority of the voters is reachable (${names || "another side"})`;
+      return cluster.cephView.silent && fsidOf(journal.entries()) !== null
+        ? `${majority}, but Ceph's monitors do not answer; to see what the cluster does about that, run: microceph plan`
+        : `${majority}, so no recovery is needed`;
     }
     if (!cluster.voter.votes) {
       return `this node is not a voter, so it has no state to recover from; run the command on ${names || "a voter"}`;

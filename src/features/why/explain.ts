@@ -25,7 +25,7 @@ const latest = 10;
 /** What is planned, by its name; a member that is called so is asked for by its PeerId. */
 const planned = [
   ...["seats", "departures", "removals", "hosts", "failure-domain", "topology", "pool-profile"],
-  ...["rgw", "nfs", "ingress", "rbd-mirror", "cephfs-mirror"],
+  ...["monitor-quorum", "rgw", "nfs", "ingress", "rbd-mirror", "cephfs-mirror"],
 ];
 
 const daemonTypes = ["mon", "mgr", "mds", "rgw", "nfs", "ingress", "rbd-mirror", "cephfs-mirror"];

@@ -18,6 +18,7 @@ export const methods = {
   eventsPull: "events.pull",
   certificate: "member.certificate",
   survivor: "voter.survivor",
+  monitorReport: "monitor.report",
   judge: "member.judge",
   electorate: "voter.electorate",
 } as const;

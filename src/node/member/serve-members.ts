@@ -17,6 +17,7 @@ import {
   orderBody,
   releaseDelivery,
 } from "./member-rpc.ts";
+import { ownMonitorReport } from "./monitor-report.ts";
 import { type MemberMethod, rpcRules } from "./rpc-rules.ts";
 import { survivorAsk } from "./survivor.ts";
 
@@ -78,6 +79,7 @@ export function serveMembers(runtime: MemberContext): void {
     const agrees = runtime.isGone(lost) && !runtime.quorum.report().ok && known <= generation;
     return { agrees };
   });
+  serve(methods.monitorReport, () => ownMonitorReport(runtime));
   serve(methods.eventsPull, async (_from, body) => runtime.relay.answer(body));
   serve(methods.forward, async (from, body) => {
     if (!runtime.journal.members().has(from)) {

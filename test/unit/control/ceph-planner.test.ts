@@ -147,6 +147,7 @@ beforeEach(() => {
   estimated = [];
   again = [];
   leaving = new Map();
+  mapped = undefined;
   seatSpecs = new Map();
   dead = [];
   lostForGood = new Set();
@@ -159,6 +160,9 @@ let dead: string[];
 let lostForGood: ReadonlySet<PeerId>;
 let answering: string[];
 let probed: string[];
+
+/** The monitor map that the leader saw last. */
+let mapped: readonly string[] | undefined;
 
 let seatSpecs: ReadonlyMap<number, QuorumSpec> = new Map();
 
@@ -183,6 +187,7 @@ function planners() {
       })),
     voters: async () => voters.map(peer),
     monitorsLost: () => [],
+    mappedMonitors: () => mapped,
     lostForGood: () => lostForGood,
     networks: () => ({
       publicNetwork: "10.0.0.0/24",
@@ -310,6 +315,19 @@ describe("seats", () => {
         reason: "n1 is handing its voter and monitor roles over to other members",
       },
     ]);
+  });
+
+  it("notices at once a monitor that was removed with Ceph's own command", async () => {
+    nodes = 4;
+    voters = [0, 1, 2];
+    entries.push(...[1, 2].map((n) => entry(kinds.monitor, monitorOf(`n${n}`))));
+    mapped = monitors = ["n0", "n1"];
+    expect(await plan("seats")).toMatchObject([{ kind: kinds.monitor, body: { handle: "n2" } }]);
+    // Another host has taken its place, so its own host only has to clean up.
+    voters = [0, 1, 3];
+    entries.push(entry(kinds.monitor, monitorOf("n3")));
+    mapped = monitors = ["n0", "n1", "n3"];
+    expect(await plan("seats")).toMatchObject([{ kind: kinds.monitorOut, body: { handle: "n2" } }]);
   });
 
   it("moves the monitor of a host where none is wanted, and says where one stays all the same", async () => {

@@ -163,6 +163,16 @@ describe("the order for a monitor", () => {
     expect(await readFile(fake.deps.paths.cephConf, "utf8")).not.toMatch(/probe timeout|backoff/);
   });
 
+  it("sets aside the store of a monitor that was removed from the map, once for each decision", async () => {
+    await node.configure(access);
+    await prepareMon(fake.deps, { handle: self, fsid: cluster, monitors: access.monitors, monKey: key });
+    let confirmations = 0;
+    const interrupted = (): Promise<void> => (confirmations++ === 0 ? open() : closed());
+    for (const _ of [1, 2])
+      await expect(run(kinds.monitor, monBody, monPayload, interrupted)).rejects.toThrow();
+    expect((await stores()).sort()).toEqual(["ceph-n1", "ceph-n1.aside-1"]);
+  });
+
   it("needs neither confirmation nor start when it was carried out before", async () => {
     await monitorSays(["n1"], "n0", "n1");
     expect(await run(kinds.monitor, monBody, monPayload, closed)).toEqual({ epoch: 4 });

@@ -232,6 +232,7 @@ describe("what only some members may ask", () => {
       "journal.confirm",
       "journal.pull",
       "lease.status",
+      "monitor.report",
     ]);
   });
 

@@ -1,0 +1,68 @@
+import { randomUUID } from "node:crypto";
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import type { Handle } from "../../ids/ids.ts";
+import type { PlacedMonitor } from "../plan/moves.ts";
+import type { MonitorStore } from "../plan/quorum-survivor.ts";
+import type { DaemonDeps } from "./deps.ts";
+import { printedMonitors } from "./mon.ts";
+import { runBound } from "./run-bound.ts";
+
+const toolTimeoutMs = 120_000;
+
+/**
+ * Reads what the stopped monitor of this node has committed. `ceph-mon --extract-monmap` would not do: it prefers a
+ * newer map that the monitor has only heard of. Throws PROGRAM_FAILED.
+ */
+export async function readMonStore(
+  deps: DaemonDeps,
+  handle: Handle,
+  signal?: AbortSignal,
+): Promise<MonitorStore & { readonly placed: readonly PlacedMonitor[] }> {
+  const home = deps.paths.dataDir("mon", handle);
+  const options = {
+    deadlineMs: toolTimeoutMs,
+    env: { CEPH_CONF: deps.paths.cephConf },
+    ...(signal && { signal }),
+  };
+  const storeTool = async (...args: string[]): Promise<string> =>
+    (await runBound(deps, "ceph-monstore-tool", [home, ...args], options)).stdout;
+  const keysOf = async (prefix: string): Promise<string[]> => {
+    const args = ["rocksdb", join(home, "store.db"), "list", prefix];
+    const { stdout } = await runBound(deps, "ceph-kvstore-tool", args, options);
+    return stdout
+      .split("\n")
+      .flatMap((line) => (line.startsWith(`${prefix}\t`) ? line.slice(prefix.length + 1) : []));
+  };
+  const file = join(deps.paths.run, `monmap-${randomUUID().slice(0, 8)}`);
+  try {
+    const versions = await storeTool("show-versions", "--", "--map-type", "paxos");
+    const lastCommitted = numberIn(versions, /^last\s+committed:\s+(\d+)$/m);
+    const proposals = await keysOf("paxos");
+    if (!proposals.includes(String(lastCommitted))) throw unreadable("its last commit is missing");
+    await storeTool("get", "monmap", "--", "--out", file);
+    const { stdout: map } = await deps.run("monmaptool", ["--print", file], options);
+    const placed = printedMonitors(map);
+    return {
+      epoch: numberIn(map, /^epoch (\d+)$/m),
+      monitors: placed.map(({ name }) => name),
+      placed,
+      electsByRank: numberIn(map, /^election_strategy: (\d+)$/m) === 1,
+      hasOpenProposal: proposals.includes(String(lastCommitted + 1)),
+      isSynchronizing: (await keysOf("mon_sync")).includes("in_sync"),
+    };
+  } finally {
+    await rm(file, { force: true });
+  }
+}
+
+function numberIn(text: string, pattern: RegExp): number {
+  const found = pattern.exec(text)?.[1];
+  if (found === undefined) throw unreadable(`no line matches ${pattern.source}`);
+  return Number(found);
+}
+
+function unreadable(why: string): MicrocephError {
+  return new MicrocephError("PROGRAM_FAILED", `could not read the store of this node's monitor: ${why}`);
+}

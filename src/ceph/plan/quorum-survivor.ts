@@ -1,0 +1,92 @@
+import type { Handle, PeerId } from "../../ids/ids.ts";
+import { shellWord } from "../../ids/shell-word.ts";
+import type { QuorumMember } from "./quorum.ts";
+
+/** What a monitor reports through its admin socket, which also works without a quorum. */
+export interface MonitorReport {
+  readonly epoch: number;
+  readonly monitors: readonly string[];
+  readonly inQuorum: boolean;
+}
+
+export interface PairFacts {
+  readonly members: readonly Pick<QuorumMember, "peer" | "handle" | "alive" | "leaving" | "maintained">[];
+  /** By the handle of each member that answered; null if its monitor does not run. */
+  readonly reports: ReadonlyMap<string, MonitorReport | null>;
+  /** The newest epoch of the monitor map that the journal records. */
+  readonly recordedEpoch: number;
+}
+
+/** A map of two monitors, one of which has failed. */
+export interface BrokenPair {
+  readonly survivor: { readonly peer: PeerId; readonly handle: Handle };
+  readonly lost: { readonly peer: PeerId; readonly handle: Handle };
+  readonly epoch: number;
+  /** An operator has declared the host of the lost monitor dead. */
+  readonly declaredDead: boolean;
+}
+
+/** Finds the monitor that may be asked to continue alone. Its store has the last word: see `obstacleToContinuing`. */
+export function findBrokenPair({ members, reports, recordedEpoch }: PairFacts): BrokenPair | null {
+  const running = [...reports.values()].filter((report) => report !== null);
+  if (running.some(({ inQuorum }) => inQuorum)) return null;
+  // A monitor with an older map may have been removed since, and the others may have continued without it.
+  const epoch = Math.max(recordedEpoch, ...running.map((report) => report.epoch));
+  for (const { peer, handle, leaving } of members) {
+    const report = reports.get(handle);
+    if (report?.epoch !== epoch || report.monitors.length !== 2 || !report.monitors.includes(handle))
+      continue;
+    const other = members.find((one) => one.handle !== handle && report.monitors.includes(one.handle));
+    if (other === undefined || leaving === "dead") continue;
+    const declaredDead = other.leaving === "dead" && !other.alive;
+    const hasFailed = other.alive ? reports.get(other.handle) === null : !other.maintained;
+    if (!hasFailed && !declaredDead) continue;
+    return {
+      survivor: { peer, handle },
+      lost: { peer: other.peer, handle: other.handle },
+      epoch,
+      declaredDead,
+    };
+  }
+  return null;
+}
+
+/** What the store of a stopped monitor has committed. */
+export interface MonitorStore {
+  readonly epoch: number;
+  /** In the order of their ranks. */
+  readonly monitors: readonly string[];
+  readonly electsByRank: boolean;
+  /** It has accepted a Paxos proposal and does not know whether that was committed. */
+  readonly hasOpenProposal: boolean;
+  /** It was copying the store of another monitor, and is incomplete. */
+  readonly isSynchronizing: boolean;
+}
+
+/**
+ * Why a monitor must not continue without the other monitor of its map; null if it may. With two monitors, every commit
+ * needs both, and the leader commits first. So the leader has every commit, and so has a peon without an open proposal.
+ * docs/design/ceph.md has the whole argument.
+ */
+export function obstacleToContinuing(
+  store: MonitorStore,
+  pair: {
+    readonly survivor: string;
+    readonly lost: string;
+    readonly epoch: number;
+    readonly declaredDead: boolean;
+  },
+): string | null {
+  const { survivor, lost } = pair;
+  const isPair =
+    store.epoch === pair.epoch &&
+    store.monitors.length === 2 &&
+    store.monitors.includes(survivor) &&
+    store.monitors.includes(lost);
+  if (store.isSynchronizing || !isPair) {
+    return `the monitor ${survivor} has not copied everything from ${lost}; start ${lost} again, or if it is permanently lost, run: microceph cluster recover --monitors-from-osds --dry-run`;
+  }
+  const hasLed = store.electsByRank && store.monitors[0] === survivor;
+  if (hasLed || !store.hasOpenProposal || pair.declaredDead) return null;
+  return `the monitor ${lost} may have committed a change that ${survivor} has not; start ${lost} again, or if it is permanently lost, run: microceph cluster remove ${shellWord(lost)} --dead`;
+}

@@ -1,0 +1,34 @@
+import { z } from "zod";
+import { monState } from "../../ceph/daemons/mon.ts";
+import type { MonitorReport } from "../../ceph/plan/quorum-survivor.ts";
+import type { PeerId } from "../../ids/ids.ts";
+import type { MemberContext } from "./member-context.ts";
+import { methods } from "./member-rpc.ts";
+
+const requestTimeoutMs = 5_000;
+
+const reportSchema = z
+  .object({ epoch: z.int(), monitors: z.array(z.string().max(256)).max(50), inQuorum: z.boolean() })
+  .nullable();
+
+/** What this node's monitor reports; null if no monitor answers here. */
+export async function ownMonitorReport({
+  deps,
+  handle,
+}: MemberContext): Promise<z.infer<typeof reportSchema>> {
+  const status = await monState(deps.cephNode.deps, handle);
+  if (status === undefined) return null;
+  const { epoch, monitors } = status.monMap;
+  return { epoch, monitors: monitors.map(({ name }) => name), inQuorum: status.quorum.includes(handle) };
+}
+
+/** The same of any member. Throws if the member is unreachable or runs an older version. */
+export async function monitorReportOf(
+  member: MemberContext,
+  peer: PeerId,
+  signal: AbortSignal,
+): Promise<MonitorReport | null> {
+  if (peer === member.self) return ownMonitorReport(member);
+  const options = { deadlineMs: requestTimeoutMs, signal };
+  return reportSchema.parse(await member.mesh.request(peer, methods.monitorReport, null, options));
+}
