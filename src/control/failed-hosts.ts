@@ -117,15 +117,18 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
     if (away.length === 0 || ceph === null) return [];
     const call = { deadlineMs: callMs, signal, urgent: true };
     for (const host of away) await tell(host, ceph, call);
-    const gateways = placedDaemons(deps.entries()).flatMap(({ nfs, handle }) =>
-      nfs !== null && away.some((one) => one.handle === handle) ? [nfsUser(nfs)] : [],
-    );
+    const gateways = placedDaemons(deps.entries()).flatMap(({ nfs, handle, bind, port }) => {
+      const host = away.find((one) => one.handle === handle);
+      return nfs && host ? [{ user: nfsUser(nfs), address: bind ?? host.address, port }] : [];
+    });
     const managers = [...awaited].filter(([, until]) => deps.now() < until).map(([host]) => host);
     if (gateways.length + managers.length === 0) return [];
     // Who had locked something there claims it from the gateway's next run.
     const { waiting, unserved } = await ceph.mdsStat({ ...call, urgent: managers.length > 0 });
-    for (const server of waiting) {
-      for (const user of gateways) await evict(ceph, server, user, () => true);
+    for (const { user, address, port } of waiting.length === 0 ? [] : gateways) {
+      // A gateway that answers reconnects by itself. Eviction would blocklist it.
+      if (address && (await answersAt(`${address}:${port}`, deps.listens))) continue;
+      for (const server of waiting) await evict(ceph, server, user, () => true);
     }
     for (const handle of managers) await evictManager(ceph, waiting, { handle }, call);
     if (unserved.length > 0) deps.later(lookMs);

@@ -1,4 +1,5 @@
 import type { CallOptions, CephCommands, Pool } from "../ceph/command/commands.ts";
+import { nfsPool } from "../ceph/daemons/nfs-config.ts";
 
 interface GatewayPool {
   readonly name: string;
@@ -37,4 +38,11 @@ export async function ensureGatewayPools(ceph: CephCommands, call: CallOptions):
     if (keys) await ceph.setPool(name, "pg_autoscale_bias", "4", call);
     await ceph.enableApplication(name, "rgw", call);
   }
+}
+
+/** Where NFS gateways keep who may claim locks again. Idempotent. */
+export async function ensureNfsPool(ceph: CephCommands, call: CallOptions): Promise<void> {
+  const pool = (await ceph.pools(call)).find(({ name }) => name === nfsPool);
+  if (pool === undefined) await ceph.createPool(nfsPool, { ...call, pgNum: 1, fixed: true });
+  if (pool?.applications.includes("nfs") !== true) await ceph.enableApplication(nfsPool, "nfs", call);
 }

@@ -98,8 +98,8 @@ export class NodeNfs {
     await this.#here.inOrder(async () => {
       const kept = await keptNfs(deps, handle);
       if (kept === null) throw new MicrocephError("NOT_FOUND", `${handle} has no NFS gateway`);
-      // What is installed now may need another one.
-      await configureNfs(deps, handle, kept);
+      // What is installed now may need another one, and the pool of the gateways may be a new one.
+      await configureNfs(deps, handle, kept, { rejoin: true });
       since = Date.now();
       await deps.runner.restart(unitName("nfs", handle));
       await waitNfsServing(kept.settings, handle, { deadlineMs: servingMs, signal });

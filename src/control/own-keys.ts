@@ -10,7 +10,7 @@ import {
   osdCapabilities,
   renderKeyring,
 } from "../ceph/config/keyring.ts";
-import { entityOf, keptKey, keyedDaemons } from "../ceph/daemons/keyed-daemon.ts";
+import { entityOf, type KeyedDaemon, keptKey, keyedDaemons } from "../ceph/daemons/keyed-daemon.ts";
 import { nfsKey } from "../ceph/daemons/nfs.ts";
 import { nfsPool } from "../ceph/daemons/nfs-config.ts";
 import { listLocalOsds } from "../ceph/daemons/osd.ts";
@@ -20,31 +20,49 @@ import { acceptOlderKeys } from "./renew-key.ts";
 
 const callMs = 30_000;
 
-/**
- * Tell monitors that have forgotten them the keys of the daemons on this node. Of an OSD only where Ceph has it in its
- * map under this uuid. Idempotent. @returns the daemons
- */
-export async function importOwnKeys(node: CephNode, ceph: CephCommands): Promise<string[]> {
-  const { deps, handle } = node;
-  const call = { deadlineMs: callMs };
-  const entries: KeyringEntry[] = [];
+/** The key of a daemon other than a monitor or an OSD. */
+export interface OwnKey extends KeyringEntry {
+  readonly type: KeyedDaemon | "nfs";
+}
+
+/** The keys that this node's managers, metadata servers, gateways and mirror daemons have on disk. */
+export async function ownServiceKeys({ deps, handle }: CephNode): Promise<OwnKey[]> {
+  const entries: OwnKey[] = [];
   for (const type of keyedDaemons) {
     const key = await keptKey(deps, type, handle);
     if (key !== undefined) {
-      entries.push({ entity: entityOf(type, handle), key, capabilities: keyedCapabilities[type] });
+      entries.push({ type, entity: entityOf(type, handle), key, capabilities: keyedCapabilities[type] });
     }
   }
   const nfs = await nfsKey(deps, handle);
-  if (nfs !== undefined) entries.push({ ...nfs, capabilities: nfsCapabilities(nfsPool) });
-  const registered = new Map((await ceph.osdDump(call)).osds.map(({ id, uuid }) => [id, uuid]));
+  if (nfs !== undefined) entries.push({ ...nfs, type: "nfs", capabilities: nfsCapabilities(nfsPool) });
+  return entries;
+}
+
+/** The keys of those OSDs of this node that Ceph has in its map under the same uuid. */
+export async function ownOsdKeys({ deps }: CephNode, ceph: CephCommands): Promise<KeyringEntry[]> {
+  const entries: KeyringEntry[] = [];
+  const { osds } = await ceph.osdDump({ deadlineMs: callMs });
+  const registered = new Map(osds.map(({ id, uuid }) => [id, uuid]));
   for (const { osd, uuid } of await listLocalOsds(deps)) {
     if (registered.get(osd) !== uuid) continue;
     const text = await readFile(join(deps.paths.dataDir("osd", osd), "keyring"), "utf8").catch(() => "");
     const key = keyOf(text, `osd.${osd}`);
     if (key !== undefined) entries.push({ entity: `osd.${osd}`, key, capabilities: osdCapabilities });
   }
+  return entries;
+}
+
+/** Gives these keys to the monitors. Idempotent. @returns their entities */
+export async function importKeys(ceph: CephCommands, entries: readonly KeyringEntry[]): Promise<string[]> {
+  const call = { deadlineMs: callMs };
   // Monitors that were made anew may be for the newer kind only.
   if (entries.some(({ key }) => cephKeyKind(key) === olderKind)) await acceptOlderKeys(ceph, call);
   if (entries.length > 0) await ceph.runWithInput(["auth", "import"], renderKeyring(entries), call);
   return entries.map(({ entity }) => entity);
+}
+
+/** Gives rebuilt monitors the keys of all daemons on this node. Idempotent. @returns the daemons */
+export async function importOwnKeys(node: CephNode, ceph: CephCommands): Promise<string[]> {
+  return importKeys(ceph, [...(await ownServiceKeys(node)), ...(await ownOsdKeys(node, ceph))]);
 }

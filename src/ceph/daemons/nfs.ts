@@ -87,6 +87,7 @@ export async function configureNfs(
   deps: Pick<DaemonDeps, "paths" | "run" | "runner">,
   handle: Handle,
   kept: KeptNfs,
+  { rejoin = false }: { readonly rejoin?: boolean } = {},
 ): Promise<boolean> {
   const { settings, rank, exports } = kept;
   const { config } = files(deps.paths, handle);
@@ -95,7 +96,8 @@ export async function configureNfs(
   const before = await readFileIfPresent(config);
   // One that runs with it has joined: other exports need no monitor.
   const isKnown = before?.includes(`"${graceOf(rank)}"`) === true && (await runsNfs(deps, handle));
-  if (recovery === "rados_cluster" && !isKnown) await joinGrace(deps, clientsOf(deps, handle, kept));
+  if (recovery === "rados_cluster" && (rejoin || !isKnown))
+    await joinGrace(deps, clientsOf(deps, handle, kept));
   if (before === text) return false;
   await writeFileAtomic(config, text);
   return true;

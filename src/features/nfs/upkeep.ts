@@ -2,11 +2,16 @@ import { reloadNfs } from "../../ceph/daemons/nfs.ts";
 import { missingExports } from "../../ceph/daemons/nfs-missing.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { Upkeep, UpkeepTask } from "../../node/member/upkeep-task.ts";
+import { replaceLostPool } from "./lost-pool.ts";
 
 /** Milliseconds between two tries to mount an export, at first and in the end: its folder may be gone for good. */
 const pauseMs = { first: 5_000, last: 120_000 };
 
-export const nfsUpkeep: Upkeep = (member) => [followExports(member), mountMissing(member)];
+export const nfsUpkeep: Upkeep = (member) => [
+  followExports(member),
+  mountMissing(member),
+  replaceLostPool(member),
+];
 
 /** The NFS gateway of this node, if it has one, shows what is exported now. */
 function followExports(member: MemberContext): UpkeepTask {

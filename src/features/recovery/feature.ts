@@ -3,7 +3,9 @@ import { unlessGuest } from "../../control/origin.ts";
 import { rebuildExecutor } from "../../control/rebuild.ts";
 import type { Feature } from "../../node/feature.ts";
 import { monitorReportOf } from "../../node/member/monitor-report.ts";
+import { restartBlocklisted } from "./blocklisted.ts";
 import { recoveryEndpoints } from "./contract.ts";
+import { restoreDeletedKeys } from "./deleted-keys.ts";
 import { monitorRebuildPlanner } from "./monitor-rebuild.ts";
 import { planMonitorRebuild, rebuildJob, rebuildMonitors } from "./monitor-recovery.ts";
 import { monitorSurvivorPlanner } from "./monitor-survivor.ts";
@@ -14,7 +16,8 @@ import { tellKeys } from "./tell-keys.ts";
 export const feature: Feature<typeof recoveryEndpoints> = {
   endpoints: recoveryEndpoints,
   jobs: [recoverJob, rebuildJob],
-  upkeep: tellKeys,
+  upkeep: (member) =>
+    [tellKeys, restoreDeletedKeys, restartBlocklisted].flatMap((upkeep) => upkeep(member)),
   decisions: (member, holder) => ({
     planners: {
       monitorRebuild: unlessGuest(member.journal, monitorRebuildPlanner(member)),

@@ -1,4 +1,3 @@
-import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { keyedCapabilities, nfsCapabilities } from "../../ceph/config/keyring.ts";
 import { entityOf } from "../../ceph/daemons/keyed-daemon.ts";
 import { nfsPool } from "../../ceph/daemons/nfs-config.ts";
@@ -8,17 +7,10 @@ import { type CertificatePair, daemonBody, daemonOutBody, kinds } from "../../co
 import { because, done } from "../../control/done.ts";
 import type { Executors } from "../../control/executor-deps.ts";
 import { failOver } from "../../control/fail-over.ts";
-import { ensureGatewayPools } from "../../control/gateway-pools.ts";
+import { ensureGatewayPools, ensureNfsPool } from "../../control/gateway-pools.ts";
 import { isStillWanted, whileWanted } from "../../control/still-wanted.ts";
 import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { nfsUser } from "../../ids/nfs.ts";
-
-/** Where NFS gateways keep who may claim locks again. Idempotent. */
-async function ensureNfsPool(ceph: CephCommands, call: CallOptions): Promise<void> {
-  const pool = (await ceph.pools(call)).find(({ name }) => name === nfsPool);
-  if (pool === undefined) await ceph.createPool(nfsPool, { ...call, pgNum: 1, fixed: true });
-  if (pool?.applications.includes("nfs") !== true) await ceph.enableApplication(nfsPool, "nfs", call);
-}
 
 /** Whatever keeps it from being done must not keep the next decision waiting. */
 const otherwise = "the configuration has changed since";

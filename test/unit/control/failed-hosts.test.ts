@@ -65,6 +65,7 @@ const planner = () =>
     entries: () => entries,
     members: () =>
       peers.map((name, n) => ({
+        address: `192.0.2.${n + 1}`,
         ...{ handle: handle(name), peer: name as PeerId, addresses: ["fe80::1", `192.0.2.${n + 1}`] },
       })) as never,
     isAway: (peer) => away.includes(peer),
@@ -174,6 +175,13 @@ describe("an NFS gateway that died with a metadata server", () => {
     await plan();
     expect(commands).toEqual(["mds stat", "tell mds.n2 client evict id=0"]);
     expect(later).toBe(1);
+  });
+
+  it("keeps its sessions if it still answers: only the daemon of its host has ended", async () => {
+    waiting = ["n2"];
+    living.push("192.0.2.1:2049");
+    await plan();
+    expect(commands).toEqual(["mds stat"]);
   });
 
   it("keeps its sessions where another metadata server serves", async () => {

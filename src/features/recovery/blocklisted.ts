@@ -1,0 +1,127 @@
+import { z } from "zod";
+import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
+import { parseAnswer } from "../../ceph/command/schemas.ts";
+import { unitName } from "../../ceph/daemons/deps.ts";
+import { hostOf } from "../../ceph/plan/moves.ts";
+import type { CephNode } from "../../control/ceph-node.ts";
+import { type OwnKey, ownServiceKeys } from "../../control/own-keys.ts";
+import type { Upkeep } from "../../node/member/upkeep-task.ts";
+
+const callTimeoutMs = 10_000;
+/** How long a new entry is compared with the monitors' sessions. A client that was cut off may reconnect late. */
+const watchMs = 120_000;
+/** Managers, metadata servers and mirror daemons usually recover from the blocklist by themselves within this time. */
+const selfRecoveryMs = 45_000;
+
+/** The keys look like `192.0.2.1:0/3398239`. The nonce tells the clients of one host apart. */
+const blocklistSchema = z.object({ blocklist: z.record(z.string().max(100), z.string()).default({}) });
+const sessionsSchema = z.array(
+  z.object({
+    entity_name: z.string().max(300).default(""),
+    addrs: z.object({ addrvec: z.array(z.object({ addr: z.string().max(100), nonce: z.number() })) }),
+  }),
+);
+
+type Service = OwnKey["type"];
+
+export interface BlocklistDeps {
+  readonly services: () => Promise<readonly Pick<OwnKey, "type" | "entity">[]>;
+  readonly hasAddress: (address: string) => boolean;
+  readonly restart: (service: Service, signal: AbortSignal) => Promise<void>;
+  /** Milliseconds of a monotonic clock. */
+  readonly now: () => number;
+}
+
+/**
+ * Restarts the daemons of this node that Ceph has blocklisted. OSDs refuse a blocklisted client until it connects under
+ * a new nonce, and gateways never do that. Monitors keep its session, which shows whose address is on the list.
+ */
+export class BlocklistWatch {
+  readonly #deps: BlocklistDeps;
+  /** When each entry for this host was first seen; minus infinity once its daemon was restarted. */
+  #firstSeen = new Map<string, number>();
+
+  constructor(deps: BlocklistDeps) {
+    this.#deps = deps;
+  }
+
+  /** @param monitors those in quorum. @returns whether no check is needed until Ceph's maps change */
+  async check(ceph: CephCommands, monitors: readonly string[], signal: AbortSignal): Promise<boolean> {
+    const { services, hasAddress, restart, now } = this.#deps;
+    const call = { deadlineMs: callTimeoutMs, signal };
+    const own = await services();
+    if (own.length === 0) return true;
+    const listed = await readBlocklist(ceph, call);
+    // An entry with the nonce 0 bans the whole host. That is an operator's decision, and no restart ends it.
+    const here = listed.filter(
+      (entry) => !entry.endsWith("/0") && hasAddress(hostOf(entry.split("/")[0] ?? "")),
+    );
+    this.#firstSeen = new Map(here.map((entry) => [entry, this.#firstSeen.get(entry) ?? now()]));
+    const ages = new Map([...this.#firstSeen].map(([entry, since]) => [entry, now() - since]));
+    if (![...ages.values()].some((age) => age < watchMs)) return true;
+    const sessions = await readSessions(ceph, monitors, call);
+    for (const { type, entity } of own) {
+      const graceMs = type === "nfs" || type === "rgw" ? 0 : selfRecoveryMs;
+      const blocked = (sessions.get(entity) ?? []).filter((address) => {
+        const age = ages.get(address);
+        return age !== undefined && age >= graceMs && age < watchMs;
+      });
+      if (blocked.length === 0) continue;
+      for (const address of blocked) this.#firstSeen.set(address, Number.NEGATIVE_INFINITY);
+      await restart(type, signal);
+    }
+    return false;
+  }
+}
+
+/** The output of `osd blocklist ls` is two JSON documents, so the list is read from the map. */
+async function readBlocklist(ceph: CephCommands, call: CallOptions): Promise<string[]> {
+  const { blocklist } = parseAnswer("osd dump", blocklistSchema, await ceph.run(["osd", "dump"], call));
+  return Object.keys(blocklist);
+}
+
+/** The addresses, with nonces, from which each entity has a session with one of these monitors. */
+async function readSessions(
+  ceph: CephCommands,
+  monitors: readonly string[],
+  call: CallOptions,
+): Promise<Map<string, string[]>> {
+  const addresses = new Map<string, string[]>();
+  for (const monitor of monitors) {
+    const answer = await ceph.run(["tell", `mon.${monitor}`, "sessions"], call);
+    for (const { entity_name: entity, addrs } of parseAnswer("sessions", sessionsSchema, answer)) {
+      const found = addrs.addrvec.map(({ addr, nonce }) => `${addr}/${nonce}`);
+      addresses.set(entity, [...(addresses.get(entity) ?? []), ...found]);
+    }
+  }
+  return addresses;
+}
+
+async function restartService(node: CephNode, service: Service, signal: AbortSignal): Promise<void> {
+  node.deps.log.warn({ service }, "Ceph has blocklisted a daemon of this node, so it is restarted");
+  if (service === "nfs") await node.nfs.restart(() => undefined, signal);
+  else await node.deps.runner.restart(unitName(service, node.handle));
+}
+
+export const restartBlocklisted: Upkeep = (member) => {
+  const { cephNode, steadyNow } = member.deps;
+  const watch = new BlocklistWatch({
+    services: () => ownServiceKeys(cephNode),
+    hasAddress: cephNode.deps.hasAddress,
+    restart: (service, signal) => restartService(cephNode, service, signal),
+    now: steadyNow,
+  });
+  let checkedChanges: number | null = null;
+  return [
+    {
+      follows: [],
+      trouble: "could not check whether Ceph has blocklisted a daemon of this node",
+      level: "debug",
+      run: async (signal) => {
+        const { cephChanges, cephView } = member;
+        if (cephNode.commands === null || !cephView.answers || cephChanges === checkedChanges) return;
+        checkedChanges = (await watch.check(cephNode.commands, cephView.quorum, signal)) ? cephChanges : null;
+      },
+    },
+  ];
+};
