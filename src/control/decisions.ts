@@ -176,6 +176,17 @@ export const poolProfileBody = z.object({
   only: z.array(z.string()).optional(),
 });
 
+/** A step into or out of the layout for two storage hosts. */
+export const poolLayoutBody = z.object({
+  layout: z.enum(["two-hosts", "three-replicas"]),
+  /** True if the defaults for new pools change. */
+  defaults: z.boolean(),
+  /** The existing pools that are converted. */
+  pools: z.array(z.string().max(200)).max(10_000),
+  /** True if the cluster had no pools except Ceph's own. */
+  unused: z.boolean(),
+});
+
 /** How often CRUSH looks for a place of a copy. */
 export const chooseTriesBody = z.object({ tries: z.int().min(1).max(100_000) });
 
@@ -195,6 +206,7 @@ export const kinds = {
   daemonOut: "ceph.daemon-out",
   failureDomain: "ceph.failure-domain",
   poolProfile: "ceph.pool-profile",
+  poolLayout: "ceph.pool-layout",
   topology: "ceph.topology",
   chooseTries: "ceph.choose-tries",
   osdDrain: "ceph.osd-drain",
@@ -246,6 +258,7 @@ export function laneOf(entry: Pick<Entry, "kind" | "body">): string {
       return `osd ${osdPurgeBody.pick({ uuid: true }).safeParse(entry.body).data?.uuid}`;
     case kinds.failureDomain:
     case kinds.poolProfile:
+    case kinds.poolLayout:
     case kinds.topology:
     case kinds.chooseTries:
       return "crush";

@@ -127,6 +127,12 @@ export const errorCodes = {
     remedy:
       "Use a directory of an existing file system, or start a metadata server on another member: `microceph enable mds --target NODE`.",
   },
+  CONVERSION_UNCONFIRMED: {
+    http: 409,
+    exit: 4,
+    meaning: "The pools would keep three replicas on three hosts, instead of four replicas.",
+    remedy: "To convert the pools, run the command again with --yes. Nothing was changed.",
+  },
   OSD_NEEDED: {
     http: 409,
     exit: 4,

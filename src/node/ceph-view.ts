@@ -1,5 +1,12 @@
 import type { Logger } from "pino";
-import type { CallOptions, CephCommands, CephStatus, OsdTree, Pool } from "../ceph/command/commands.ts";
+import type {
+  CallOptions,
+  CephCommands,
+  CephStatus,
+  CrushRule,
+  OsdTree,
+  Pool,
+} from "../ceph/command/commands.ts";
 import { type OlderKeyHealth, olderKeyChecks, olderKeyHealth } from "../ceph/command/key-health.ts";
 import { type SharedHosts, sharedHosts } from "../ceph/plan/shared-hosts.ts";
 import { liveOsds, poolDefault } from "../control/crush-facts.ts";
@@ -54,6 +61,7 @@ export class CephView {
   #quorum: readonly string[] = [];
   #pools: readonly Pool[] = [];
   #tree: OsdTree | null = null;
+  #rules: readonly CrushRule[] = [];
   #sharing: readonly SharedHosts[] = [];
   /** Whether each pool has disks in as many places as must have what is written. */
   #takesData = true;
@@ -130,6 +138,11 @@ export class CephView {
   /** Pools whose copies may lie on one host, although others have disks, too. */
   get sharing(): readonly SharedHosts[] {
     return this.#sharing;
+  }
+
+  /** The pools, CRUSH rules and OSDs that Ceph last reported. */
+  get maps(): { pools: readonly Pool[]; rules: readonly CrushRule[]; osds: OsdTree["osds"] } {
+    return { pools: this.#pools, rules: this.#rules, osds: this.#tree?.osds ?? [] };
   }
 
   /** What Ceph reports about older keys; null if it raises no such check, muted or not. */
@@ -276,6 +289,7 @@ export class CephView {
     this.#pools = await ceph.pools(call);
     this.#tree = await ceph.osdTree(call);
     const rules = await ceph.crushRules(call);
+    this.#rules = rules;
     const live = liveOsds(this.#tree);
     this.#sharing = sharedHosts(this.#pools, rules, live);
     this.#takesData = this.#pools.every(({ crushRule, minSize }) => {

@@ -1,7 +1,6 @@
 import type { CallOptions, CephCommands, OsdNode } from "../ceph/command/commands.ts";
 import { fittingPgNum, pgRoom } from "../ceph/plan/placement-groups.ts";
-import { minSizeFor } from "../ceph/plan/pool-profile.ts";
-import { liveOsds, poolDefault } from "../control/crush-facts.ts";
+import { poolDefault } from "../control/crush-facts.ts";
 import { missingGatewayPools } from "../control/gateway-pools.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import { counted } from "../ids/counted.ts";
@@ -15,12 +14,12 @@ export interface WantedPools {
   readonly pgNum?: number | undefined;
 }
 
-/**
- * Whether there are disks and room for pools, before any of them is made. Throws OSD_NEEDED. @returns the number of
- * placement groups that each gets
- */
-export async function placeable(ceph: CephCommands, wanted: WantedPools, call: CallOptions): Promise<number> {
-  await checkPlaces(ceph, wanted.size, call);
+/** The number of placement groups that each of the pools gets. Throws OSD_NEEDED if Ceph's limit leaves too few. */
+export async function fittingGroups(
+  ceph: CephCommands,
+  wanted: WantedPools,
+  call: CallOptions,
+): Promise<number> {
   const { osds, room, usualSize } = await roomOf(ceph, call);
   const usualPgs = await poolDefault(ceph, "osd_pool_default_pg_num", call);
   const { count, size = usualSize, pgNum } = wanted;
@@ -28,38 +27,6 @@ export async function placeable(ceph: CephCommands, wanted: WantedPools, call: C
   if (fitting !== null && (pgNum === undefined || fitting === pgNum)) return fitting;
   const short = tooLittle(osds, room, count * size * (pgNum ?? usualPgs));
   throw needed(`${short}${pgNum === undefined ? "" : ", or ask for fewer with --pg-num"}`);
-}
-
-/** Whether there are disks, hosts or racks enough for that many copies. Throws OSD_NEEDED. */
-async function checkPlaces(ceph: CephCommands, size: number | undefined, call: CallOptions): Promise<void> {
-  const [tree, rules, ruleId, usualSize] = await Promise.all([
-    ceph.osdTree(call),
-    ceph.crushRules(call),
-    poolDefault(ceph, "osd_pool_default_crush_rule", call),
-    poolDefault(ceph, "osd_pool_default_size", call),
-  ]);
-  const running = liveOsds(tree);
-  if (running.length === 0) throw needed("there is no running OSD to hold a pool");
-  // Without a choice of ours it is Ceph's own rule: over hosts.
-  const domain = ruleId === -1 ? "host" : (rules.find(({ id }) => id === ruleId)?.failureDomain ?? "osd");
-  // One that is away for now comes back.
-  const places = placesOf(
-    tree.osds.filter((osd) => osd.host !== null),
-    domain,
-  );
-  if (size !== undefined && size > places) {
-    throw needed(
-      `${size} copies need disks on ${size} ${domain}s, but the cluster has ${places}. (\`--size\` is the number of copies, not a capacity: a pool grows with its data, and you set the size of an image with \`rbd create --size 10G\`)`,
-    );
-  }
-  const copies = size ?? usualSize;
-  const least = minSizeFor(copies);
-  const serving = placesOf(running, domain);
-  if (serving < least) {
-    throw needed(
-      `a pool with ${counted(copies, "copy", "copies")} accepts writes only when OSDs are running on ${counted(least, domain)}, but the cluster has ${serving}`,
-    );
-  }
 }
 
 interface Room {

@@ -1,4 +1,4 @@
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { isOsdId, type OsdId } from "../../ids/ids.ts";
@@ -28,6 +28,7 @@ import type {
   Pool,
   QuorumStatus,
 } from "./commands.ts";
+import { withReplicatedRule } from "./crush-source.ts";
 import { OsdIds } from "./osd-ids.ts";
 import {
   crushRulesSchema,
@@ -199,7 +200,34 @@ export class CephClient implements CephCommands {
   }
 
   /** No command of Ceph's sets this value alone: its map is read, changed and given back. */
-  async setChooseTries(tries: number, options?: CallOptions): Promise<void> {
+  setChooseTries(tries: number, options?: CallOptions): Promise<void> {
+    return this.#editCrushMap(options, (before, after, crushtool) =>
+      crushtool("-i", before, "--set-choose-total-tries", String(tries), "-o", after),
+    );
+  }
+
+  async createRuleFromSteps(name: string, steps: readonly string[], options?: CallOptions): Promise<number> {
+    const find = async (): Promise<CrushRule | undefined> =>
+      (await this.crushRules(options)).find((rule) => rule.name === name);
+    const existing = await find();
+    if (existing !== undefined) return existing.id;
+    await this.#editCrushMap(options, async (before, after, crushtool) => {
+      const source = `${before}.txt`;
+      await crushtool("-d", before, "-o", source);
+      await writeFile(source, withReplicatedRule(await readFile(source, "utf8"), name, steps));
+      await crushtool("-c", source, "-o", after);
+    });
+    const created = await find();
+    if (created === undefined)
+      throw new MicrocephError("CEPH_REFUSED", `Ceph did not add the CRUSH rule ${name}`);
+    return created.id;
+  }
+
+  /** `edit` reads the current map from the file `before`, and writes the new map to the file `after`. */
+  async #editCrushMap(
+    options: CallOptions | undefined,
+    edit: (before: string, after: string, crushtool: (...args: string[]) => Promise<void>) => Promise<void>,
+  ): Promise<void> {
     const dump = await this.#ceph.read(["osd", "dump"], options);
     const version = parseAnswer("osd dump", crushVersionSchema, dump).crush_version;
     const map = await this.crushMapBinary(options);
@@ -207,13 +235,9 @@ export class CephClient implements CephCommands {
     try {
       const [before, after] = [join(folder, "before"), join(folder, "after")];
       await writeFile(before, map);
-      await this.#runProgram(
-        "crushtool",
-        ["-i", before, "--set-choose-total-tries", String(tries), "-o", after],
-        {
-          deadlineMs: options?.deadlineMs ?? processDeadlineMs,
-        },
-      );
+      await edit(before, after, async (...args) => {
+        await this.#runProgram("crushtool", args, { deadlineMs: options?.deadlineMs ?? processDeadlineMs });
+      });
       // With the version it follows from, so that no change made meanwhile is undone.
       await this.#ceph.once(["osd", "setcrushmap", String(version)], options, { args: ["-i", after] });
     } finally {

@@ -277,6 +277,11 @@ export interface CephCommands {
   setChooseTries(tries: number, options?: CallOptions): Promise<void>;
   /** Create a replicated rule over root `default`; returns the id of the one with this name, new or old. */
   createReplicatedRule(name: string, failureDomain: string, options?: CallOptions): Promise<number>;
+  /**
+   * Creates a replicated rule from steps in CRUSH syntax, and returns its ID. An existing rule of that name is kept.
+   * Ceph refuses the change if somebody else changes the CRUSH map at the same time.
+   */
+  createRuleFromSteps(name: string, steps: readonly string[], options?: CallOptions): Promise<number>;
 
   pools(options?: CallOptions): Promise<Pool[]>;
   /** Bytes that users have stored in each pool, by name, before copies; asks the manager. */

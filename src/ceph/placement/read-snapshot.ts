@@ -19,6 +19,8 @@ type GroupReport = z.infer<typeof groupReportsSchema>["pg_stats"][number];
 export interface SnapshotOptions extends CallOptions {
   /** Assume that each pool's data is spread evenly over its groups. This reads far less, so use it for polling. */
   readonly brief?: boolean;
+  /** Read only the monitors' maps, which needs no manager. Predicted mappings are right, but all sizes are 0. */
+  readonly withoutUsage?: boolean;
 }
 
 /**
@@ -30,11 +32,11 @@ const mostDetailedGroups = 1024;
 /** Reads Ceph's maps and usage. Throws NOT_READY while no manager is active, because only a manager knows the usage. */
 export async function readSnapshot(
   ceph: Pick<CephCommands, "run" | "mgrStat">,
-  { brief = false, ...call }: SnapshotOptions = {},
+  { brief = false, withoutUsage = false, ...call }: SnapshotOptions = {},
 ): Promise<PlacementSnapshot> {
   const read = async <Answer>(words: readonly string[], schema: z.ZodType<Answer>): Promise<Answer> =>
     parseAnswer(words.join(" "), schema, await ceph.run(words, call));
-  if (!(await ceph.mgrStat(call)).available) {
+  if (!withoutUsage && !(await ceph.mgrStat(call)).available) {
     throw new MicrocephError("NOT_READY", "no Ceph manager is active, so the usage of the OSDs is unknown");
   }
   const osdMap = await read(["osd", "dump"], osdMapSchema);
@@ -43,9 +45,9 @@ export async function readSnapshot(
   // The CRUSH map is read after the OSD map, so it has the rule of every pool.
   const [crush, osdUsage, poolBytes, reports] = await Promise.all([
     read(["osd", "crush", "dump"], crushMapSchema),
-    read(["osd", "df"], osdUsageSchema),
-    read(["df"], poolBytesSchema),
-    groupCount === 0 ? { pg_stats: [] } : read(["pg", "dump", detail], groupReportsSchema),
+    withoutUsage ? { nodes: [] } : read(["osd", "df"], osdUsageSchema),
+    withoutUsage ? { pools: [] } : read(["df"], poolBytesSchema),
+    withoutUsage || groupCount === 0 ? { pg_stats: [] } : read(["pg", "dump", detail], groupReportsSchema),
   ]);
   const usageOf = new Map(osdUsage.nodes.map((node) => [node.id, node]));
   const groupsOf = groupReader(osdMap, reports.pg_stats);

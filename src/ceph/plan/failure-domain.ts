@@ -11,6 +11,9 @@ export const ourRules: Readonly<Record<FailureDomain, string>> = {
   rack: "microceph_auto_rack",
 };
 
+/** The rule of the layout for two storage hosts. It has no failure domain that could grow (see `two-hosts.ts`). */
+export const twoHostRule = "microceph_two_hosts";
+
 export interface CrushFacts {
   /** Name of the rule new pools get; null when Ceph's own choice is in force. */
   readonly defaultRule: string | null;
@@ -65,6 +68,8 @@ export function placesToStay(sizes: readonly number[]): number {
 export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): CrushPlan {
   const current = domainOfRule(facts.defaultRule);
   const stay = (...reasons: string[]): CrushPlan => ({ current, next: null, reasons });
+  if (facts.defaultRule === twoHostRule)
+    return stay("two hosts have disks, so new pools keep two replicas on each");
   if (current === null)
     return stay(`the default CRUSH rule ${facts.defaultRule ?? "(none)"} is not managed by MicroCeph Mesh`);
   const { spec } = facts;

@@ -1,5 +1,6 @@
 import type { CrushRule, OsdNode, Pool } from "../command/commands.ts";
 import { domainOfRule, fewestPlaces } from "./failure-domain.ts";
+import { twoHostTarget } from "./two-hosts.ts";
 
 /** Pools whose copies may lie on one host although others have disks, too. */
 export interface SharedHosts {
@@ -25,7 +26,11 @@ export function sharedHosts(
   const most = Math.max(0, ...perHost.values());
   const ruleOf = (pool: Pool): CrushRule | undefined => rules.find(({ id }) => id === pool.crushRule);
   const loose = pools.filter(
-    (pool) => !pool.erasure && pool.size > 1 && ruleOf(pool)?.failureDomain === "osd",
+    (pool) =>
+      !pool.erasure &&
+      pool.size > 1 &&
+      ruleOf(pool)?.failureDomain === "osd" &&
+      ruleOf(pool)?.name !== twoHostTarget.rule,
   );
   const enough = loose.filter(({ size }) => hosts >= Math.max(fewestPlaces, size) && most > 1);
   const isOurs = (pool: Pool): boolean => domainOfRule(ruleOf(pool)?.name ?? null) !== null;

@@ -10,7 +10,7 @@ import type { MemberContext } from "../../node/member/member-context.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { createFolder } from "../file-systems/create-folder.ts";
 import { createFileSystem, fileSystemsOf } from "../file-systems/file-systems.ts";
-import { makePools } from "../pools/pools.ts";
+import { makePools } from "../pools/new-pools.ts";
 import type { Grants, ImageObjects } from "./capabilities.ts";
 import type { ClientStorage, ConnectRequest } from "./contract.ts";
 import { type ClientRecord, clientRecords } from "./records.ts";
@@ -63,7 +63,7 @@ export async function provideStorage(
   let blocks: Grants["blocks"] = null;
   if (pool !== null) {
     if (!existingPool?.applications.includes("rbd")) {
-      await makePools(ceph, [pool], { size: undefined, application: "rbd" }, call);
+      await makePools(cluster, [pool], { size: undefined, application: "rbd" }, call);
     }
     if (existingPool === undefined) notes.push(`Created the pool ${pool}.`);
     if (record === undefined) await rbd.text("rbd", ["pool", "init", pool], call);

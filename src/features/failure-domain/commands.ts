@@ -85,8 +85,12 @@ function zonePlanText({ name, zone, moved, outlook }: ZoneReply): string {
 
 function domainText(report: FailureDomainReport): string {
   const { current, defaultRule, wish, next, reasons, allowedBytes } = report;
+  const other =
+    defaultRule === "microceph_two_hosts"
+      ? "two hosts, with two replicas on each"
+      : `custom: new pools use the CRUSH rule ${defaultRule ?? "that Ceph chooses"}`;
   const lines = [
-    `Failure domain  ${current ?? `custom: new pools use the CRUSH rule ${defaultRule ?? "that Ceph chooses"}`}`,
+    `Failure domain  ${current ?? other}`,
     `Set to          ${wish === "auto" ? "auto: widens when enough hosts or zones have disks" : wish}`,
   ];
   if (next !== null) {

@@ -5,7 +5,7 @@ import type { CallOptions } from "../../ceph/command/commands.ts";
 import { summarize } from "../../ceph/placement/obstacles.ts";
 import { readReported } from "../../ceph/placement/read-reported.ts";
 import { crushSettings, type DomainSpec, parseDomainSpec } from "../../ceph/plan/crush-spec.ts";
-import { isNarrower, planFailureDomain } from "../../ceph/plan/failure-domain.ts";
+import { isNarrower, planFailureDomain, twoHostRule } from "../../ceph/plan/failure-domain.ts";
 import { planTopology } from "../../ceph/plan/topology.ts";
 import { type CrushChange, estimateCrushChange, type MovedData } from "../../control/crush-estimate.ts";
 import { leavingOsds, readCrush, stayingOsds } from "../../control/crush-facts.ts";
@@ -70,6 +70,12 @@ async function setDomain(
 ): Promise<FailureDomainReport> {
   const spec: DomainSpec = { level, downgrade: confirmDowngrade };
   const planned = await plan(cluster, spec, call);
+  if (planned.defaultRule === twoHostRule) {
+    throw new MicrocephError(
+      "OSD_NEEDED",
+      "only two hosts have disks, so new pools keep two replicas on each; the failure domain can be set when a third host has a disk",
+    );
+  }
   if (planned.current === null) {
     throw new MicrocephError(
       "RULE_NOT_OURS",

@@ -2,6 +2,7 @@ import { unlessGuest } from "../../control/origin.ts";
 import type { Feature } from "../../node/feature.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
+import { layoutDepsOf } from "../pools/layout-decisions.ts";
 import { failureDomainEndpoints } from "./contract.ts";
 import { crushExecutors } from "./executors.ts";
 import { listZones, planDomainJob, setDomainJob, setZoneJob } from "./failure-domain.ts";
@@ -11,8 +12,10 @@ import { crushOptions, crushPlanner } from "./planner.ts";
 export const feature: Feature<typeof failureDomainEndpoints> = {
   endpoints: failureDomainEndpoints,
   jobs: [planDomainJob, setDomainJob, setZoneJob],
-  decisions: (_, holder) => ({
-    planners: { crush: unlessGuest(holder, crushPlanner(crushOptions, holder)) },
+  decisions: (member, holder) => ({
+    planners: {
+      crush: unlessGuest(holder, crushPlanner(crushOptions, holder, layoutDepsOf(member, holder))),
+    },
     executors: ({ callMs, removals }, { ceph }) =>
       crushExecutors({ ceph, callMs, removals, estimate: holder.estimate }),
   }),

@@ -2,9 +2,10 @@ import type { CallOptions } from "../../ceph/command/commands.ts";
 import { summarize } from "../../ceph/placement/obstacles.ts";
 import { cephsTries, triesNeeded } from "../../ceph/plan/choose-tries.ts";
 import { allowedBytes, crushSettings, parseDomainSpec } from "../../ceph/plan/crush-spec.ts";
-import { isNarrower, planFailureDomain } from "../../ceph/plan/failure-domain.ts";
+import { isNarrower, planFailureDomain, twoHostRule } from "../../ceph/plan/failure-domain.ts";
 import { fullSize, minSizeFor, planPoolProfile } from "../../ceph/plan/pool-profile.ts";
 import { planTopology } from "../../ceph/plan/topology.ts";
+import { fitsTwoHosts } from "../../ceph/plan/two-hosts.ts";
 import type { Planner, Proposal } from "../../control/controller.ts";
 import type { CrushChange } from "../../control/crush-estimate.ts";
 import { type CrushState, isCephsOwn, readCrush, stayingOsds } from "../../control/crush-facts.ts";
@@ -12,6 +13,7 @@ import { kinds, poolProfileBody } from "../../control/decisions.ts";
 import type { PlannerDeps } from "../../control/planner-deps.ts";
 import type { Json } from "../../ids/json.ts";
 import type { Entry } from "../../state/journal/types.ts";
+import { type LayoutDeps, layoutProposals } from "../pools/layout-decisions.ts";
 
 /** How long a value has been what it is. */
 class Steady {
@@ -47,10 +49,15 @@ export const crushOptions = {
 const callMs = 10_000;
 
 /** Where hosts lie, over what copies are spread, and how many there are: one decision at a time. */
-export function crushPlanner(options: typeof crushOptions, deps: PlannerDeps): Planner {
+export function crushPlanner(
+  options: typeof crushOptions,
+  deps: PlannerDeps,
+  layoutDeps?: LayoutDeps,
+): Planner {
   const steadyHosts = new Steady();
   const steadyOsds = new Steady();
   const steadyTree = new Steady();
+  const steadyDisks = new Steady();
   let lookedAt = Number.NEGATIVE_INFINITY;
   /** What the last look followed from; empty when the next is to come soon, whatever has changed. */
   let lookedOf = "";
@@ -109,6 +116,14 @@ export function crushPlanner(options: typeof crushOptions, deps: PlannerDeps): P
       : [proposal];
   };
 
+  const layout: Plan = async (state, _settleMs, call) => {
+    const { osds } = state.tree;
+    const disks = fitsTwoHosts(osds) ? [deps.members().length, osds.map(({ id, up }) => [id, up])] : null;
+    const isSettled =
+      steadyDisks.forMs(disks === null ? "" : JSON.stringify(disks), deps.now()) >= options.settleMs;
+    return layoutDeps === undefined ? [] : layoutProposals(state, isSettled, layoutDeps, call);
+  };
+
   const domain: Plan = async (state, settleMs, call) => {
     const removals = deps.removals();
     const osds = stayingOsds(state.osds, removals);
@@ -133,6 +148,7 @@ export function crushPlanner(options: typeof crushOptions, deps: PlannerDeps): P
   };
 
   const profile: Plan = async (state) => {
+    if (state.defaultRule === twoHostRule) return [];
     const chosen = state.chosenSize;
     const ours = lastSize(deps.entries());
     const osds = stayingOsds(state.live, deps.removals()).length;
@@ -206,12 +222,15 @@ export function crushPlanner(options: typeof crushOptions, deps: PlannerDeps): P
       deps.explain("failure-domain", ["not every OSD has reported its size yet"]);
       return [];
     }
-    for (const plan of [topology, domain, profile, chooseTries]) {
+    // Taken before planning, so that a delay which ends meanwhile still leads to another check.
+    const now = deps.now();
+    for (const plan of [topology, layout, domain, profile, chooseTries]) {
       const proposals = await plan(state, settleMs, call);
       if (proposals.length > 0) return proposals;
     }
-    const now = deps.now();
-    const lasts = Math.min(...[steadyTree, steadyHosts, steadyOsds].map((one) => one.lasts(now)));
+    const lasts = Math.min(
+      ...[steadyTree, steadyHosts, steadyOsds, steadyDisks].map((one) => one.lasts(now)),
+    );
     if (lasts >= options.settleMs) quiet = { of, since: now };
     else deps.later(options.settleMs - lasts);
     return [];

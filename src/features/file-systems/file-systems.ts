@@ -7,7 +7,8 @@ import { defineJob } from "../../node/define-job.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { daemonLimit } from "../../node/member/voter-control.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
-import { checkSize, deletePools, makePools, unmakePools, usageOf } from "../pools/pools.ts";
+import { makePools } from "../pools/new-pools.ts";
+import { checkSize, deletePools, unmakePools, usageOf } from "../pools/pools.ts";
 import type { FileSystemRow, fileSystemRequest } from "./contract.ts";
 
 const callMs = 30_000;
@@ -108,7 +109,7 @@ export async function createFileSystem(
   for (const there of pools.filter((one) => one.name === metadata || one.name === data)) {
     checkUnused(there, all);
   }
-  const made = await makePools(ceph, [metadata, data], { size, application: "cephfs" }, call);
+  const made = await makePools(cluster, [metadata, data], { size, application: "cephfs" }, call);
   await ceph.run(["fs", "new", name, metadata, data], call).catch(async (error: unknown) => {
     if (isMicrocephError(error)) await unmakePools(ceph, made);
     throw error;

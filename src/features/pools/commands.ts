@@ -1,9 +1,11 @@
 import { type CliCommand, command } from "../../cli/command.ts";
 import { confirmOption, numberFromOne } from "../../cli/option-values.ts";
+import { outlookText } from "../../cli/render/outlook.ts";
 import { borderedTable, type Table } from "../../cli/render/table.ts";
 import { bytes as bytesText, warningLines } from "../../cli/render/words.ts";
 import { refuse } from "../../errors/microceph-error.ts";
-import type { PoolRow, ReplicasPlan } from "./contract.ts";
+import { counted } from "../../ids/counted.ts";
+import type { ConversionPlan, PoolPlan, PoolRow, ReplicasPlan } from "./contract.ts";
 
 export const commands: CliCommand[] = [
   command("pool", "Manage pools and their number of replicas"),
@@ -25,10 +27,21 @@ export const commands: CliCommand[] = [
       "application that uses the pool: rbd, cephfs, rgw or a custom name (default: rbd)",
     )
     .option(confirmOption, "allow a single replica; one disk failure then loses data")
-    .run(async ({ client, print }, name, { size, pgNum, application, yesIReallyMeanIt: confirmed }) => {
-      const made = await client.createPool({ name, confirmed, size, pg_num: pgNum, application });
-      await print(made, (row) => `Created pool ${row.pool} with ${row.size} copies.\n`);
-    }),
+    .option("--dry-run", "show the effect without changing anything")
+    .run(
+      async ({ client, print }, name, { size, pgNum, application, dryRun, yesIReallyMeanIt: confirmed }) => {
+        const request = { name, confirmed, size, pg_num: pgNum, application };
+        if (dryRun) {
+          const plan = await client.planPool(request);
+          await print(plan, newPoolText);
+          return refuse(plan.refused);
+        }
+        await print(
+          await client.createPool(request),
+          (row) => `Created pool ${row.pool} with ${row.size} copies.\n`,
+        );
+      },
+    ),
 
   command("pool remove", "Remove a pool and all its data")
     .argument("<name>", "pool to remove")
@@ -49,12 +62,52 @@ export const commands: CliCommand[] = [
       const request = { pools, size, confirmed };
       if (dryRun) {
         const plan = await client.planReplicas(request);
-        await print(plan, planText);
+        await print(plan, (shown) => `${planText(shown)}${outlookText(shown.outlook)}`);
         return refuse(plan.refused);
       }
       await printResult(client.setReplicas(request), planText);
     }),
+
+  command(
+    "pool convert",
+    "Keep two replicas on each of two storage hosts, or three replicas once a third host has disks",
+  )
+    .argument(
+      "[pool...]",
+      "pool names (default: all pools that need converting, and the default for new pools)",
+    )
+    .option("--dry-run", "show the effect without changing anything")
+    .option("--yes", "confirm the change from four replicas to three")
+    .run(async ({ client, print, printResult }, pools, { dryRun, yes: confirmed }) => {
+      if (dryRun) {
+        const plan = await client.planConversion({ pools, confirmed });
+        await print(plan, (shown) => conversionText(shown, "would"));
+        return refuse(plan.refused);
+      }
+      await printResult(client.convertPools({ pools, confirmed }), (plan: ConversionPlan) =>
+        conversionText(plan, "will"),
+      );
+    }),
 ];
+
+function newPoolText({ pool, size, min_size, crush_rule, pg_num, outlook, refused }: PoolPlan): string {
+  if (refused) return "";
+  const copies = counted(size, "copy", "copies");
+  return `Pool ${pool} would keep ${copies} (at least ${min_size} for writes) in ${pg_num} placement groups, with the CRUSH rule ${crush_rule}.\n${outlookText(outlook)}`;
+}
+
+function conversionText(plan: ConversionPlan, verb: "would" | "will"): string {
+  const layout = plan.layout === "two-hosts" ? "two copies on each host" : "three copies on different hosts";
+  const names = plan.pools.map(({ pool }) => pool).join(", ");
+  const lines = [
+    names === "" ? "No pool needs converting." : `These pools ${verb} keep ${layout}: ${names}.`,
+    ...(plan.default ? [`New pools ${verb} keep ${layout}.`] : []),
+    ...(names !== "" && verb === "will"
+      ? ["The change is complete when Ceph has moved the data. `microceph status` shows the progress."]
+      : []),
+  ];
+  return `${lines.join("\n")}\n${outlookText(plan.outlook)}${warningLines(plan.warnings)}`;
+}
 
 function poolTable(pools: readonly PoolRow[]): Table {
   return {

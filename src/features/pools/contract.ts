@@ -1,5 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
+import { outlook } from "../../api/contract/outlook.ts";
 import { flag, refusal, type Shape, text } from "../../api/contract/shape.ts";
 
 /** What this product makes; Ceph itself allows more, and such pools are listed all the same. */
@@ -44,6 +45,15 @@ export const poolRequest = z.strictObject({
   confirmed: flag("allow a single replica; one disk failure then loses data"),
 });
 
+const poolPlan = poolRow.pick({ pool: true, size: true, crush_rule: true, min_size: true }).extend({
+  pg_num: z.int().nullable().describe("null if the request was refused before this was determined"),
+  outlook: outlook
+    .optional()
+    .describe("absent if the request is refused, or if no manager has reported usage"),
+  refused: refusal,
+});
+export type PoolPlan = Shape<typeof poolPlan>;
+
 export const replicasRequest = z.strictObject({
   pools: z
     .array(z.string().max(200))
@@ -71,7 +81,7 @@ export const replicasPlan = z.object({
       to: z.int(),
       crush_rule: z.string(),
       failure_domain: z.string().describe("the level over which replicas are spread"),
-      places: z.int().describe("number of failure domains with running OSDs"),
+      places: z.int().describe("number of failure domains with OSDs that are in"),
       pg_num: z.int(),
       bytes: z
         .number()
@@ -80,9 +90,32 @@ export const replicasPlan = z.object({
     }),
   ),
   warnings: z.array(text),
+  outlook: outlook.optional().describe("absent if no manager has reported usage"),
   refused: refusal,
 });
 export type ReplicasPlan = Shape<typeof replicasPlan>;
+
+export const conversionRequest = z.strictObject({
+  pools: z
+    .array(poolName)
+    .max(1000)
+    .default([])
+    .describe("pool names (default: all pools that need converting, and the default for new pools)"),
+  confirmed: flag("confirm the change from four replicas to three"),
+});
+
+export const conversionPlan = z.object({
+  layout: z.enum(["two-hosts", "three-replicas"]),
+  crush_rule: z.string(),
+  size: z.int(),
+  min_size: z.int(),
+  default: z.boolean().describe("true if the default for new pools changes too"),
+  pools: z.array(z.object({ pool: z.string(), from: z.int(), from_rule: z.string() })),
+  warnings: z.array(text),
+  outlook,
+  refused: refusal,
+});
+export type ConversionPlan = Shape<typeof conversionPlan>;
 
 const capacity = z.object({
   osds: z
@@ -110,6 +143,21 @@ export const poolEndpoints = {
     summary: "Create a replicated pool that uses the cluster's failure domain",
     body: poolRequest,
     reply: poolRow,
+  },
+  planPool: {
+    summary: "Preview the creation of a pool without creating it",
+    body: poolRequest,
+    reply: poolPlan,
+  },
+  planConversion: {
+    summary: "Preview the conversion of pools without applying it",
+    body: conversionRequest,
+    reply: conversionPlan,
+  },
+  convertPools: {
+    summary:
+      "Convert pools to two replicas on each of two hosts, or back to three replicas. Job result: ConversionPlan",
+    body: conversionRequest,
   },
   removePool: {
     summary: "Remove a pool and all its data. Job result: {pool}",

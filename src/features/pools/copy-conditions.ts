@@ -8,7 +8,7 @@ const named = 3;
 /** Copies that a lost host may take together, with what keeps them apart. */
 export function copyConditions(found: readonly SharedHosts[]): Condition[] {
   return found.map(({ pools, hosts, mendedBy }): Condition => {
-    const which = `copies of ${listed(pools)} may be stored on the same host`;
+    const which = `copies of ${listedPools(pools)} may be stored on the same host`;
     if (mendedBy === "hosts") {
       const text = `all ${which} and be lost if it fails; add disks on a third host to keep them apart`;
       return { code: "COPIES_SHARE_HOST", severity: "info", text: hosts === 2 ? text : `all ${which}` };
@@ -22,7 +22,7 @@ export function copyConditions(found: readonly SharedHosts[]): Condition[] {
   });
 }
 
-function listed(pools: readonly string[]): string {
+export function listedPools(pools: readonly string[]): string {
   const rest = pools.length - named;
   return `${pools.slice(0, named).join(", ")}${rest > 0 ? ` and ${rest} more` : ""}`;
 }

@@ -1,36 +1,73 @@
+import { stayingOsds } from "../../control/crush-facts.ts";
+import { kinds } from "../../control/decisions.ts";
+import { layoutPools } from "../../control/pool-layout.ts";
 import type { Feature } from "../../node/feature.ts";
+import type { MemberContext } from "../../node/member/member-context.ts";
 import { refusalOf } from "../../node/refusal.ts";
+import type { Condition } from "../status/contract.ts";
 import { capacityOf } from "./capacity.ts";
 import { poolEndpoints } from "./contract.ts";
+import { checkConversion, convertPoolsJob, previewConversion } from "./conversion.ts";
 import { copyConditions } from "./copy-conditions.ts";
-import {
-  checkPoolRemoval,
-  checkReplicas,
-  createPool,
-  listPools,
-  planReplicas,
-  removePoolJob,
-  setReplicasJob,
-} from "./pools.ts";
+import { layoutConditions } from "./layout-conditions.ts";
+import { layoutExecutor } from "./layout-decisions.ts";
+import { createPool, planPool } from "./new-pools.ts";
+import { checkPoolRemoval, listPools, removePoolJob } from "./pools.ts";
+import { checkReplicas, previewReplicas, setReplicasJob } from "./replicas.ts";
+
+function poolConditions({ cephView, journal, document }: MemberContext): Condition[] {
+  const { pools, rules, osds } = cephView.maps;
+  const layout = layoutConditions({
+    members: journal.members().size,
+    osds: stayingOsds(osds, document.view().removals),
+    pools: layoutPools(pools, rules),
+  });
+  // On two hosts, the layout's condition describes the same risk with a better remedy.
+  const sharing = cephView.sharing.filter(
+    ({ mendedBy, hosts }) => layout.length === 0 || mendedBy !== "hosts" || hosts > 2,
+  );
+  return [...layout, ...copyConditions(sharing)];
+}
 
 /** Pools, and how many copies they keep. */
 export const feature: Feature<typeof poolEndpoints> = {
   endpoints: poolEndpoints,
-  jobs: [removePoolJob, setReplicasJob],
-  conditions: ({ cluster }) => copyConditions(cluster?.cephView.sharing ?? []),
+  jobs: [removePoolJob, setReplicasJob, convertPoolsJob],
+  conditions: ({ cluster }) => (cluster ? poolConditions(cluster) : []),
+  // The failure domain's planner proposes these decisions, because both change the default rule.
+  decisions: (_, holder) => ({
+    planners: {},
+    executors: (_deps, { ceph }) => ({ [kinds.poolLayout]: layoutExecutor(ceph, holder) }),
+  }),
   handlers: {
     capacity: (_, { ceph, signal }) => capacityOf(ceph, signal),
     pools: (_, { cluster, signal }) => listPools(cluster, signal),
     createPool: (request, { cluster, signal }) => createPool(cluster, request, signal),
     removePool: async ({ pool, confirmed }, { cluster, signal, start }) =>
       start(removePoolJob, { pool, id: await checkPoolRemoval(cluster, pool, confirmed, signal) }),
-    planReplicas: async (request, { cluster, signal }) => ({
-      ...(await planReplicas(cluster, request, signal)),
-      refused: await refusalOf(() => checkReplicas(cluster, request, signal)),
-    }),
+    planPool: (request, { cluster, signal }) => planPool(cluster, request, signal),
+    planReplicas: async (request, { cluster, signal }) => {
+      const preview = await previewReplicas(cluster, request, signal);
+      return {
+        ...preview.plan,
+        refused: await refusalOf(async () => checkReplicas(preview, request.confirmed)),
+      };
+    },
     setReplicas: async (request, { cluster, signal, start }) => {
-      await checkReplicas(cluster, request, signal);
+      checkReplicas(await previewReplicas(cluster, request, signal), request.confirmed);
       return start(setReplicasJob, request);
+    },
+    planConversion: async (request, { cluster, signal }) => {
+      const preview = await previewConversion(cluster, request, signal);
+      return {
+        ...preview.plan,
+        refused: await refusalOf(async () => checkConversion(preview, request.confirmed)),
+      };
+    },
+    convertPools: async (request, { cluster, signal, start }) => {
+      const preview = await previewConversion(cluster, request, signal);
+      checkConversion(preview, request.confirmed);
+      return start(convertPoolsJob, preview.plan);
     },
   },
 };

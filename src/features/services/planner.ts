@@ -1,11 +1,13 @@
 import { type GatewayPlan, planGateways } from "../../ceph/plan/gateways.ts";
 import { minSizeFor } from "../../ceph/plan/pool-profile.ts";
+import { twoHostTarget } from "../../ceph/plan/two-hosts.ts";
 import type { Planner, Proposal } from "../../control/controller.ts";
 import { liveOsds, poolDefault } from "../../control/crush-facts.ts";
 import { daemonBody, kinds } from "../../control/decisions.ts";
 import { type PlacedDaemon, placedDaemons, settingsOf } from "../../control/placed-daemons.ts";
 import { ingressPorts, type PlacedService, type Spec, specFor, specOn } from "../../control/placed-spec.ts";
 import type { PlannedMember, PlannerDeps } from "../../control/planner-deps.ts";
+import { defaultRuleName, isLayoutChanging } from "../../control/pool-layout.ts";
 import type { Handle } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
@@ -13,6 +15,7 @@ import { nfsParticulars } from "../nfs/planner.ts";
 
 const callMs = 20_000;
 const lookMs = 5_000;
+const layoutPollMs = 1_000;
 /** How long a living host keeps its ingress without an address in that network. */
 const addressMs = 60_000;
 
@@ -56,8 +59,15 @@ export function servicePlanner(service: PlacedService, deps: PlannerDeps): Plann
     if ((service === "rgw" || service === "nfs") && place.length > 0) {
       const call = { deadlineMs: callMs, signal };
       // With fewer its pools take nothing, and it would wait for them.
-      const least = minSizeFor(await poolDefault(ceph, "osd_pool_default_size", call));
-      if (liveOsds(await ceph.osdTree(call)).length < least) {
+      const size = await poolDefault(ceph, "osd_pool_default_size", call);
+      const isTwoHosts =
+        size === twoHostTarget.size && (await defaultRuleName(ceph, call)) === twoHostTarget.rule;
+      const least = isTwoHosts ? twoHostTarget.minSize : minSizeFor(size);
+      if (placed.length === 0 && (await isLayoutChanging(ceph, deps, call))) {
+        reasons.push("gateways are not placed until the layout of their pools has been chosen");
+        deps.later(layoutPollMs);
+        place = [];
+      } else if (liveOsds(await ceph.osdTree(call)).length < least) {
         reasons.push(
           `gateways are not placed until there ${least === 1 ? "is an OSD" : `are ${least} OSDs`}`,
         );

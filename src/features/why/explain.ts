@@ -1,4 +1,5 @@
 import type { CrushRule, Pool } from "../../ceph/command/commands.ts";
+import { twoHostRule } from "../../ceph/plan/failure-domain.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { closest } from "../../ids/closest.ts";
 import type { PeerId } from "../../ids/ids.ts";
@@ -146,10 +147,13 @@ export function reasonsOfPool(
 ): string[] | null {
   const pool = pools.find(({ name }) => name === subject);
   const rule = rules.find(({ id, name }) => (pool === undefined ? name === subject : id === pool.crushRule));
-  const spread = ({ name, failureDomain }: CrushRule): string =>
-    failureDomain === null
+  const spread = ({ name, failureDomain }: CrushRule): string => {
+    if (name === twoHostRule)
+      return `the CRUSH rule ${name} places two copies on each host, on different disks`;
+    return failureDomain === null
       ? `the CRUSH rule ${name} has no failure domain`
       : `the CRUSH rule ${name} places each copy on a different ${failureDomain}`;
+  };
   if (pool !== undefined) {
     const parts = pool.erasure ? "parts" : "copies";
     return [

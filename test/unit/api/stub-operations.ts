@@ -9,7 +9,7 @@ import { features } from "../../../src/features/features.ts";
 import type { FileSystemRow } from "../../../src/features/file-systems/contract.ts";
 import type { NfsExportRow } from "../../../src/features/nfs/contract.ts";
 import type { PanelReport } from "../../../src/features/panels/contract.ts";
-import type { PoolRow, ReplicasPlan } from "../../../src/features/pools/contract.ts";
+import type { ConversionPlan, PoolRow, ReplicasPlan } from "../../../src/features/pools/contract.ts";
 import type { RebuildPlan, RecoveryPlan } from "../../../src/features/recovery/contract.ts";
 import type { ReplicatedFileSystem } from "../../../src/features/replication/contract.ts";
 import type { S3User } from "../../../src/features/s3/contract.ts";
@@ -224,6 +224,16 @@ export class StubOperations implements Partial<Handlers> {
         ...{ places: 3, pg_num: 8, bytes: -1024 },
       },
     ],
+  };
+  conversionPlan: ConversionPlan = {
+    layout: "two-hosts",
+    crush_rule: "microceph_two_hosts",
+    size: 4,
+    min_size: 2,
+    default: false,
+    pools: [{ pool: "data", from: 3, from_rule: "microceph_auto_osd" }],
+    warnings: [],
+    outlook: { moved_bytes: 0, pools: [] },
   };
   panel: PanelReport = {
     ...{ enabled: true, port: 8443, urls: ["https://10.77.0.11:8443/"], user: null, password: null },
@@ -497,6 +507,29 @@ export class StubOperations implements Partial<Handlers> {
       throw new MicrocephError("DATA_LOSS_UNCONFIRMED", "removing file system home would delete 7 bytes");
     this.jobResult = { name: input.name };
     return this.#newJob("fs.remove");
+  }
+
+  async planPool(input: { readonly name: string }) {
+    this.#note("planPool", input);
+    return {
+      pool: input.name,
+      size: 4,
+      min_size: 2,
+      crush_rule: "microceph_two_hosts",
+      pg_num: 16,
+      refused: this.refused,
+    };
+  }
+
+  async planConversion(input: unknown) {
+    this.#note("planConversion", input);
+    return { ...this.conversionPlan, refused: this.refused };
+  }
+
+  async convertPools(input: unknown) {
+    this.#note("convertPools", input);
+    this.jobResult = this.conversionPlan as unknown as Json;
+    return this.#newJob("pool.convert");
   }
 
   async planReplicas(input: unknown) {

@@ -212,6 +212,7 @@ const lines: Readonly<Record<string, string | { readonly line: string; readonly 
   "pool list": "",
   "pool create": "images",
   "pool remove": "data --yes-i-really-mean-it",
+  "pool convert": "--dry-run",
   "pool set-rf": "--size 2 data --dry-run",
   "fs list": "",
   "fs create": "work",

@@ -1,30 +1,23 @@
 import { expect, it } from "vitest";
 import type { CephCommands } from "../../../src/ceph/command/commands.ts";
-import { checkGatewayRoom, placeable, type WantedPools } from "../../../src/node/pool-places.ts";
+import { checkGatewayRoom, fittingGroups, type WantedPools } from "../../../src/node/pool-places.ts";
 
 interface Facts {
-  /** Hosts of the OSDs; one that is away has a `!`. */
+  /** Hosts of the OSDs. */
   readonly osds: readonly string[];
   readonly settings?: Readonly<Record<string, string>>;
-  readonly rule?: "osd" | "host";
   /** Placement groups that are there. */
   readonly pgNum?: number;
   /** The default of mon_max_pg_per_osd. */
   readonly perOsd?: number;
 }
 
-function ceph({ osds, settings = {}, rule = "host", pgNum = 1, perOsd = 250 }: Facts): CephCommands {
-  const set: Record<string, string> = { osd_pool_default_crush_rule: "1", ...settings };
+function ceph({ osds, settings = {}, pgNum = 1, perOsd = 250 }: Facts): CephCommands {
   return {
-    osdTree: async () => ({
-      osds: osds.map((host, id) => ({
-        ...{ id, up: !host.endsWith("!"), reweight: 1, host: host.replace("!", ""), rack: null },
-      })),
-    }),
-    crushRules: async () => [{ id: 1, name: `microceph_auto_${rule}`, failureDomain: rule }],
+    osdTree: async () => ({ osds: osds.map((host, id) => ({ id, reweight: 1, host })) }),
     pools: async () => [{ name: ".mgr", size: 3, pgNumSoon: pgNum }],
     run: async () => ({ default: perOsd }),
-    configGet: async (who: string, key: string) => (who === "global" ? set[key] : undefined),
+    configGet: async (who: string, key: string) => (who === "global" ? settings[key] : undefined),
   } as unknown as CephCommands;
 }
 
@@ -36,31 +29,15 @@ it.each<[string, Facts, WantedPools, number]>([
   ["as many placement groups as are asked for", { osds: three }, one({ pgNum: 8 }), 8],
   ["as many as somebody has set", { osds: three, settings: { osd_pool_default_pg_num: "64" } }, one(), 64],
   ["the higher limit of Ceph 21", { osds: three, pgNum: 256, perOsd: 500 }, one(), 16],
-  ["a host is away", { osds: ["n1", "n2", "n3!"] }, one({ size: 3 }), 16],
-  ["one host with disks enough", { osds: ["n1", "n1", "n1"], rule: "osd" }, one(), 16],
   ["fourteen pools, as S3 and two sites make them", { osds: three }, one({ count: 14 }), 16],
 ])("finds a place: %s", async (_what, facts, wanted, pgNum) => {
-  expect(await placeable(ceph(facts), wanted, {})).toBe(pgNum);
+  expect(await fittingGroups(ceph(facts), wanted, {})).toBe(pgNum);
 });
 
 it.each<[string, Facts, WantedPools, string]>([
-  [
-    "ten copies on four hosts",
-    { osds: [...three, "n4"] },
-    one({ size: 10 }),
-    "the cluster has 4. (`--size` is the",
-  ],
-  [
-    "three copies on two hosts",
-    { osds: ["n1", "n1", "n2"] },
-    one({ size: 3 }),
-    "disks on 3 hosts, but the cluster has 2",
-  ],
-  ["no OSD that runs", { osds: ["n1!"] }, one(), "no running OSD"],
-  ["a pool that would take no data", { osds: ["n1"] }, one(), "only when OSDs are running on 2 hosts"],
   ["more placement groups than have room", { osds: three }, one({ pgNum: 256 }), "needs 768: add a disk"],
 ])("refuses %s", async (_what, facts, wanted, message) => {
-  await expect(placeable(ceph(facts), wanted, {})).rejects.toMatchObject({
+  await expect(fittingGroups(ceph(facts), wanted, {})).rejects.toMatchObject({
     ...{ code: "OSD_NEEDED", message: expect.stringContaining(message) },
   });
 });

@@ -12,6 +12,7 @@ import type { Json } from "../../../../src/ids/json.ts";
 import type { Daemon } from "../../../../src/node/daemon.ts";
 import type { JobTools } from "../../../../src/node/jobs.ts";
 import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
+import { placementOf, snapshotOf, type TestCluster } from "../../../support/placement.ts";
 
 const { signal } = new AbortController();
 const never = Number.POSITIVE_INFINITY;
@@ -138,8 +139,13 @@ class FakeCeph {
 
 const clusterOf = (ceph: FakeCeph): ClusterRuntime => {
   const commands = ceph.commands();
+  const disksAndPools = (): TestCluster => ({
+    hosts: Object.fromEntries(ceph.hosts.map((host) => [host, [10]])),
+    pools: ceph.pools.map(({ name }) => ({ name, groups: 1 })),
+  });
   return {
-    deps: { cephNode: { commands } },
+    deps: { cephNode: { commands, placement: placementOf(() => snapshotOf(disksAndPools())) } },
+    document: { view: () => ({ settings: {}, removals: {} }) },
     journal: { members: () => new Set(ceph.hosts) },
     whenCephAnswers: async () => "fsid",
   } as unknown as ClusterRuntime;

@@ -1,0 +1,53 @@
+import { fewestPlaces } from "../../ceph/plan/failure-domain.ts";
+import { fullSize } from "../../ceph/plan/pool-profile.ts";
+import {
+  disksByHost,
+  fitsTwoHosts,
+  type LayoutFacts,
+  poolsToConvert,
+  twoHostTarget,
+} from "../../ceph/plan/two-hosts.ts";
+import { info, warning } from "../status/condition.ts";
+import type { Condition } from "../status/contract.ts";
+import { listedPools } from "./copy-conditions.ts";
+
+/** Reports pools whose layout does not suit the hosts that have disks. Ceph's own pools alone are not worth a report. */
+export function layoutConditions({
+  members,
+  osds,
+  pools,
+}: Pick<LayoutFacts, "members" | "osds" | "pools">): Condition[] {
+  const disks = disksByHost(osds);
+  const names = (chosen: LayoutFacts["pools"]): string | null =>
+    chosen.every(({ internal }) => internal) ? null : listedPools(chosen.map(({ name }) => name));
+
+  if (disks.size >= fewestPlaces) {
+    const wide = names(poolsToConvert("three-replicas", pools));
+    if (wide === null) return [];
+    const text = `${disks.size} hosts have disks, but four copies are still kept of ${wide}; to keep three copies on different hosts and free a quarter of their space, run: microceph pool convert --yes`;
+    return [info("POOLS_KEEP_FOUR_COPIES", text)];
+  }
+  // Without a third member, the monitors do not survive the loss of a host, whatever the pools do.
+  if (disks.size < 2 || members < fewestPlaces) return [];
+  if (fitsTwoHosts(osds)) {
+    const exposed = names(poolsToConvert("two-hosts", pools));
+    if (exposed === null) return [];
+    const text = `only ${[...disks.keys()].join(" and ")} have disks, and if one of them fails, part of ${exposed} stops working or is lost; to keep two copies on each host, run: microceph pool convert`;
+    return [warning("POOLS_NEED_BOTH_HOSTS", text)];
+  }
+  const hasThreeCopies = pools.some(
+    ({ internal, size, rule }) => !internal && (size === fullSize || rule === twoHostTarget.rule),
+  );
+  return hasThreeCopies ? [info("HOST_HAS_ONE_DISK", oneDiskText(disks))] : [];
+}
+
+/** What pools that need two copies for a write survive on two hosts, of which at least one has a single disk. */
+export function oneDiskText(disks: ReadonlyMap<string, number>): string {
+  const [[small = ""] = [], [large = "", count = 0] = []] = [...disks].sort(([, a], [, b]) => a - b);
+  if (count === 1) {
+    return `${small} and ${large} have one disk each. If either host or disk fails, reads and writes stop until it is back, but no data is lost. To keep working, add a disk to a third host, or a second disk to both hosts`;
+  }
+  const loss =
+    count >= fullSize ? `, and data that has all its copies on ${large} is lost if its disks are` : "";
+  return `${small} has only one disk, so it cannot hold two copies. If ${large} fails, reads and writes stop until it is back${loss}. The failure of ${small} or of any one disk loses no data. To survive the failure of either host, add a second disk to ${small}, or a disk to a third host`;
+}

@@ -1,0 +1,149 @@
+import type { Shape } from "../../api/contract/shape.ts";
+import { obstaclesOf, poolNamed, unmappableText } from "../../ceph/placement/obstacles.ts";
+import { fullSize } from "../../ceph/plan/pool-profile.ts";
+import { disksByHost, layoutSetting, targetForSize, twoHostTarget } from "../../ceph/plan/two-hosts.ts";
+import { leaveTwoHostDefaults, readLayoutFacts } from "../../control/pool-layout.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import { defineJob } from "../../node/define-job.ts";
+import type { MemberContext } from "../../node/member/member-context.ts";
+import { outlookOf } from "../../node/outlook.ts";
+import { commandsOf } from "../../node/runtime-of.ts";
+import { type ReplicasPlan, replicasRequest } from "./contract.ts";
+import { forecastChanges, readWithAnyUsage, refuseObstacles } from "./pool-forecast.ts";
+import { layoutContextOf, resizePool, targetChanges } from "./pool-target.ts";
+import { checkSize, noPool } from "./pools.ts";
+
+const callMs = 30_000;
+
+type ReplicasRequest = Shape<typeof replicasRequest>;
+
+export interface ReplicasPreview {
+  readonly plan: ReplicasPlan;
+  readonly obstacles: readonly string[];
+  /** True if new pools use the two-host layout now, and would no longer use it. */
+  readonly leavesLayout: boolean;
+}
+
+/** What another number of replicas would mean. It changes nothing. Throws NOT_FOUND, USAGE. */
+export async function previewReplicas(
+  cluster: MemberContext,
+  request: ReplicasRequest,
+  signal: AbortSignal,
+): Promise<ReplicasPreview> {
+  const { placement } = cluster.deps.cephNode;
+  const call = { deadlineMs: callMs, signal };
+  const { snapshot, hasUsage } = await readWithAnyUsage(placement, call);
+  const facts = await readLayoutFacts(commandsOf(cluster), layoutContextOf(cluster), call);
+  const named = request.pools.filter((name) => name !== "" && name !== "*");
+  const missing = named.find((name) => !snapshot.pools.some((pool) => pool.name === name));
+  if (missing !== undefined) throw noPool(missing);
+  const everything = request.pools.includes("*");
+  const chosen = snapshot.pools.filter(
+    ({ name, erasure }) => (everything && !erasure) || named.includes(name),
+  );
+  const coded = chosen.find(({ erasure }) => erasure);
+  if (coded !== undefined) {
+    throw new MicrocephError("USAGE", `${coded.name} is erasure-coded, so its size cannot be changed`);
+  }
+
+  const { size } = request;
+  const changes = chosen.flatMap(({ name, rule }) =>
+    targetChanges(name, targetForSize(rule, size, facts.osds)),
+  );
+  const { before, after } = await forecastChanges(placement, snapshot, changes, call);
+  const rows = after.pools.flatMap((pool): ReplicasPlan["pools"][number][] => {
+    const current = chosen.find(({ name }) => name === pool.name);
+    if (current === undefined) return [];
+    return [
+      {
+        pool: pool.name,
+        from: current.size,
+        to: size,
+        crush_rule: pool.rule,
+        failure_domain: pool.failureDomain,
+        places: pool.candidates.domains,
+        pg_num: pool.mapping.length,
+        bytes: hasUsage ? current.storedBytes * (size - current.size) : null,
+      },
+    ];
+  });
+
+  const running = facts.osds.filter(({ up, reweight }) => up && reweight > 0);
+  // MicroCloud names pools as it grows; as it shrinks it sends the number of disks, which no new pool could place.
+  const follows = request.follow_default === true;
+  const isTooWide = follows && !everything && size > Math.max(fullSize, disksByHost(running).size);
+  const isRaised = follows && size <= fullSize && size > facts.defaultSize;
+  const isDefault =
+    request.follow_default !== false && !isTooWide && (everything || named.length === 0 || isRaised);
+  const defaults = targetForSize(facts.defaultRule ?? "", size, facts.osds);
+  const leavesLayout = isDefault && facts.defaultRule === twoHostTarget.rule && size !== twoHostTarget.size;
+  const weakened = after.pools.filter(
+    ({ name, tolerates }) =>
+      size > 1 && tolerates.hosts < 1 && (poolNamed(before, name)?.tolerates.hosts ?? 0) >= 1,
+  );
+  const warnings = [
+    ...(isTooWide
+      ? [`the cluster has fewer than ${size} hosts, so the default for new pools is unchanged`]
+      : []),
+    ...rows.filter(({ to }) => to === 1).map(({ pool }) => `${pool} would have a single copy`),
+    ...weakened.map(({ name }) => `${name} would no longer survive the failure of a host`),
+    ...(leavesLayout
+      ? ["new pools would no longer keep two copies on each host; `microceph pool convert` restores that"]
+      : []),
+    ...(isDefault && rows.length === 0 && running.length < size
+      ? [`only ${running.length} OSDs are running, but new pools would need ${size}`]
+      : []),
+    ...(!hasUsage && rows.some(({ from, to }) => to > from)
+      ? ["no Ceph manager is active, so the free space was not checked"]
+      : []),
+  ];
+  const changed = after.pools.filter(({ name }) => rows.some(({ pool }) => pool === name));
+  const plan: ReplicasPlan = {
+    size,
+    min_size: defaults.minSize,
+    default: isDefault,
+    pools: rows,
+    warnings,
+    ...(hasUsage && { outlook: outlookOf({ ...after, pools: changed }) }),
+  };
+  // A pool that already lacks replicas must not be raised either.
+  const short = changed.filter(
+    ({ name, unmappable }) => unmappable > 0 && rows.some(({ pool, from, to }) => pool === name && to > from),
+  );
+  const obstacles = [...new Set([...short.map(unmappableText), ...obstaclesOf(before, after)])];
+  return { plan, obstacles, leavesLayout };
+}
+
+/** Throws OSD_NEEDED or DATA_LOSS_UNCONFIRMED if the change must not be made. */
+export function checkReplicas({ plan, obstacles }: ReplicasPreview, confirmed: boolean): void {
+  refuseObstacles(obstacles);
+  // Scripts ask this of a new cluster, whose only pool holds the managers' device metrics.
+  const single = plan.pools.find(({ pool, to, from }) => to === 1 && from > 1 && pool !== ".mgr");
+  if (single !== undefined) checkSize(1, confirmed, `${single.pool} would have`);
+}
+
+/** The job of `pool set-rf`. If it runs again, it does what is left. */
+export const setReplicasJob = defineJob({
+  kind: "pool.replicas",
+  request: replicasRequest,
+  needs: "ceph",
+  run: async (request, { cluster, ceph, signal, report }) => {
+    const call = { deadlineMs: callMs, signal };
+    const { plan, leavesLayout } = await previewReplicas(cluster, request, signal);
+    const { size, pools } = plan;
+    if (size === 1) await ceph.configSet("global", "mon_allow_pool_size_one", "true", call);
+    if (leavesLayout) {
+      cluster.document.setSetting(layoutSetting, "manual");
+      await leaveTwoHostDefaults(ceph, call);
+    }
+    if (plan.default) {
+      await ceph.configSet("global", "osd_pool_default_size", String(size), call);
+      await ceph.configSet("global", "osd_pool_default_min_size", String(plan.min_size), call);
+    }
+    for (const [index, { pool }] of pools.entries()) {
+      report(Math.floor((100 * index) / pools.length), `setting ${pool} to ${size} copies`);
+      await resizePool(ceph, pool, size, call);
+    }
+    return plan;
+  },
+});
