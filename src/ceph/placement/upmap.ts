@@ -1,12 +1,13 @@
-import { type CrushTree, domainsOf } from "./crush-tree.ts";
+import type { CrushTree } from "./crush-tree.ts";
 import type { GroupFacts, Rule } from "./snapshot.ts";
 
 type OsdSet = readonly (number | null)[];
 
 /**
  * Returns a function that applies a group's upmap exceptions to the result of CRUSH (`OSDMap::_apply_upmap`). The
- * monitors delete an exception that leads to an OSD which the rule cannot use, or that puts more replicas into one
- * failure domain (`OSDMap::check_pg_upmaps`), so such an exception is ignored.
+ * monitors delete an exception that leaves a shard without a usable OSD, that puts two replicas into one failure domain
+ * of a `chooseleaf` step, or that uses more buckets than a `choose` step selects (`OSDMap::check_pg_upmaps`). They keep
+ * an exception that merely crowds replicas into one bucket of a `choose` step.
  */
 export function upmapper(
   tree: CrushTree,
@@ -14,7 +15,7 @@ export function upmapper(
   osdsIn: ReadonlySet<number>,
 ): (group: GroupFacts, raw: OsdSet) => OsdSet {
   const usable = new Set(tree.osdsOfRule(rule).filter((osd) => osdsIn.has(osd)));
-  const domains = domainsOf(rule);
+  const steps = rule.steps.flatMap((step) => ("type" in step && step.type !== "osd" ? [step] : []));
   const spread = (osds: OsdSet, type: string): number =>
     new Set(osds.flatMap((osd) => (osd === null ? [] : [tree.above(osd, type)]))).size;
 
@@ -26,8 +27,12 @@ export function upmapper(
       if (index >= 0 && osdsIn.has(to) && !mapped.includes(to)) mapped[index] = to;
     }
     const isValid =
-      mapped.every((osd) => osd === null || usable.has(osd)) &&
-      domains.every((type) => spread(mapped, type) >= spread(raw, type));
+      mapped.every((osd) => osd !== null && usable.has(osd)) &&
+      steps.every(({ op, num, type }) =>
+        op.startsWith("chooseleaf")
+          ? spread(mapped, type) >= spread(raw, type)
+          : num <= 0 || spread(mapped, type) <= num,
+      );
     return isValid ? mapped : raw;
   };
 }

@@ -9,6 +9,7 @@ import { hashShare, stableMod } from "../../../../src/ceph/placement/group-hash.
 import { obstaclesOf } from "../../../../src/ceph/placement/obstacles.ts";
 import { PlacementModel } from "../../../../src/ceph/placement/placement-model.ts";
 import type { GroupFacts, PlacementSnapshot } from "../../../../src/ceph/placement/snapshot.ts";
+import { ruleChanges } from "../../../../src/control/pool-layout.ts";
 import { runProgram } from "../../../../src/process/run-program.ts";
 import { gib, model, snapshotOf } from "../../../support/placement.ts";
 
@@ -157,6 +158,21 @@ describe("predictions", () => {
     expect(await groupsOn(2, 1, 2)).toBe(32);
     expect(await groupsOn(1, 1, 2, remove(2))).toBe(32);
     expect(await groupsOn(1, 1, 3)).toBe(evaluateNow(snapshot).osds[0]?.groups);
+  });
+
+  it("keeps an upmap exception that crowds one host, if the rule chooses hosts in a step of their own", async () => {
+    const snapshot = await snapshotOf({ hosts: { n1: [10, 10, 10], n2: [10] }, pools: [{ name: "data" }] });
+    const rule = "microceph_two_hosts";
+    const changes: Change[] = [...ruleChanges(rule), { kind: "set-pool", pool: "data", rule }];
+    const criticalHosts = async (upmapItems: [number, number][]): Promise<readonly string[] | undefined> => {
+      const forecast = await model.predict(
+        withGroups(snapshot, () => ({ upmapItems })),
+        changes,
+      );
+      return forecast.pools[0]?.keepsData.criticalHosts;
+    };
+    expect(await criticalHosts([])).toEqual([]);
+    expect(await criticalHosts([[4, 1]])).toEqual(["n1"]);
   });
 
   it("runs crushtool only for new questions, and leaves no files", async () => {
