@@ -4,5 +4,8 @@ set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 sh "$here/setup.sh" --quiet --without-packages >&2
 # This one boots machines of its own, with this machine's debootstrap.
-if [ "${1:-}" = package ]; then exec sh "$here/run.sh" "$here/../test/bench/main.ts" "$@"; fi
+if [ "${1:-}" = package ]; then
+  [ -n "${MICROCEPH_TRIAL_DEB:-}" ] || sh "$here/package.sh" >&2
+  exec sh "$here/run.sh" "$here/../test/bench/main.ts" "$@"
+fi
 exec sh "$here/lab/in-tree.sh" sh "$here/run.sh" "$here/../test/bench/main.ts" "$@"
