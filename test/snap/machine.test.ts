@@ -174,6 +174,23 @@ describe("the snap under snapd and AppArmor", { timeout: stepMs }, () => {
     expect(await daemons()).toBe(before);
   });
 
+  it("keeps Ceph's daemons running through a refresh to another runtime, and through its reversal", async () => {
+    const before = await daemons();
+    await eventually("microceph cluster upgrade check");
+    await ok(`snap install --dangerous ${delivery}/rebuilt.snap`);
+    await eventually("microceph status --format json | grep UPGRADE_PENDING");
+    expect(await ok(`readlink ${common}/state/runtime`)).toBe("/opt/microceph/20-0000000\n");
+    expect(await daemons()).toBe(before);
+    // The tool comes from the new runtime, and the daemons from the old one.
+    expect(await ok("microceph.rbd ls images")).toBe("disk\n");
+
+    await ok("snap revert microceph");
+    await eventually(`readlink ${common}/state/runtime | grep -v 0000000`);
+    expect((await status()).self.state).toBe("member");
+    expect(await daemons()).toBe(before);
+    expect(await ok(s3(`http://${address}/bucket/key`))).toBe("object");
+  });
+
   it("leaves no process and no open encrypted disk when it is removed", async () => {
     await ok("snap remove --purge microceph");
     expect(await ok("grep -ls '^snap\\.microceph' /proc/[0-9]*/attr/current || true")).toBe("");

@@ -30,9 +30,8 @@ export function packTools(archive: Archive, folder: string): string {
   return folder;
 }
 
-/** `snap pack`: what snapd itself would refuse of the tree is refused here. The image is owned by root. */
-export function packSnap(tools: string, tree: string, target: string): void {
-  mkdirSync(dirname(target), { recursive: true });
+/** Run `snap` or `mksquashfs` from the directory that `packTools` returned. */
+export function runPackTool(tools: string, program: "snap" | "mksquashfs", args: readonly string[]): void {
   const libraries = ["usr/lib", "lib"].flatMap((lib) => {
     const folder = join(tools, lib);
     if (!existsSync(folder)) return [];
@@ -40,11 +39,16 @@ export function packSnap(tools: string, tree: string, target: string): void {
       .filter((name) => name.includes("-linux-gnu"))
       .map((name) => join(folder, name));
   });
-  // Programs start much faster from lzo than from xz, the only other compression that snapd accepts.
-  const said = ["pack", "--compression=lzo", `--filename=${target}.new`, tree];
-  run(join(tools, "usr/bin/snap"), said, {
+  run(join(tools, "usr/bin", program), args, {
     PATH: `${join(tools, "usr/bin")}:${process.env.PATH ?? ""}`,
     LD_LIBRARY_PATH: libraries.join(":"),
   });
+}
+
+/** `snap pack`: what snapd itself would refuse of the tree is refused here. The image is owned by root. */
+export function packSnap(tools: string, tree: string, target: string): void {
+  mkdirSync(dirname(target), { recursive: true });
+  // Programs start much faster from lzo than from xz, the only other compression that snapd accepts.
+  runPackTool(tools, "snap", ["pack", "--compression=lzo", `--filename=${target}.new`, tree]);
   renameSync(`${target}.new`, target);
 }

@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, readlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "../../../scripts/lab/run.ts";
 import { readManifest } from "../../../src/process/runtime.ts";
@@ -12,15 +12,24 @@ const slow = { deadlineMs: 10 * 60_000 };
 export async function rebuiltPackage(deb: string, directory: string): Promise<string> {
   const tree = join(directory, "rebuilt");
   await run("dpkg-deb", ["--raw-extract", deb, tree], slow);
-  const runtime = join(tree, "opt/microceph/packaged");
+  await renameRuntime(tree, join(tree, "opt/microceph/packaged"));
+  await run("sed", ["-i", "s/^Version: .*/&.1/", join(tree, "DEBIAN/control")]);
+  await run("dpkg-deb", ["-Zzstd", "-z1", "--build", tree, `${tree}.deb`], slow);
+  return `${tree}.deb`;
+}
+
+/**
+ * Give the runtime of an unpacked package or snap the ID `20-0000000`.
+ * @returns the runtime's new prefix
+ */
+export async function renameRuntime(tree: string, runtime: string): Promise<string> {
   const prefix = readManifest(runtime)?.prefix ?? "";
   const other = prefix.replace(/-.*$/, "-0000000");
   const files = await run("grep", ["-rlF", "--exclude=*.pyc", prefix, runtime], slow);
   for (const file of files.trim().split("\n")) {
     writeFileSync(file, readFileSync(file, "latin1").replaceAll(prefix, other), "latin1");
   }
-  await run("ln", ["-sfn", other, join(tree, "usr/lib/microceph-mesh/runtime")]);
-  await run("sed", ["-i", "s/^Version: .*/&.1/", join(tree, "DEBIAN/control")]);
-  await run("dpkg-deb", ["-Zzstd", "-z1", "--build", tree, `${tree}.deb`], slow);
-  return `${tree}.deb`;
+  const link = join(tree, "usr/lib/microceph-mesh/runtime");
+  await run("ln", ["-sfn", readlinkSync(link).replace(prefix, other), link]);
+  return other;
 }

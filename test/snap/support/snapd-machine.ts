@@ -5,11 +5,12 @@ import { checkout } from "../../../scripts/lab/layout.ts";
 import { DebianMachine } from "../../../scripts/vm/debian-machine.ts";
 import type { ImageRecipe } from "../../../scripts/vm/image.ts";
 import { builtSnap, standInSnaps } from "./built-snap.ts";
+import { packRebuiltSnap } from "./rebuilt-snap.ts";
 
 /** The guest's address. Its network is a dummy interface, so nothing leaves the guest. */
 export const address = "10.9.0.1";
 
-/** The guest's directory with `microceph.snap`, `snapd.snap`, `core24.snap` and `ceph-extra.conf`. */
+/** The guest's directory with `microceph.snap`, `rebuilt.snap`, `snapd.snap`, `core24.snap` and `ceph-extra.conf`. */
 export const delivery = "/srv/delivery";
 
 const image: ImageRecipe = {
@@ -32,6 +33,7 @@ export async function startSnapdMachine(dir: string, emptyDisks: readonly string
     const files = join(dir, "delivery");
     mkdirSync(files, { recursive: true });
     copyFileSync(builtSnap(), join(files, "microceph.snap"));
+    await packRebuiltSnap(join(files, "rebuilt.snap"));
     for (const file of [...standInSnaps(), join(checkout, "scripts/vm/ceph-extra.conf")]) {
       copyFileSync(file, join(files, basename(file)));
     }
