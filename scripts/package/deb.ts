@@ -80,7 +80,10 @@ export function buildDeb(options: DebOptions): void {
 
   if (runtime !== null) addRuntime(root, work, runtime);
 
-  copy("packaging/deb/microcephd.service", "usr/lib/systemd/system/microcephd.service");
+  for (const unit of ["microcephd.service", "microcephd-shutdown.service"]) {
+    copy(`packaging/deb/${unit}`, `usr/lib/systemd/system/${unit}`);
+  }
+  copy("packaging/deb/before-shutdown", join(lib, "before-shutdown"), 0o755);
   copy("packaging/deb/microceph.sysusers", "usr/lib/sysusers.d/microceph-mesh.conf");
   copy("packaging/deb/microcephd.default", join(lib, "microcephd.default"));
   for (const [name, path] of conffiles) copy(`packaging/deb/${name}`, path);

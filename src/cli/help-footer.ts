@@ -7,6 +7,7 @@ export const examples: readonly string[] = [
   "cluster bootstrap --public-network 192.0.2.0/24",
   "cluster add n4",
   "cluster maintenance enter n2",
+  "cluster shutdown --yes",
   "cluster remove n4",
   "cluster remove n4 --dead",
   "cluster config set osd_scrub_begin_hour 22",

@@ -10,6 +10,7 @@ export const list = {
   adopt: { api: await import("./adopt/routes.ts"), words: ["cluster"] },
   "move-in": { api: await import("./move-in/routes.ts"), words: ["cluster"] },
   maintenance: { api: await import("./maintenance/routes.ts"), words: ["cluster"] },
+  shutdown: { api: await import("./shutdown/routes.ts"), words: ["cluster"] },
   recovery: { api: await import("./recovery/routes.ts"), words: ["cluster"] },
   backup: { api: await import("./backup/routes.ts"), words: ["cluster"] },
   networks: { api: await import("./networks/routes.ts"), words: ["cluster"] },

@@ -5,6 +5,6 @@ export const programs = [
   ...["cephfs-mirror", "ganesha.nfsd", "haproxy", "keepalived", "rbd-mirror"],
   ...["etcd", "etcdctl", "etcdutl"],
   ...["ip", "openssl", "ping", "smartctl", "ss"],
-  ...["setpriv", "snapctl", "systemd-run"],
+  ...["setpriv", "snapctl", "systemctl", "systemd-run"],
 ] as const;
 export type Program = (typeof programs)[number];

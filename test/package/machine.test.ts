@@ -21,7 +21,7 @@ function installedTree(): string {
   const image = builtPackage();
   const tree = machineTree({
     folder: join(checkout, "dist", "package-vm", "tree"),
-    packages: ["apparmor", "cryptsetup-bin", "kmod"],
+    packages: ["apparmor", "cryptsetup-bin", "kmod", "udev"],
     firstScript: join(import.meta.dirname, "machine/systemd.sh"),
     files: [image],
   });
@@ -173,10 +173,15 @@ vmSuite("the Debian package in a machine with systemd", () => {
     expect(await kept()).toBe("kept\n");
   });
 
-  it("goes down in good order, and has everything back", async () => {
+  it("goes down in good order with an image mounted, and has everything back", async () => {
+    await ok("rbd create data/disk --size 32M && rbd map data/disk && mkfs.ext4 -q /dev/rbd0");
+    await ok("mount /dev/rbd0 /mnt && echo unsynced >/mnt/file");
     await vm.shutDown();
     await start();
     await healthy();
+    await ok("rbd map data/disk");
+    expect(await ok("dumpe2fs -h /dev/rbd0")).not.toContain("needs_recovery");
+    expect(await ok("mount /dev/rbd0 /mnt && cat /mnt/file")).toBe("unsynced\n");
     expect(await kept()).toBe("kept\n");
     // Each was told to end, and had the time.
     for (const osd of [1, 2, 3, 4]) {

@@ -24,7 +24,10 @@ let clients: Clients;
 beforeAll(async () => {
   const trees = new Map<string, string>();
   for (const suite of new Set(suites)) {
-    trees.set(suite, await stockTree(suite, [builtPackage(), "ceph-common", "fuse3", ...Clients.packages]));
+    trees.set(
+      suite,
+      await stockTree(suite, [builtPackage(), "ceph-common", "fuse3", "needrestart", ...Clients.packages]),
+    );
   }
   network = await StockNetwork.create();
   machines = await Promise.all(suites.map((suite) => network.add(trees.get(suite) ?? "")));
@@ -171,6 +174,31 @@ it("serves everything again after a power cut of all machines", async () => {
   await Promise.all(machines.map((machine) => machine.boot()));
   await n1.until(isHealthy);
   await clients.check();
+});
+
+it("keeps needrestart from restarting Ceph's daemons", async () => {
+  await n3.ok("apt-get install -y --no-install-recommends needrestart");
+  // As after an upgrade of the shell, which every supervisor runs.
+  await n3.ok("cp /usr/bin/dash /usr/bin/dash.new && mv /usr/bin/dash.new /usr/bin/dash");
+  const before = await n3.ok(daemons);
+  const output = await n3.ok("needrestart -r a -l -v 2>&1");
+  expect(output).toMatch(/being deferred:.*systemctl restart microceph-osd@/s);
+  expect(await n3.ok(daemons)).toBe(before);
+});
+
+it("powers all machines off with one command, and starts again with a member's unwritten file", async () => {
+  await n1.ok("mount -t fuse.ceph -o ceph.id=admin none /mnt/files");
+  // This service writes through its host's mount when it is stopped, at a time when the other hosts have long been ready.
+  await n1.ok(`systemd-run --unit late-writer -p After=remote-fs.target -p RemainAfterExit=yes \\
+    -p 'ExecStop=/bin/sh -c "sleep 10; echo last >/mnt/files/last"' true`);
+  const poweredOff = Promise.all(machines.map((machine) => machine.poweredOff()));
+  await n2.type("microceph cluster shutdown --yes");
+  await poweredOff;
+  for (const machine of machines.toReversed()) await machine.boot();
+  await n1.until(isHealthy);
+  expect(await n2.ok("microceph status --format json")).not.toContain("CLUSTER_S");
+  await clients.check();
+  expect(await n3.ok(clients.readCommand("nfs", "last"))).toBe("last\n");
 });
 
 it("leaves the distribution's tools working after it is removed", async () => {

@@ -119,6 +119,8 @@ export class SimulatedCeph {
       },
       status: async (unit) => status(unit),
       list: async () => [...mine.keys()].sort().map(status),
+      suspend: async () => undefined,
+      resume: async () => undefined,
       onChange: () => () => undefined,
     };
   }

@@ -38,6 +38,8 @@ export class ProcessRunner implements Runner {
   readonly #queues = new Map<string, Promise<unknown>>();
   /** Units that were ensured and not stopped since: their supervisors are repaired. */
   readonly #wanted = new Set<string>();
+  /** The suspended units, and whether each was supervised before. */
+  readonly #suspended = new Map<string, boolean>();
   readonly #watchers = new Map<string, FSWatcher>();
   readonly #listeners = new Set<(status: UnitStatus) => void>();
   readonly #lastSeen = new Map<string, string>();
@@ -101,6 +103,20 @@ export class ProcessRunner implements Runner {
     });
   }
 
+  suspend(unit: string): Promise<void> {
+    return this.#oneAtATime(unit, async (folder) => {
+      if (!this.#suspended.has(unit)) this.#suspended.set(unit, await isAlive(await folder.supervisor()));
+      this.#wanted.delete(unit);
+      if (await folder.exists()) await this.#stop(folder);
+    });
+  }
+
+  async resume(): Promise<void> {
+    const units = [...this.#suspended].flatMap(([unit, wasSupervised]) => (wasSupervised ? [unit] : []));
+    this.#suspended.clear();
+    await Promise.all(units.map(async (unit) => (await this.#folder(unit).exists()) && this.restart(unit)));
+  }
+
   async status(unit: string): Promise<UnitStatus | undefined> {
     const folder = this.#folder(unit);
     return (await folder.exists()) ? this.#status(folder) : undefined;
@@ -137,6 +153,15 @@ export class ProcessRunner implements Runner {
 
   /** Start a supervisor; if another daemon process has just started one, that one is taken. */
   async #start(folder: UnitFolder, spec: UnitSpec): Promise<void> {
+    if (this.#suspended.has(folder.unit)) {
+      throw new MicrocephError(
+        "NOT_READY",
+        `${folder.unit} is stopped because the cluster is shutting down`,
+        {
+          hint: "To start Ceph again, run `microceph cluster shutdown --cancel`.",
+        },
+      );
+    }
     await folder.write(spec);
     await folder.allow();
     const { firstMs, mostMs, resetMs } = this.#options.backOff ?? defaultBackOff;

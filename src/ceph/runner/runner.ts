@@ -68,6 +68,10 @@ export interface Runner {
   stop(unit: string, options?: { readonly removeAlso?: boolean }): Promise<void>;
   /** Restart the program of a unit with its present spec. Throws NOT_FOUND for an unknown unit. */
   restart(unit: string): Promise<UnitStatus>;
+  /** Stop a unit, and refuse to start it with NOT_READY until `resume` or until the next daemon process. Idempotent. */
+  suspend(unit: string): Promise<void>;
+  /** End all suspensions, and start the units that were running before them. */
+  resume(): Promise<void>;
   status(unit: string): Promise<UnitStatus | undefined>;
   /** All units known on disk, sorted by name. */
   list(): Promise<UnitStatus[]>;

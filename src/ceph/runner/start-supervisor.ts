@@ -46,6 +46,7 @@ export function startInSystemd(run: typeof runProgram = runProgram): StartSuperv
       "TasksMax=infinity",
       "After=local-fs.target network.target",
       "Before=microcephd.service",
+      "Before=microcephd-shutdown.service",
     ];
     const args = [
       ...["--quiet", "--collect", "--slice=microceph.slice", `--unit=${serviceName(unit)}`],

@@ -49,10 +49,16 @@ export class StockMachine {
   /** Cut the power, or shut down in order. */
   async halt(how: "power cut" | "shutdown"): Promise<void> {
     if (this.#unshare === null) return;
-    const ended = once(this.#unshare, "exit");
+    const ended = this.poweredOff();
     if (how === "shutdown") await this.type("systemctl poweroff");
     else process.kill(Number(this.#init), "SIGKILL");
     await ended;
+  }
+
+  /** Resolves when the machine has gone off. */
+  async poweredOff(): Promise<void> {
+    if (this.#unshare === null) return;
+    await once(this.#unshare, "exit");
     this.#unshare = null;
     await capture("find", [this.#cgroup, "-depth", "-type", "d", "-exec", "rmdir", "{}", ";"]);
   }

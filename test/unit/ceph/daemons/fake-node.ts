@@ -49,6 +49,8 @@ export async function fakeNode(run: Run = async () => nothing): Promise<FakeNode
     restart: async (unit) => status(unit),
     status: async (unit) => status(unit),
     list: async () => [...units.keys()].map(status),
+    suspend: async () => undefined,
+    resume: async () => undefined,
     onChange: () => () => undefined,
   };
   const runAll: typeof runProgram = async (program, args) => {

@@ -1,0 +1,36 @@
+import type { Feature } from "../../node/feature.ts";
+import { connectedClients } from "../config/connected-clients.ts";
+import { shutdownConditions } from "./conditions.ts";
+import { shutdownEndpoints } from "./contract.ts";
+import { MemberShutdown } from "./member-shutdown.ts";
+import {
+  cancelShutdownJob,
+  reachableMembers,
+  shutdownJob,
+  shutdownStepJob,
+  unreachableNames,
+} from "./shutdown-jobs.ts";
+
+/** Shuts the whole cluster down in order, and ends the shutdown when the hosts have started again. */
+export const feature: Feature<typeof shutdownEndpoints> = {
+  endpoints: shutdownEndpoints,
+  jobs: [shutdownJob, shutdownStepJob, cancelShutdownJob],
+  resident: MemberShutdown,
+  conditions: shutdownConditions,
+  handlers: {
+    planShutdown: async (_, { cluster, signal }) => {
+      const { users } = await connectedClients(cluster, signal);
+      return {
+        members: reachableMembers(cluster)
+          .map(({ name }) => name)
+          .sort(),
+        unreachable: unreachableNames(cluster).sort(),
+        clients: [...new Set(users.map(({ client, entity }) => `${client} (${entity})`))].sort(),
+      };
+    },
+    shutDownCluster: (request, { join }) => join(shutdownJob, request),
+    cancelShutdown: (_, { join }) => join(cancelShutdownJob, {}),
+    shutdownStage: (_, { daemon }) => ({ stage: daemon.resident(MemberShutdown).stage }),
+    shutdownStep: (request, { join }) => join(shutdownStepJob, request),
+  },
+};

@@ -1,0 +1,51 @@
+import { z } from "zod";
+import { jsonIn } from "../../ids/json.ts";
+import { maintainedOf, setMaintained } from "../../node/member/maintained.ts";
+import type { DocumentStore } from "../../state/document/document-store.ts";
+
+const schema = z.object({
+  /** True once the member has started again. */
+  returned: z.boolean(),
+  /** True if the shutdown put the member into maintenance, so that nothing of it is placed elsewhere. */
+  maintenance: z.boolean(),
+});
+export type ShutdownRecord = z.infer<typeof schema>;
+
+type Document = Pick<DocumentStore, "view" | "setSetting">;
+
+const prefix = "shutdown.member.";
+/** This setting exists while a shutdown owns Ceph's `noout` flag. */
+export const nooutSetting = "shutdown.noout";
+
+/** The members that take part in a shutdown or have not returned from one, by handle. */
+export function shutdownRecords(document: Pick<Document, "view">): Map<string, ShutdownRecord> {
+  return new Map(
+    Object.entries(document.view().settings).flatMap(([name, text]): [string, ShutdownRecord][] => {
+      const record = name.startsWith(prefix) ? schema.safeParse(jsonIn(text)).data : undefined;
+      return record === undefined ? [] : [[name.slice(prefix.length), record]];
+    }),
+  );
+}
+
+/** Record that a member takes part. The record comes first, so that a crash never leaves a maintenance that nobody ends. */
+export function enterShutdown(document: Document, handle: string, at: string): void {
+  const isMaintained = maintainedOf(document, handle) !== null;
+  const maintenance = shutdownRecords(document).get(handle)?.maintenance || !isMaintained;
+  document.setSetting(prefix + handle, JSON.stringify({ returned: false, maintenance }));
+  if (!isMaintained) setMaintained(document, handle, { at, noout: false, stopped: [] });
+}
+
+export function recordReturn(document: Document, handle: string): void {
+  const record = shutdownRecords(document).get(handle);
+  if (record?.returned === false)
+    document.setSetting(prefix + handle, JSON.stringify({ ...record, returned: true }));
+}
+
+/** Undo `enterShutdown`. A maintenance that the operator began, before the shutdown or after it, is kept. */
+export function leaveShutdown(document: Document, handle: string): void {
+  const maintained = maintainedOf(document, handle);
+  const isUntouched = maintained !== null && !maintained.noout && maintained.stopped.length === 0;
+  if (shutdownRecords(document).get(handle)?.maintenance && isUntouched)
+    setMaintained(document, handle, null);
+  document.setSetting(prefix + handle, null);
+}
