@@ -53,6 +53,8 @@ export const bench: Bench = {
           await onAll(
             "systemctl start microcephd && microceph waitready --timeout 120 && microceph disk add loop,4G,1",
           );
+          // The machines share one file system, which may be fuller than a monitor likes.
+          await machines[0]?.until("ceph health mute MON_DISK_LOW --sticky");
           await machines[0]?.until(isFormed);
         });
       });
