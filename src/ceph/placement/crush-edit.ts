@@ -15,13 +15,26 @@ export function withItem(map: CrushMap, parent: string, id: number, weight: numb
   return withItems(withoutItem(map, id), parent, (items) => [...items, { id, weight }]);
 }
 
-/** Adds an empty bucket unless one of that name exists. Like Ceph, it takes the unused ID that is closest to zero. */
+/**
+ * Adds an empty bucket unless one of that name exists. CRUSH hashes bucket IDs, so they are chosen as Ceph chooses them:
+ * the bucket takes the unused ID that is closest to zero, and its per-class copies take the next ones. Ceph goes through
+ * the classes in the order of their creation, which the IDs of the parent's copies reflect.
+ */
 export function withBucket(map: CrushMap, name: string, type: string, parent: string): CrushMap {
   if (map.buckets.some((bucket) => bucket.name === name)) return map;
   const used = new Set(map.buckets.flatMap(({ id, classIds }) => [id, ...Object.values(classIds)]));
-  let id = -1;
-  while (used.has(id)) id -= 1;
-  const bucket: Bucket = { id, name, type, algorithm: "straw2", classIds: {}, items: [] };
+  const nextId = (): number => {
+    let id = -1;
+    while (used.has(id)) id -= 1;
+    used.add(id);
+    return id;
+  };
+  const id = nextId();
+  const classes = Object.entries(map.buckets.find((bucket) => bucket.name === parent)?.classIds ?? {});
+  const classIds = Object.fromEntries(
+    classes.sort(([, a], [, b]) => b - a).map(([name]) => [name, nextId()]),
+  );
+  const bucket: Bucket = { id, name, type, algorithm: "straw2", classIds, items: [] };
   return withItem({ ...map, buckets: [...map.buckets, bucket] }, parent, id, 0);
 }
 

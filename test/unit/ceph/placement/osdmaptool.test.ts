@@ -63,7 +63,8 @@ function reference(options = ""): string[] {
 }
 
 const overHosts = ["take default", "chooseleaf firstn 0 type host", "emit"];
-const weightSet = "choose_args 18446744073709551615 {\n{\nbucket_id -1\nweight_set [\n[ 0.25 0.5 0.125 1.0 ]\n]\n}\n}";
+const weightSet =
+  "choose_args 18446744073709551615 {\n{\nbucket_id -1\nweight_set [\n[ 0.25 0.5 0.125 1.0 ]\n]\n}\n}";
 
 it.each([
   ["over hosts", overHosts, ""],
