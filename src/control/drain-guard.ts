@@ -1,5 +1,5 @@
 import type { CallOptions } from "../ceph/command/commands.ts";
-import { type DrainHold, drainHold } from "../ceph/placement/drain.ts";
+import { type Drain, type DrainHold, drainHold } from "../ceph/placement/drain.ts";
 import type { Forecast } from "../ceph/placement/forecast.ts";
 import type { Placement } from "../ceph/placement/placement-model.ts";
 import { isReported } from "../ceph/placement/read-reported.ts";
@@ -29,13 +29,8 @@ export class DrainGuard {
     this.#now = now;
   }
 
-  /** Null if `osd` can be drained together with the others that are `leaving`. */
-  async holdOf(
-    osd: number,
-    leaving: readonly number[],
-    isPaused: boolean,
-    call: CallOptions,
-  ): Promise<DrainHold | null> {
+  /** Null if the OSDs can be drained together with all others that are `leaving`. */
+  async holdOf(drain: Drain, leaving: readonly number[], call: CallOptions): Promise<DrainHold | null> {
     const key = leaving.join();
     const start = this.#now();
     if (this.#last?.key !== key || start >= this.#last.until) {
@@ -49,7 +44,7 @@ export class DrainGuard {
         reason: `it is not known yet whether its data fits elsewhere: ${prediction.failure}`,
       };
     }
-    return drainHold(prediction.snapshot, prediction.after, [osd], isPaused);
+    return drainHold(prediction.snapshot, prediction.after, drain);
   }
 
   async #predict(osds: readonly number[], call: CallOptions): Promise<Prediction> {

@@ -58,10 +58,10 @@ export function removalPlanner(deps: RemovalPlannerDeps): Planner {
       const mode = spec?.mode ?? null;
       const asks = weight === 0 && (mode === "drain" || mode === "fewer-copies");
       // An OSD that is down is never held: restoring its missing replicas comes first.
-      const isGuarded = mode === "drain" && entry?.up === true && entry.in;
-      const hold = isGuarded
-        ? await deps.guard.holdOf(osd, leavingOsds(specs), paused.has(uuid), call)
-        : null;
+      const acceptsFewerCopies = mode === "fewer-copies";
+      const isGuarded = entry?.up === true && (acceptsFewerCopies || (mode === "drain" && entry.in));
+      const drain = { osds: [osd], isPaused: paused.has(uuid), acceptsFewerCopies };
+      const hold = isGuarded ? await deps.guard.holdOf(drain, leavingOsds(specs), call) : null;
       const plan = planRemoval({
         osd,
         uuid,

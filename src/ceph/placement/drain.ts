@@ -1,6 +1,6 @@
 import { counted } from "../../ids/counted.ts";
 import type { Forecast, PoolForecast } from "./forecast.ts";
-import { overfullOsds, overfullText, percent, summarize, unmappableText } from "./obstacles.ts";
+import { overfullOsds, overfullText, percent, poolNamed, summarize, unmappableText } from "./obstacles.ts";
 import type { GroupFacts, PlacementSnapshot } from "./snapshot.ts";
 
 /** A paused drain resumes only this far below the nearfull ratio, so that it does not start and stop repeatedly. */
@@ -36,17 +36,23 @@ export function isOn({ acting }: GroupFacts, osds: readonly number[]): boolean {
 
 /** Why data must not, or cannot, move off the OSDs now. */
 export interface DrainHold {
-  readonly kind: "too-full" | "unmappable" | "unknown";
+  readonly kind: "too-full" | "unmappable" | "moving" | "unknown";
   /** The cause and the remedy. */
   readonly reason: string;
+}
+
+export interface Drain {
+  readonly osds: readonly number[];
+  readonly isPaused: boolean;
+  /** The operator has accepted that groups which cannot be placed lose a replica. All other groups must still move. */
+  readonly acceptsFewerCopies: boolean;
 }
 
 /** Null if the drain can finish. `after` is the prediction without the OSDs. */
 export function drainHold(
   snapshot: PlacementSnapshot,
   after: Forecast,
-  osds: readonly number[],
-  isPaused: boolean,
+  { osds, isPaused, acceptsFewerCopies }: Drain,
 ): DrainHold | null {
   const { nearfull } = after.ratios;
   const limit = isPaused ? nearfull - resumeMargin : nearfull;
@@ -61,10 +67,26 @@ export function drainHold(
       reason: `${cause}. Add a disk to ${fullest.host ?? "the cluster"}, or delete data`,
     };
   }
+  if (acceptsFewerCopies) {
+    const count = movableGroups(snapshot, after, osds);
+    return count === 0
+      ? null
+      : { kind: "moving", reason: `${counted(count, "placement group")} can still move` };
+  }
   const stuck = stuckPools(snapshot, after, osds);
   if (stuck.length === 0) return null;
   const remedy = "Add disks that the pool can use, or bring back the OSDs that are out";
   return { kind: "unmappable", reason: `${summarize(stuck.map(unmappableText))}. ${remedy}` };
+}
+
+/** The number of groups that are still on the OSDs although CRUSH has a full set of other OSDs for them. */
+function movableGroups({ pools }: PlacementSnapshot, after: Forecast, osds: readonly number[]): number {
+  return pools.flatMap(({ name, size, groups }) => {
+    const mapping = poolNamed(after, name)?.mapping;
+    return groups.filter(
+      (group, index) => isOn(group, osds) && mapping?.[index]?.filter((osd) => osd !== null).length === size,
+    );
+  }).length;
 }
 
 /** Why Ceph's recovery is not progressing, and what helps; null if no cause is known. `leaving` OSDs may be down. */

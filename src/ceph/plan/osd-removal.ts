@@ -62,7 +62,7 @@ export function planRemoval(facts: RemovalFacts): {
           reason: `osd.${osd} will be replaced when all other replicas of its data are complete`,
         };
   }
-  if (weight > 0 && hold !== null)
+  if (weight > 0 && hold !== null && hold.kind !== "moving")
     return { step: null, reason: `the drain of osd.${osd} is paused: ${hold.reason}` };
   if (weight > 0)
     return { step: "drain", reason: `osd.${osd} is being removed: its data moves to other OSDs first` };
@@ -70,10 +70,10 @@ export function planRemoval(facts: RemovalFacts): {
   if (hold?.kind === "too-full" && drainedFrom !== null) {
     return { step: "pause", reason: `the drain of osd.${osd} pauses: ${hold.reason}` };
   }
-  if (hold !== null && hold.kind !== "unknown") {
+  if (hold?.kind === "too-full" || hold?.kind === "unmappable") {
     return { step: null, reason: `the drain of osd.${osd} cannot finish: ${hold.reason}` };
   }
-  if (mode === "fewer-copies" && mayStop === true) {
+  if (mode === "fewer-copies" && mayStop === true && hold === null) {
     return {
       step: "purge",
       reason: `all data stays available without osd.${osd}, and running with fewer replicas was confirmed`,

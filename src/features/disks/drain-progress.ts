@@ -84,18 +84,23 @@ export class DrainProgress {
     if (isWorking || remaining !== this.#lastChange.remaining) this.#lastChange = { remaining, at: now };
 
     if (now - this.#startedAt >= graceMs) {
-      const drained = Object.values(removals).flatMap(({ osd, mode }) =>
-        mode === "drain" && osds.includes(osd) ? [osd] : [],
+      const requests = Object.values(removals).filter(
+        ({ osd, mode }) => osds.includes(osd) && (mode === "drain" || mode === "fewer-copies"),
       );
+      const drained = requests.map(({ osd }) => osd);
+      const acceptsFewerCopies = requests.some(({ mode }) => mode === "fewer-copies");
       const tree = new CrushTree(snapshot.crush);
       const isPaused = snapshot.osds.some(
         ({ id, up }) => up && drained.includes(id) && tree.weightOf(id) > 0,
       );
+      const drain = { osds: drained, isPaused, acceptsFewerCopies };
       const hold =
-        drained.length > 0 && isReported(snapshot, osds)
-          ? drainHold(snapshot, after, drained, isPaused)
-          : null;
-      if (hold !== null) return stalled(`${isPaused ? "paused" : "cannot finish"}: ${hold.reason}`);
+        drained.length > 0 && isReported(snapshot, osds) ? drainHold(snapshot, after, drain) : null;
+      // With fewer copies accepted, an OSD that is down is purged without a drain.
+      const isDrained = !acceptsFewerCopies || snapshot.osds.some(({ id, up }) => up && drained.includes(id));
+      if (hold !== null && hold.kind !== "moving" && isDrained) {
+        return stalled(`${isPaused ? "paused" : "cannot finish"}: ${hold.reason}`);
+      }
       const blocker = recoveryBlocker(snapshot, osds);
       if (blocker !== null) return stalled(`waiting: ${blocker}`);
     }

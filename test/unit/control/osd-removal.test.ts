@@ -210,6 +210,20 @@ describe("a drain that would fill another OSD", () => {
   });
 });
 
+it("purges a running OSD with fewer copies only after the data that can move has moved", async () => {
+  spec("fewer-copies");
+  answers = { "ok-to-stop": true };
+  hold = { kind: "moving", reason: "" };
+  weight = 0.5;
+  expect(await plan()).toMatchObject([{ kind: kinds.osdDrain }]);
+  weight = 0;
+  expect(await plan()).toEqual([]);
+  hold = { kind: "unknown", reason: "" };
+  expect(await plan()).toEqual([]);
+  hold = null;
+  expect(await plan()).toMatchObject([{ kind: kinds.osdPurge }]);
+});
+
 describe("what the journal says of them", () => {
   it("is drained until it is refilled or purged, and purged for good", () => {
     const drained = journaled(kinds.osdDrain, { weight: 0.5 });
