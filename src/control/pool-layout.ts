@@ -25,7 +25,8 @@ export interface LayoutContext extends Pick<PlannerDeps, "setting" | "removals">
 
 /**
  * CRUSH keeps the first four OSDs that it finds. It may choose a third host, so a pool still has four replicas if a host
- * with one disk joins. The extra tries find the second disk of a host whose disks differ greatly in size.
+ * with one disk joins. The extra tries find the second disk of a host whose disks differ greatly in size. The search
+ * for hosts gets more tries only where it needs them (`triesNeeded`), because clients spend all of them on the third host.
  */
 const twoHostSteps = [
   { op: "take", bucket: ourRoot, deviceClass: null },

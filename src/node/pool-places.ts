@@ -25,7 +25,7 @@ export async function fittingGroups(
   const { count, size = usualSize, pgNum } = wanted;
   const fitting = fittingPgNum(room, { count, size, wanted: pgNum ?? usualPgs });
   if (fitting !== null && (pgNum === undefined || fitting === pgNum)) return fitting;
-  const short = tooLittle(osds, room, count * size * (pgNum ?? usualPgs));
+  const short = tooFewGroupsText(osds, room, count * size * (pgNum ?? usualPgs));
   throw needed(`${short}${pgNum === undefined ? "" : ", or ask for fewer with --pg-num"}`);
 }
 
@@ -48,7 +48,7 @@ async function roomOf(ceph: CephCommands, call: CallOptions): Promise<Room> {
   return { osds, room: pgRoom({ pools, osds, perOsd }), usualSize };
 }
 
-const tooLittle = (osds: number, room: number, copies: number): string =>
+export const tooFewGroupsText = (osds: number, room: number, copies: number): string =>
   `with ${counted(osds, "OSD")}, the cluster has capacity for ${counted(room, "more placement group replica")}, but needs ${copies}: add a disk, or remove a pool`;
 
 /**
@@ -60,7 +60,7 @@ export async function checkGatewayRoom(ceph: CephCommands, call: CallOptions): P
   const copies = missing.reduce((sum, { pgNum }) => sum + pgNum * usualSize, 0);
   if (copies > room) {
     throw needed(
-      `S3 gateways need ${counted(missing.length, "more pool")}: ${tooLittle(osds, room, copies)}`,
+      `S3 gateways need ${counted(missing.length, "more pool")}: ${tooFewGroupsText(osds, room, copies)}`,
     );
   }
 }

@@ -190,7 +190,7 @@ function withEnoughTries(snapshot: PlacementSnapshot): PlacementSnapshot {
   }));
   const pools = snapshot.pools
     .filter(({ erasure }) => !erasure)
-    .map(({ size, rule }) => ({ size, over: domainsOf(ruleNamed(snapshot, rule)).at(-1) ?? null }));
+    .map(({ size, rule }) => ({ size, rule, over: domainsOf(ruleNamed(snapshot, rule)).at(-1) ?? null }));
   const tries = Math.max(crush.tunables.choose_total_tries ?? 0, triesNeeded(osds, pools));
   return { ...snapshot, crush: { ...crush, tunables: { ...crush.tunables, choose_total_tries: tries } } };
 }

@@ -1,4 +1,5 @@
 import type { OsdNode } from "../command/commands.ts";
+import { twoHostRule } from "./failure-domain.ts";
 
 /** How often CRUSH looks for a place of a copy unless it is told otherwise. */
 export const cephsTries = 50;
@@ -14,7 +15,15 @@ export interface SpreadPool {
   readonly size: number;
   /** `osd`, `host` or `rack`. */
   readonly over: string | null;
+  /** The name of the pool's CRUSH rule. */
+  readonly rule?: string;
 }
+
+/** The two-host rule chooses two or three hosts. It sets its own number of tries for the OSDs within a host. */
+const twoHostSpreads: readonly SpreadPool[] = [
+  { size: 2, over: "host" },
+  { size: 3, over: "host" },
+];
 
 /**
  * How often CRUSH must look for a place of each copy. It draws places by their weight and draws again when it meets
@@ -22,7 +31,8 @@ export interface SpreadPool {
  * Ceph's fifty tries two groups of a hundred would never find it.
  */
 export function triesNeeded(osds: readonly WeightedOsd[], pools: readonly SpreadPool[]): number {
-  const needed = Math.max(0, ...pools.map(({ size, over }) => triesFor(placesOf(osds, over), size)));
+  const spreads = pools.flatMap((pool) => (pool.rule === twoHostRule ? twoHostSpreads : [pool]));
+  const needed = Math.max(0, ...spreads.map(({ size, over }) => triesFor(placesOf(osds, over), size)));
   if (needed <= cephsTries) return cephsTries;
   return raised.find((tries) => tries >= needed) ?? raised[raised.length - 1] ?? cephsTries;
 }

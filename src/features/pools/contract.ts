@@ -81,7 +81,7 @@ export const replicasPlan = z.object({
       to: z.int(),
       crush_rule: z.string(),
       failure_domain: z.string().describe("the level over which replicas are spread"),
-      places: z.int().describe("number of failure domains with OSDs that are in"),
+      places: z.int().describe("number of failure domains with running OSDs"),
       pg_num: z.int(),
       bytes: z
         .number()

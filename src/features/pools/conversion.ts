@@ -22,7 +22,7 @@ import { commandsOf } from "../../node/runtime-of.ts";
 import { type ConversionPlan, conversionPlan, type conversionRequest } from "./contract.ts";
 import { listedPools } from "./copy-conditions.ts";
 import { oneDiskText } from "./layout-conditions.ts";
-import { forecastChanges, refuseObstacles } from "./pool-forecast.ts";
+import { forecastChanges, groupLimitObstacles, refuseObstacles } from "./pool-forecast.ts";
 import { applyTarget, layoutContextOf, targetChanges } from "./pool-target.ts";
 import { noPool } from "./pools.ts";
 
@@ -50,7 +50,12 @@ export async function previewConversion(
   const isEverything = request.pools.length === 0;
   const pools = isEverything ? poolsToConvert(layout, facts.pools) : namedPools(layout, request.pools, facts);
   const changes = pools.flatMap(({ name }) => targetChanges(name, target));
-  const { after, obstacles } = await forecastChanges(placement, snapshot, changes, call);
+  const forecast = await forecastChanges(placement, snapshot, changes, call);
+  const { after } = forecast;
+  const obstacles = [
+    ...forecast.obstacles,
+    ...(await groupLimitObstacles(commandsOf(cluster), forecast, call)),
+  ];
   const converted = after.pools.filter((pool) => pools.some(({ name }) => name === pool.name));
   const hasTwoHostDefaults =
     facts.defaultRule === twoHostTarget.rule && facts.defaultSize === twoHostTarget.size;

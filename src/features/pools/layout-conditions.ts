@@ -24,8 +24,13 @@ export function layoutConditions({
   if (disks.size >= fewestPlaces) {
     const wide = names(poolsToConvert("three-replicas", pools));
     if (wide === null) return [];
-    const text = `${disks.size} hosts have disks, but four copies are still kept of ${wide}; to keep three copies on different hosts and free a quarter of their space, run: microceph pool convert --yes`;
-    return [info("POOLS_KEEP_FOUR_COPIES", text)];
+    // Ceph's balancer takes the replicas to be in pairs. Next to a single replica, it may add a third one to a pair.
+    const isAtRisk = [...disks.values()].includes(1);
+    const benefit = isAtRisk
+      ? "Ceph's balancer may put three of them on one host, whose failure would then block I/O; to keep three copies on different hosts"
+      : "to keep three copies on different hosts and free a quarter of their space";
+    const text = `${disks.size} hosts have disks, but four copies are still kept of ${wide}; ${benefit}, run: microceph pool convert --yes`;
+    return [(isAtRisk ? warning : info)("POOLS_KEEP_FOUR_COPIES", text)];
   }
   // Without a third member, the monitors do not survive the loss of a host, whatever the pools do.
   if (disks.size < 2 || members < fewestPlaces) return [];

@@ -29,7 +29,7 @@ import type { MemberContext } from "../../node/member/member-context.ts";
 import { forecastChanges } from "./pool-forecast.ts";
 import { applyTarget, targetChanges } from "./pool-target.ts";
 
-/** For this long after the leader has entered the two-host layout, a third host's disks undo it without a question. */
+/** For this long after the leader has first entered the two-host layout, a third host's disks undo it without a question. */
 const provisionalMs = 90_000;
 /** Ceph fences a new CRUSH map by its version, so that step may outlast the lease. */
 const callMs = 60_000;
@@ -91,11 +91,11 @@ function factsOf(state: CrushState, deps: LayoutDeps): LayoutFacts {
 }
 
 function hasJustEntered({ entries, timeOfDay }: LayoutDeps): boolean {
-  const entered = entries().findLast(
+  const [entered, enteredAgain] = entries().filter(
     ({ kind, state, body }) =>
       kind === kinds.poolLayout && state === "done" && poolLayoutBody.parse(body).layout === "two-hosts",
   );
-  if (entered?.closedAt == null) return false;
+  if (entered?.closedAt == null || enteredAgain !== undefined) return false;
   const ageMs = timeOfDay() - Date.parse(entered.closedAt);
   return ageMs >= 0 && ageMs < provisionalMs;
 }

@@ -27,8 +27,9 @@ export function targetChanges(pool: string, target: PoolTarget): Change[] {
 }
 
 /**
- * Gives a pool its rule, size and minimum size. Idempotent. The rule changes before the size, so that a pool which
- * leaves the two-host layout keeps a replica on each host. A pool that no longer exists is skipped.
+ * Gives a pool its rule, size and minimum size. Idempotent. A pool that no longer exists is skipped. The size grows before
+ * the rule changes, and shrinks afterwards. So if Ceph refuses a step, no pool is left on the two-host rule with too few
+ * replicas to reach the second host.
  */
 export async function applyTarget(
   ceph: CephCommands,
@@ -39,16 +40,15 @@ export async function applyTarget(
   const pool = (await ceph.pools(call)).find((candidate) => candidate.name === name);
   if (pool === undefined) return;
   const current = (await ceph.crushRules(call)).find(({ id }) => id === pool.crushRule)?.name;
-  if (current !== rule) {
-    await ensureRule(ceph, rule, call);
-    await ceph.setPool(name, "crush_rule", rule, call);
-  }
+  const resize = async (): Promise<void> => {
+    const set = (): Promise<void> => ceph.setPool(name, "size", String(size), { ...call, force: size === 1 });
+    await (size === 1 ? oncePermitted(set, call) : set());
+  };
+  if (current !== rule) await ensureRule(ceph, rule, call);
+  if (size > pool.size) await resize();
+  if (current !== rule) await ceph.setPool(name, "crush_rule", rule, call);
   if (rule === twoHostTarget.rule) await dropUpmaps(ceph, pool.id, call);
-  if (pool.size !== size) {
-    const resize = (): Promise<void> =>
-      ceph.setPool(name, "size", String(size), { ...call, force: size === 1 });
-    await (size === 1 ? oncePermitted(resize, call) : resize());
-  }
+  if (size < pool.size) await resize();
   // Ceph resets the minimum size when the size changes.
   if (pool.size !== size || pool.minSize !== minSize)
     await ceph.setPool(name, "min_size", String(minSize), call);

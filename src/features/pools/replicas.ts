@@ -1,7 +1,8 @@
 import type { Shape } from "../../api/contract/shape.ts";
-import { obstaclesOf, poolNamed, unmappableText } from "../../ceph/placement/obstacles.ts";
+import { CrushTree } from "../../ceph/placement/crush-tree.ts";
+import { poolNamed, unmappableText } from "../../ceph/placement/obstacles.ts";
 import { fullSize } from "../../ceph/plan/pool-profile.ts";
-import { disksByHost, layoutSetting, targetForSize, twoHostTarget } from "../../ceph/plan/two-hosts.ts";
+import { layoutSetting, targetForSize, twoHostTarget } from "../../ceph/plan/two-hosts.ts";
 import { leaveTwoHostDefaults, readLayoutFacts } from "../../control/pool-layout.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { defineJob } from "../../node/define-job.ts";
@@ -9,7 +10,7 @@ import type { MemberContext } from "../../node/member/member-context.ts";
 import { outlookOf } from "../../node/outlook.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { type ReplicasPlan, replicasRequest } from "./contract.ts";
-import { forecastChanges, readWithAnyUsage, refuseObstacles } from "./pool-forecast.ts";
+import { forecastChanges, groupLimitObstacles, readWithAnyUsage, refuseObstacles } from "./pool-forecast.ts";
 import { layoutContextOf, resizePool, targetChanges } from "./pool-target.ts";
 import { checkSize, noPool } from "./pools.ts";
 
@@ -20,6 +21,7 @@ type ReplicasRequest = Shape<typeof replicasRequest>;
 export interface ReplicasPreview {
   readonly plan: ReplicasPlan;
   readonly obstacles: readonly string[];
+  readonly unplaceablePool: string | undefined;
   /** True if new pools use the two-host layout now, and would no longer use it. */
   readonly leavesLayout: boolean;
 }
@@ -50,7 +52,12 @@ export async function previewReplicas(
   const changes = chosen.flatMap(({ name, rule }) =>
     targetChanges(name, targetForSize(rule, size, facts.osds)),
   );
-  const { before, after } = await forecastChanges(placement, snapshot, changes, call);
+  const forecast = await forecastChanges(placement, snapshot, changes, call);
+  const { before, after } = forecast;
+  const running = snapshot.osds.filter(({ up, reweight }) => up && reweight > 0);
+  const tree = new CrushTree(snapshot.crush);
+  const runningDomains = (type: string): number =>
+    new Set(running.flatMap(({ id }) => tree.above(id, type) ?? [])).size;
   const rows = after.pools.flatMap((pool): ReplicasPlan["pools"][number][] => {
     const current = chosen.find(({ name }) => name === pool.name);
     if (current === undefined) return [];
@@ -61,17 +68,16 @@ export async function previewReplicas(
         to: size,
         crush_rule: pool.rule,
         failure_domain: pool.failureDomain,
-        places: pool.candidates.domains,
+        places: runningDomains(pool.failureDomain),
         pg_num: pool.mapping.length,
         bytes: hasUsage ? current.storedBytes * (size - current.size) : null,
       },
     ];
   });
 
-  const running = facts.osds.filter(({ up, reweight }) => up && reweight > 0);
   // MicroCloud names pools as it grows; as it shrinks it sends the number of disks, which no new pool could place.
   const follows = request.follow_default === true;
-  const isTooWide = follows && !everything && size > Math.max(fullSize, disksByHost(running).size);
+  const isTooWide = follows && !everything && size > Math.max(fullSize, runningDomains("host"));
   const isRaised = follows && size <= fullSize && size > facts.defaultSize;
   const isDefault =
     request.follow_default !== false && !isTooWide && (everything || named.length === 0 || isRaised);
@@ -110,13 +116,17 @@ export async function previewReplicas(
   const short = changed.filter(
     ({ name, unmappable }) => unmappable > 0 && rows.some(({ pool, from, to }) => pool === name && to > from),
   );
-  const obstacles = [...new Set([...short.map(unmappableText), ...obstaclesOf(before, after)])];
-  return { plan, obstacles, leavesLayout };
+  const limits = await groupLimitObstacles(commandsOf(cluster), forecast, call);
+  const obstacles = [...new Set([...short.map(unmappableText), ...forecast.obstacles, ...limits])];
+  return { plan, obstacles, unplaceablePool: short[0]?.name, leavesLayout };
 }
 
 /** Throws OSD_NEEDED or DATA_LOSS_UNCONFIRMED if the change must not be made. */
-export function checkReplicas({ plan, obstacles }: ReplicasPreview, confirmed: boolean): void {
-  refuseObstacles(obstacles);
+export function checkReplicas(
+  { plan, obstacles, unplaceablePool }: ReplicasPreview,
+  confirmed: boolean,
+): void {
+  refuseObstacles(obstacles, unplaceablePool);
   // Scripts ask this of a new cluster, whose only pool holds the managers' device metrics.
   const single = plan.pools.find(({ pool, to, from }) => to === 1 && from > 1 && pool !== ".mgr");
   if (single !== undefined) checkSize(1, confirmed, `${single.pool} would have`);

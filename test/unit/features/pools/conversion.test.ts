@@ -58,6 +58,32 @@ it("survives either host afterwards, also if the disks differ greatly in size", 
   expect(outlook.pools).toMatchObject([{ pool: "data", unmappable: 0, tolerates: { hosts: 1, osds: 2 } }]);
 });
 
+it("finds the smaller host of two very unequal hosts for every placement group", async () => {
+  const pools = [{ name: "data", rule: byOsd, groups: 128 }];
+  const { outlook } = await checked(
+    await PoolCluster.of({ hosts: { n1: [8000, 8000, 8000, 8000], n2: [1000, 1000] }, pools }),
+  );
+  expect(outlook.pools).toMatchObject([{ unmappable: 0, tolerates: { hosts: 1 } }]);
+});
+
+it("is refused if Ceph's limit on placement groups leaves no room for more replicas", async () => {
+  const pools = [{ name: "data", rule: "microceph_auto_host", size: 2, groups: 256 }];
+  const cluster = await PoolCluster.of({ hosts: { n1: [10, 10], n2: [10, 10] }, pools });
+  await expect(checked(cluster, false, ["data"])).rejects.toMatchObject({
+    code: "OSD_NEEDED",
+    message: expect.stringContaining("capacity for 488 more placement group replicas, but needs 512"),
+  });
+});
+
+it("leaves a pool its rule if Ceph refuses the new size", async () => {
+  const pools = [{ name: "data", rule: "microceph_auto_host", size: 2 }];
+  const cluster = await PoolCluster.of({ hosts: { n1: [10, 10], n2: [10, 10] }, pools });
+  const plan = await checked(cluster, false, ["data"]);
+  cluster.refusesSizes = true;
+  await expect(cluster.runJob(convertPoolsJob, plan)).rejects.toMatchObject({ code: "CEPH_REFUSED" });
+  expect(cluster.layouts().data).toBe("microceph_auto_host 2/1");
+});
+
 it("is refused if the fourth replica does not fit", async () => {
   await expect(checked(await twoHosts(undefined, 9))).rejects.toMatchObject({
     code: "OSD_NEEDED",

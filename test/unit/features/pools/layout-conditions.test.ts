@@ -22,8 +22,14 @@ it("warns about three copies on two hosts, and names the command that converts t
 });
 
 it("offers three copies once a third host has a disk", () => {
-  expect(reported("n1 n1 n2 n2 n3", [fourCopies])).toEqual([
+  expect(reported("n1 n1 n2 n2 n3 n3", [fourCopies])).toEqual([
     expect.stringMatching(/^info POOLS_KEEP_FOUR_COPIES: .* microceph pool convert --yes$/),
+  ]);
+});
+
+it("urges the conversion if the third host has one disk", () => {
+  expect(reported("n1 n1 n2 n2 n3", [fourCopies])).toEqual([
+    expect.stringMatching(/^warning POOLS_KEEP_FOUR_COPIES: .* balancer .* microceph pool convert --yes$/),
   ]);
 });
 

@@ -18,11 +18,16 @@ const entered = {
   closedAt: enteredAt,
 } as unknown as Entry;
 
-async function proposed(cluster: PoolCluster, isSettled: boolean, secondsLater = 0): Promise<Json[]> {
+async function proposed(
+  cluster: PoolCluster,
+  isSettled: boolean,
+  secondsLater = 0,
+  entries = [entered],
+): Promise<Json[]> {
   const { member } = cluster;
   const deps = {
     ...layoutContextOf(member),
-    entries: () => [entered],
+    entries: () => entries,
     explain: () => undefined,
     placement: () => member.deps.cephNode.placement,
     timeOfDay: () => Date.parse(enteredAt) + secondsLater * 1000,
@@ -62,4 +67,6 @@ it.each([
   expect(await proposed(cluster, false, seconds)).toMatchObject([
     { layout: "three-replicas", defaults: true, pools },
   ]);
+  const afterReturning = await proposed(cluster, false, seconds, [entered, entered]);
+  expect(afterReturning, "a cluster that entered the layout again is not new").toMatchObject([{ pools: [] }]);
 });

@@ -19,6 +19,7 @@ export class PoolCluster {
   readonly config = new Map<string, string>();
   readonly settings: Record<string, string> = {};
   hasManager = true;
+  refusesSizes = false;
   /** The number of changes that Ceph has made. */
   changes = 0;
   /** The daemon is killed right after the change with this number. */
@@ -89,6 +90,7 @@ export class PoolCluster {
       createPool: async (pool: string, { pgNum }: { pgNum: number }) =>
         this.#apply([{ kind: "add-pool", pool, groups: pgNum, ...this.#defaults() }]),
       setPool: async (pool: string, key: string, value: string) => {
+        if (key === "size" && this.refusesSizes) throw new MicrocephError("CEPH_REFUSED", "too many groups");
         const number = Number(value);
         const field =
           key === "crush_rule" ? { rule: value } : key === "size" ? { size: number } : { minSize: number };

@@ -43,6 +43,18 @@ describe("pool set-rf", () => {
     });
   });
 
+  it("keeps the released fields: the refused pool, and the failure domains that have running OSDs", async () => {
+    const cluster = await PoolCluster.of({ hosts: threeHosts, pools: [{ name: "data" }] });
+    await expect(setReplicas(cluster, 4)).rejects.toMatchObject({ data: { pool: "data" } });
+    cluster.snapshot = await settled(cluster.snapshot, [{ kind: "stop-osds", osds: [3] }]);
+    const { plan } = await previewReplicas(
+      cluster.member,
+      { pools: ["data"], size: 3, confirmed: false },
+      signal,
+    );
+    expect(plan.pools).toMatchObject([{ failure_domain: "host", places: 2 }]);
+  });
+
   it("accepts a replica that fits, and says so if the space is unknown", async () => {
     const cluster = await PoolCluster.of({
       hosts: threeHosts,
