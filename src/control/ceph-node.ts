@@ -33,10 +33,10 @@ import { restartMoved } from "./restart-moved.ts";
 import { NodeStandby } from "./standby.ts";
 
 const clientKey = "ceph/client-options";
-const accessKey = "ceph/access";
+export const accessKey = "ceph/access";
 const monAddressKey = "ceph/mon-address";
 /** Number of the last decision that gave this node's monitor its place. */
-const monDecisionKey = "ceph/mon-decision";
+export const monDecisionKey = "ceph/mon-decision";
 const boundKey = "ceph/bound";
 /** The last change of networks that this node has followed. */
 const networksKey = "ceph/networks";

@@ -298,7 +298,7 @@ function moveWatch(deps: PlannerDeps) {
           const host = members.find((member) => member.peer === peer);
           return host === undefined || addressIn(host.addresses, network) !== null;
         });
-      const body: Omit<z.input<typeof renumberBody>, "bereft"> = {
+      const body: Omit<z.input<typeof renumberBody>, "bereft" | "wish"> = {
         publicNetwork: next.publicNetwork,
         clusterNetwork: clusterNetwork !== null && isAt(clusterNetwork) ? clusterNetwork : null,
         monitors: next.places.map(({ name, peer, address }) => ({

@@ -68,6 +68,8 @@ export const renumberBody = z.object({
     .max(50),
   /** Of those that are left alone: the others are lost, and were a majority. */
   bereft: z.boolean().optional(),
+  /** The operator's request that it follows from. Such a move also happens while the monitors have a quorum. */
+  wish: z.string().max(64).optional(),
 });
 export type RenumberBody = z.infer<typeof renumberBody>;
 /** All monitors are lost: one is made of what the OSDs have. `monitors` is that one alone. */

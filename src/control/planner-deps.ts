@@ -20,7 +20,7 @@ export interface PlannedMember extends QuorumMember {
 export interface Networks {
   readonly publicNetwork: string | null;
   readonly clusterNetwork: string | null;
-  /** Own subnets of this node. */
+  /** The subnets of this node to which Ceph may move without a request. */
   readonly own: readonly string[];
 }
 

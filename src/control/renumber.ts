@@ -7,7 +7,7 @@ import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import type { EntryId, PeerId } from "../ids/ids.ts";
 import type { DecisionNumber, Entry } from "../state/journal/types.ts";
 import type { Step, Undo } from "./agent.ts";
-import { type CephNode, formerKey } from "./ceph-node.ts";
+import { type CephNode, formerKey, monDecisionKey } from "./ceph-node.ts";
 import type { Executor, Outcome } from "./controller.ts";
 import {
   type CephAccess,
@@ -21,6 +21,7 @@ import {
 import { because, done } from "./done.ts";
 import type { ExecutorDeps } from "./executor-deps.ts";
 import { handOver } from "./hand-over.ts";
+import { decisionNumber, isLater } from "./numbers.ts";
 import { quorumOrNull } from "./quorum-or-null.ts";
 
 /** Decisions that say which monitors there are, all of them. */
@@ -59,8 +60,8 @@ type RenumberDeps = Pick<
 
 /**
  * Every monitor injects the same map, whichever hosts are there; it is done when a majority has met with it. While
- * nobody has injected it, it is given up as soon as the monitors answer at their old addresses after all, or hosts
- * have moved once more.
+ * nobody has injected it, it is given up when hosts have moved once more, or when the monitors answer at their old
+ * addresses and no operator has requested the move.
  */
 export function renumberExecutor(deps: RenumberDeps): Executor {
   const quorum = (deadlineMs: number, signal: AbortSignal): Promise<QuorumStatus | null> =>
@@ -94,11 +95,12 @@ export function renumberExecutor(deps: RenumberDeps): Executor {
     const peers = targets.map(({ peer }) => peer);
     const seen = await quorum(lookMs, signal);
     if (seen !== null && matches(seen.monMap, body)) return finished(entry, seen);
-    if (seen !== null || targets.some(({ isThere }) => !isThere)) {
-      const why =
-        seen === null
-          ? "the monitor hosts changed again"
-          : "the monitors are answering at their old addresses";
+    // A requested move replaces only the map that it was planned from.
+    const isNeedless = seen !== null && (body.wish === undefined || !hasSameNames(seen.monMap, body));
+    if (isNeedless || targets.some(({ isThere }) => !isThere)) {
+      const why = isNeedless
+        ? "the monitors are answering at their old addresses"
+        : "the monitor hosts changed again";
       const ended = await giveUp(entry, peers, why, signal);
       if (ended !== null) return ended;
     }
@@ -131,6 +133,11 @@ function finished(entry: Entry, { quorum, monMap }: QuorumStatus): Outcome {
   return done(because(`the monitors formed a quorum at the new addresses (${quorum.join(", ")})`, entry), {
     epoch: monMap.epoch,
   });
+}
+
+function hasSameNames(map: { readonly monitors: readonly PlacedMonitor[] }, body: RenumberBody): boolean {
+  const names = new Set<string>(body.monitors.map(({ name }) => name));
+  return map.monitors.length === names.size && map.monitors.every(({ name }) => names.has(name));
 }
 
 /** Whether the map is the one that was decided. */
@@ -186,7 +193,12 @@ export function catchUp(node: CephNode, done: Renumbering, isLast: () => boolean
     if (own === undefined || before === null || !isLast()) return false;
     const address = hostOf(own.address);
     // One that was moved by the decision, or made since, knows; a host that has moved on waits for the next.
-    if (address === before || !deps.hasAddress(address) || deps.hasAddress(before)) return false;
+    if (address === before || !deps.hasAddress(address)) return false;
+    // After a requested move the host still has the old address, so only the decision's number shows what it missed.
+    const placedBy = decisionNumber.safeParse(deps.memory.get(monDecisionKey)).data;
+    const missedRequest =
+      done.wish !== undefined && (placedBy === undefined || isLater(done.number, placedBy));
+    if (deps.hasAddress(before) && !missedRequest) return false;
     const status = await monState(deps, handle);
     if (status === undefined || !matches(status.monMap, done)) {
       await deps.runner.stop(unitName("mon", handle), { removeAlso: true });

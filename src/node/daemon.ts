@@ -7,7 +7,6 @@ import { followDisks } from "../ceph/daemons/osd-control.ts";
 import type { DeviceOwner } from "../ceph/disks/device-owners.ts";
 import { Exclusive } from "../ceph/disks/exclusive.ts";
 import type { CephNode } from "../control/ceph-node.ts";
-import { sharedAddresses } from "../control/ingress.ts";
 import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import type { AvailableDisk } from "../features/disks/contract.ts";
 import { features } from "../features/features.ts";
@@ -24,7 +23,6 @@ import { warmUpDocument } from "../state/document/durable-document.ts";
 import type { LocalStore } from "../state/store/local-store.ts";
 import { productVersion } from "../version/version.ts";
 import { CephRuntime } from "./ceph-runtime.ts";
-import { markChosen } from "./chosen-address.ts";
 import type { EventLog } from "./events/event-log.ts";
 import { InstanceLock } from "./instance-lock.ts";
 import { recentInterfaceFacts } from "./interface-facts.ts";
@@ -44,6 +42,7 @@ import { NodeDisks } from "./node-disks.ts";
 import { type NodeParts, openParts } from "./node-parts.ts";
 import { checkReset, finishReset } from "./node-reset.ts";
 import { type Opening, open } from "./opening.ts";
+import { ownInterfaces } from "./own-interfaces.ts";
 import type { ProgramVersions } from "./program-versions.ts";
 import { Residents } from "./residents.ts";
 import type { DaemonSettings } from "./settings.ts";
@@ -320,12 +319,8 @@ export class Daemon implements NodeContext {
     return this.#parts;
   }
 
-  /** The interfaces with this node's own addresses: one that it shares with others as their ingress is none. */
   #ownInterfaces(store: LocalStore): () => readonly InterfaceFact[] {
-    const own = (facts: InterfaceFact[]): InterfaceFact[] => {
-      const shared = sharedAddresses(store);
-      return markChosen(store, facts).filter(({ address }) => !shared.has(address));
-    };
+    const own = (facts: InterfaceFact[]): InterfaceFact[] => ownInterfaces(facts, { store, log: this.log });
     return recentInterfaceFacts(this.settings.interfaces, () => this.steadyNow(), own);
   }
 

@@ -1,55 +1,51 @@
-import { readFileSync } from "node:fs";
 import { networkInterfaces } from "node:os";
 import { readExpiring } from "../discovery/deprecated-addresses.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import { canonicalAddress } from "../ids/address.ts";
-import { type InterfaceFact, subnetContains, subnetOf } from "../mesh/membership/cidr.ts";
+import { canCarryCluster, type InterfaceFact, subnetContains, subnetOf } from "../mesh/membership/cidr.ts";
 import { isHostOnlyBridge } from "./host-bridges.ts";
-
-/** Lines of a table of routes, in fields; without /proc there is no telling. */
-function routes(file: string): string[][] {
-  try {
-    return readFileSync(file, "utf8")
-      .split("\n")
-      .map((line) => line.trim().split(/\s+/));
-  } catch {
-    return [];
-  }
-}
+import { defaultRouteInterfaces, preferredInterface, readRoutes } from "./kernel-routes.ts";
+import { deviceOf, isTunnel, isWireless } from "./link-state.ts";
 
 /**
- * Names of the interfaces through which a default route leaves, by the kernel's tables (fib_trie.c, route.c): those of
- * IPv4, or where there are none those of IPv6.
+ * The addresses of this host's interfaces that have a carrier. Link-local addresses are included. Of the loopback
+ * interface only routable addresses are included, as hosts that are cabled in a ring have them.
  */
-function defaultRouteInterfaces(): Set<string> {
-  const four = routes("/proc/net/route").flatMap(([name, destination, , , , , , mask]) =>
-    name && destination === "00000000" && mask === "00000000" ? [name] : [],
-  );
-  if (four.length > 0) return new Set(four);
-  const six = routes("/proc/net/ipv6_route").flatMap((fields) => {
-    const [destination, prefix] = fields;
-    const name = fields.at(-1);
-    // The kernel keeps an entry that refuses what has no route, at the loopback interface.
-    return name && name !== "lo" && destination === "0".repeat(32) && prefix === "00" ? [name] : [];
-  });
-  return new Set(six);
-}
-
-/** The own interfaces' addresses, link-local ones included, loopback not. */
 export function interfaceFacts(only?: readonly string[]): InterfaceFact[] {
-  const routed = defaultRouteInterfaces();
+  const routes = readRoutes();
+  const routed = defaultRouteInterfaces(routes);
   const isExpiring = readExpiring();
-  return Object.entries(networkInterfaces()).flatMap(([name, list]) => {
-    const entries = (list ?? []).filter((entry) => !entry.internal && entry.cidr !== null);
+  return Object.entries(networkInterfaces()).flatMap(([name, list = []]) => {
+    const entries = list.filter(({ internal, cidr }) => cidr !== null && (!internal || isRoutable(cidr)));
     if (entries.length === 0 || (only && !only.includes(name))) return [];
     const defaultRoute = routed.has(name);
-    const hostOnly = !defaultRoute && isHostOnlyBridge(name);
-    return entries.map(({ address, cidr }) => ({
-      ...{ name, address, cidr: cidr ?? `${address}/128`, defaultRoute },
-      ...(hostOnly ? { hostOnly } : {}),
-      ...(isExpiring(name, address) ? { expiring: true } : {}),
-    }));
+    // A container host has hundreds of virtual interfaces with only a link-local address, whose kind does not matter.
+    const isUsable = entries.some(({ cidr }) => isRoutable(cidr ?? ""));
+    const kind = {
+      ...(!defaultRoute && isHostOnlyBridge(name) && { hostOnly: true }),
+      ...(isUsable && isWireless(name) && { wireless: true }),
+      ...(isUsable && isTunnel(name) && { tunnel: true }),
+    };
+    return entries.map(({ address, cidr, internal }): InterfaceFact => {
+      const own = cidr ?? `${address}/128`;
+      const preferred = isRoutable(own) ? preferredInterface(routes, own) : undefined;
+      return {
+        name,
+        address,
+        cidr: own,
+        defaultRoute,
+        ...kind,
+        ...(internal && { loopback: true }),
+        ...(preferred !== undefined && preferred !== deviceOf(name) && { standby: true }),
+        ...(isExpiring(name, address) && { expiring: true }),
+      };
+    });
   });
+}
+
+function isRoutable(cidr: string): boolean {
+  const subnet = subnetOf(cidr);
+  return subnet !== undefined && canCarryCluster(subnet);
 }
 
 /** Milliseconds for which what was read holds: many ask in one turn, and each reading is some system calls. */
@@ -70,8 +66,8 @@ export function recentInterfaceFacts(
 }
 
 /**
- * Own addresses that others may reach: no link-local ones, the chosen one and IPv4 first, expiring ones and those of
- * inner bridges last.
+ * The addresses at which others may reach this host, the best first. Link-local addresses are left out. Of two
+ * interfaces in one subnet, the one through which the kernel routes comes first.
  */
 export function reachableAddresses(interfaces: readonly InterfaceFact[]): string[] {
   return interfaces
@@ -80,7 +76,9 @@ export function reachableAddresses(interfaces: readonly InterfaceFact[]): string
       (a, b) =>
         Number(b.chosen ?? false) - Number(a.chosen ?? false) ||
         Number(a.hostOnly ?? false) - Number(b.hostOnly ?? false) ||
+        Number(a.loopback ?? false) - Number(b.loopback ?? false) ||
         Number(a.expiring ?? false) - Number(b.expiring ?? false) ||
+        Number(a.standby ?? false) - Number(b.standby ?? false) ||
         Number(a.address.includes(":")) - Number(b.address.includes(":")),
     )
     .map(({ address }) => address);

@@ -47,8 +47,11 @@ export function makeCephNode(handle: Handle, parts: CephNodeParts): CephNode {
     }),
     commands: () => new CephClient({ paths }, { log, run: runProgram, ahead }),
     addressIn: (networks) => addressIn(reachableAddresses(interfaces()), networks),
-    interfaceIn: (network) =>
-      interfaces().find(({ address }) => addressIn([address], network) !== null)?.name ?? null,
+    interfaceIn: (network) => {
+      const links = interfaces().filter(({ loopback }) => !loopback);
+      const best = addressIn(reachableAddresses(links), network);
+      return links.find(({ address }) => address === best)?.name ?? null;
+    },
     hasAddress: (address) => reachableAddresses(interfaces()).includes(address),
   });
   return node;

@@ -65,11 +65,13 @@ export function renderCephConf(input: CephConfInput): string {
   const sixth = networks.some((network) => isIPv6(network.split("/")[0] ?? ""));
   const fourth = networks.some((network) => !isIPv6(network.split("/")[0] ?? ""));
   const own = input.address === null ? [] : [["public addr", written("address", input.address)] as const];
-  // Left to itself an OSD replicates over the first address in the network, which in IPv6 is the newest: a privacy
-  // address, or the common address of the ingress.
-  const isOneNetwork = (input.clusterNetwork ?? input.publicNetwork) === input.publicNetwork;
-  const back = sixth && isOneNetwork ? own.map(([, address]) => ["cluster addr", address] as const) : [];
+  // By default an OSD replicates over the first address in the network. That can be the address of a Wi-Fi interface,
+  // an IPv6 privacy address, or the virtual IP.
   const extra = input.extra?.trim() ?? "";
+  const isOneNetwork =
+    (input.clusterNetwork ?? input.publicNetwork) === input.publicNetwork &&
+    !/^\s*cluster[ _-](?:network|addr)/m.test(extra);
+  const back = isOneNetwork ? own.map(([, address]) => ["cluster addr", address] as const) : [];
   // Only for our daemons: a client may have this file without these folders.
   const files = (socket: string, ...more: readonly Option[]): Option[] =>
     unlessGlobal(extra, [

@@ -96,7 +96,7 @@ export function planRenumbering(facts: RenumberFacts): RenumberPlan {
   const publicNetwork = sharedNetwork(facts, present);
   if (publicNetwork === undefined) {
     return wait(
-      `the address of ${names} changed; no subnet of this node contains an address of every monitor host`,
+      `the address of ${names} changed; no subnet of this node is new and contains an address of every monitor host; restore the old network, or run: microceph cluster network set --public SUBNET --move`,
     );
   }
   const places = monitors.map(({ name }) => {
@@ -148,7 +148,10 @@ export function planRebuild(facts: RenumberFacts & { readonly lost: ReadonlySet<
     return wait(`the cluster lost ${names}; waiting for the other monitor hosts to come online`);
   }
   const publicNetwork = sharedNetwork(facts, left);
-  if (publicNetwork === undefined) return wait("the remaining monitor hosts share no subnet with this node");
+  if (publicNetwork === undefined)
+    return wait(
+      "the remaining monitor hosts share no subnet that Ceph may use; restore their addresses in the public network",
+    );
   const places = left.map(({ handle, peer, addresses }) => ({
     ...{ name: handle, peer },
     address: facts.addressIn(addresses, publicNetwork),

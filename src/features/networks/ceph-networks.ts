@@ -13,7 +13,8 @@ import type { MemberContext } from "../../node/member/member-context.ts";
 import { rollingKinds } from "../upgrade/restart-turn.ts";
 import { restartInTurn } from "../upgrade/upgrade.ts";
 import { type NetworksReply, type NetworksShown, networksChange } from "./contract.ts";
-import { networksFor, requestNetworks } from "./planner.ts";
+import { areMonitorsStranded, planMonitorMove } from "./monitor-move.ts";
+import { type NetworksRequest, networksFor, requestNetworks, withdrawMove } from "./planner.ts";
 
 type Change = Shape<typeof networksChange>;
 type Networks = Pick<NetworksShown, "publicNetwork" | "clusterNetwork">;
@@ -24,6 +25,8 @@ const memorySchema = z.object({
   clusterNetwork: z.string().nullable(),
   /** OSDs have to be restarted. */
   restart: z.boolean(),
+  /** The monitors move, and all other daemons restart. */
+  move: z.boolean().default(false),
 });
 
 /** The networks of Ceph, and where each member is in them. Throws NOT_READY before a cluster is founded. */
@@ -58,12 +61,14 @@ export function checkNetworksChange(cluster: MemberContext, change: Change): Net
     const addresses = cluster.addressesOf(id);
     const before = addressIn(addresses, now.publicNetwork);
     const after = addressIn(addresses, publicNetwork);
-    if (before !== null && after !== before) {
+    if (before !== null && after !== before && (after === null || !change.move)) {
       const where =
-        after === null ? "would have no address in the new subnets" : `would use ${after} instead`;
+        after === null
+          ? "would have no address in the new subnets: list its current subnet first, or give the host an address in a new subnet"
+          : `would use ${after} instead: list its current subnet first, or add --move to move Ceph to the new addresses. A move interrupts all storage for about a minute, and clients outside the cluster need the new monitor addresses`;
       throw new MicrocephError(
         "SETTING_REFUSED",
-        `${name} uses ${before} in the public network and ${where}: list its current subnet first. To move a host to another subnet, change the host's address`,
+        `${name} uses ${before} in the public network and ${where}`,
         { data: { node: name } },
       );
     }
@@ -76,12 +81,36 @@ export function checkNetworksChange(cluster: MemberContext, change: Change): Net
       );
     }
   }
+  if (isMove(cluster, change)) assertMovePossible(cluster, publicNetwork);
+  else if (change.publicNetwork !== undefined && areMonitorsStranded(cluster)) {
+    throw new MicrocephError(
+      "SETTING_REFUSED",
+      `the monitors have lost their addresses and have no quorum: add --move to move them to ${publicNetwork}`,
+    );
+  }
   return { publicNetwork, clusterNetwork };
 }
 
+/** Whether a change gives Ceph's daemons other addresses in the public network. */
+function isMove(cluster: MemberContext, { move, publicNetwork }: Change): boolean {
+  if (!move || publicNetwork === undefined) return false;
+  const current = networksNow(cluster).publicNetwork;
+  const changesAddress = namedMembers(cluster).some(({ id }) => {
+    const before = addressIn(cluster.addressesOf(id), current);
+    return before !== null && before !== addressIn(cluster.addressesOf(id), publicNetwork);
+  });
+  return changesAddress || areMonitorsStranded(cluster);
+}
+
+/** Throws SETTING_REFUSED. */
+function assertMovePossible(cluster: MemberContext, publicNetwork: string): void {
+  const plan = planMonitorMove(cluster, publicNetwork);
+  if ("refusal" in plan) throw new MicrocephError("SETTING_REFUSED", plan.refusal);
+}
+
 /**
- * The job of `cluster network set`: one decision, which every member's ceph.conf follows; after another cluster network
- * the OSDs are restarted in turn. Throws SETTING_REFUSED, UPGRADE_BLOCKED.
+ * The job of `cluster network set`: one decision, which every member's ceph.conf follows. After a change of the cluster
+ * network the OSDs are restarted in turn. After a move every member restarts its own daemons. Throws SETTING_REFUSED, UPGRADE_BLOCKED.
  */
 export const networksJob = defineJob({
   kind: rollingKinds.networks,
@@ -96,13 +125,16 @@ export async function changeNetworks(change: Change, tools: MemberWork): Promise
     (await restartInTurn({ types: ["osd"], all: true, force: false }, tools)).restarted;
   const isRestarting = tools.memory !== null && !memorySchema.safeParse(tools.memory).success;
   if (isRestarting) return { ...networksNow(cluster), restarted: await restart(), pending: false };
-  await untilCephAnswers(cluster, tools);
   let memory = memorySchema.safeParse(tools.memory).data;
+  const move = memory?.move ?? isMove(cluster, change);
+  // A move is also the way out when the monitors have lost their addresses.
+  if (!move) await untilCephAnswers(cluster, tools);
   if (memory === undefined) {
     const before = networksNow(cluster);
     const after = checkNetworksChange(cluster, change);
-    memory = { ...after, wish: randomUUID(), restart: after.clusterNetwork !== before.clusterNetwork };
-    if (after.publicNetwork === before.publicNetwork && !memory.restart)
+    const needsRestart = !move && after.clusterNetwork !== before.clusterNetwork;
+    memory = { ...after, wish: randomUUID(), restart: needsRestart, move };
+    if (after.publicNetwork === before.publicNetwork && !needsRestart && !move)
       return { ...after, restarted: [], pending: false };
     tools.remember({ ...memory });
   }
@@ -113,12 +145,23 @@ export async function changeNetworks(change: Change, tools: MemberWork): Promise
     if (followed?.state === "done") break;
     if (followed?.state === "abandoned") throw new MicrocephError("SETTING_REFUSED", followed.reason);
     // Said again after a crash; and when another member said something else at the same time.
-    if (followed === undefined) requestNetworks(cluster, { wish, publicNetwork, clusterNetwork });
+    if (followed === undefined) request(cluster, { wish, publicNetwork, clusterNetwork }, move);
     cluster.wake("networks");
-    wait.report(10, "updating ceph.conf on all members");
+    wait.report(10, move ? "moving the monitors" : "updating ceph.conf on all members");
     await wait.next();
   }
   const pending = memory.restart && change.skip_restart;
   const restarted = memory.restart && !change.skip_restart ? await restart() : [];
-  return { publicNetwork, clusterNetwork, restarted, pending };
+  return { publicNetwork, clusterNetwork, restarted, pending, ...(move && { moved: true }) };
+}
+
+/** Throws SETTING_REFUSED if a move is no longer possible. */
+function request(cluster: MemberContext, networks: NetworksRequest, move: boolean): void {
+  try {
+    if (move) assertMovePossible(cluster, networks.publicNetwork);
+  } catch (error) {
+    withdrawMove(cluster);
+    throw error;
+  }
+  requestNetworks(cluster, networks, move);
 }

@@ -23,12 +23,17 @@ export const commands: CliCommand[] = [
       "--skip-restart",
       "do not restart OSDs; they use the new cluster network after their next restart",
     )
-    .run(async ({ client, printResult }, { public: publicNetwork, cluster: among, skipRestart }) => {
+    .option(
+      "--move",
+      "move Ceph to the hosts' addresses in the new public network; this interrupts all storage",
+    )
+    .run(async ({ client, printResult }, { public: publicNetwork, cluster: among, skipRestart, move }) => {
+      if (move && publicNetwork === undefined) throw new MicrocephError("USAGE", "--move requires --public");
       if (publicNetwork === undefined && among === undefined) {
         throw new MicrocephError("USAGE", "specify --public, --cluster, or both");
       }
       const clusterNetwork = among === "none" ? null : among;
-      const request = { publicNetwork, clusterNetwork, skip_restart: skipRestart };
+      const request = { publicNetwork, clusterNetwork, skip_restart: skipRestart, ...(move && { move }) };
       await printResult(client.changeNetworks(request), replyText);
     }),
 ];
@@ -41,11 +46,17 @@ function networksText({ publicNetwork, clusterNetwork, members }: NetworksShown)
   return `Public network: ${publicNetwork}\nCluster network: ${clusterNetwork ?? "the public network"}\n${table}`;
 }
 
-function replyText({ publicNetwork, clusterNetwork, restarted, pending }: NetworksReply): string {
+function replyText({ publicNetwork, clusterNetwork, restarted, pending, moved }: NetworksReply): string {
   const lines = [
     `Public network: ${publicNetwork}`,
     `Cluster network: ${clusterNetwork ?? "the public network"}`,
     ...(restarted.length === 0 ? [] : [`Restarted: ${restarted.join(", ")}.`]),
+    ...(moved
+      ? [
+          "The monitors have moved, and the other daemons are restarting: check `microceph status`.",
+          "Clients outside the cluster need the new monitor addresses: run `microceph connect` again for each.",
+        ]
+      : []),
     ...(pending
       ? [
           "The OSDs use the new network after their next restart. To restart them now, run: microceph cluster upgrade run --all",

@@ -14,6 +14,10 @@ export const networksChange = z.strictObject({
     .optional()
     .describe("comma-separated subnets (CIDR) for traffic between OSDs; null: use the public network"),
   skip_restart: flag("do not restart OSDs; they use the new cluster network after their next restart"),
+  move: z
+    .boolean()
+    .optional()
+    .describe("move the monitors and all other daemons to their hosts' addresses in the new public network"),
 });
 
 const networksShown = z.object({
@@ -38,6 +42,8 @@ const networksReply = z.object({
   restarted: z.array(z.string()),
   /** OSDs use the cluster network that they started with. */
   pending: z.boolean(),
+  /** The monitors have new addresses, and the members are restarting their other daemons. */
+  moved: z.boolean().optional(),
 });
 export type NetworksReply = Shape<typeof networksReply>;
 

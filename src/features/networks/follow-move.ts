@@ -1,5 +1,6 @@
+import { kinds } from "../../control/decisions.ts";
 import { changedNetworks } from "../../control/networks.ts";
-import { accessAfter, catchUp, renumberingOf } from "../../control/renumber.ts";
+import { accessAfter, catchUp, renumberingOf, wholeMaps } from "../../control/renumber.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { Upkeep } from "../../node/member/upkeep-task.ts";
 
@@ -24,6 +25,10 @@ async function follow(member: MemberContext): Promise<boolean> {
   const { cephNode, log } = deps;
   if (cephNode.access === null) return false;
   const entries = journal.entries();
+  // An open move has already rewritten ceph.conf for the monitor that it restarts. Following the previous decision now
+  // would give that monitor the old public network, and it would then report every OSD as unreachable.
+  const latest = entries.findLast(({ kind, state }) => wholeMaps.includes(kind) && state !== "abandoned");
+  if (latest?.kind === kinds.renumber && latest.state === "open") return false;
   const body = renumberingOf(entries);
   // What a member was told by another, a moment before the decision reached that one, is set right here.
   const networks = changedNetworks(entries) ?? (body && { ...body, id: body.entry });

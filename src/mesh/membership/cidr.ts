@@ -15,6 +15,17 @@ export interface InterfaceFact {
   readonly expiring?: boolean;
   /** The operator has named it as the node's address. */
   readonly chosen?: boolean;
+  /** A routable address on the loopback interface. */
+  readonly loopback?: boolean;
+  readonly wireless?: boolean;
+  /** The interface is the local end of a VPN. */
+  readonly tunnel?: boolean;
+  /** The kernel reaches this address's subnet through another interface, which has a lower route metric. */
+  readonly standby?: boolean;
+  /** Ceph uses this address, and the host is expected to get it back when the outage ends. */
+  readonly outage?: "no-carrier" | "no-address";
+  /** The host did not have this subnet while it was in the public network, so the LAN may have been renumbered. */
+  readonly newLan?: boolean;
 }
 
 /** A subnet in canonical form (10.0.0.0/24) with the bytes of its network address. */
@@ -83,6 +94,11 @@ const unusable = ["127.0.0.0/8", "169.254.0.0/16", "::1/128", "fe80::/10"].flatM
 export function canCarryCluster({ family, bytes }: Subnet): boolean {
   const address = textOf(family, bytes);
   return !unusable.some((subnet) => subnetContains(subnet, address));
+}
+
+/** Whether no second host fits into a subnet, as with the address of a service or a VPN. */
+export function isOneAddress({ prefix, bytes }: Subnet): boolean {
+  return prefix === bytes.length * 8;
 }
 
 /** Whether every address of `inner` is in `outer`. */

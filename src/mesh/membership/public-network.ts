@@ -5,6 +5,7 @@ import {
   canCarryCluster,
   compareSubnets,
   type InterfaceFact,
+  isOneAddress,
   type Subnet,
   subnetContains,
   subnetCovers,
@@ -100,7 +101,10 @@ function narrower(own: readonly Candidate[], nodes: readonly ReachedNode[]): Can
 
 function candidates(interfaces: readonly InterfaceFact[]): Candidate[] {
   const found = new Map<string, Candidate>();
-  for (const { cidr, name, address, defaultRoute, hostOnly = false, expiring = false } of interfaces) {
+  for (const fact of interfaces) {
+    const { cidr, name, address, defaultRoute, expiring = false } = fact;
+    // An address on the loopback interface carries a cluster only if the operator names its network.
+    const hostOnly = fact.hostOnly === true || fact.loopback === true;
     const subnet = subnetOf(cidr);
     if (subnet === undefined || !canCarryCluster(subnet)) continue;
     const known = found.get(subnet.text);
@@ -125,11 +129,6 @@ function compareCandidates(a: Candidate, b: Candidate): number {
     Number(isOneAddress(a.subnet)) - Number(isOneAddress(b.subnet)) ||
     compareSubnets(a.subnet, b.subnet)
   );
-}
-
-/** Such as a service's address or a VPN's: no second host fits into it. */
-function isOneAddress({ prefix, bytes }: Subnet): boolean {
-  return prefix === bytes.length * 8;
 }
 
 /**

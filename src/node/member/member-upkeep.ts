@@ -8,13 +8,15 @@ import { wholeMaps } from "../../control/renumber.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
 import { giveMemoryBack } from "../../process/give-memory-back.ts";
 import { sharedLook } from "../../process/shared-look.ts";
-import type { NodeFacts } from "../../state/document/cluster-document.ts";
+import type { HeldVirtualIp, NodeFacts } from "../../state/document/cluster-document.ts";
 import { mostOfFacts } from "../../state/document/entry-schemas.ts";
 import { fitFacts } from "../../state/document/fit-facts.ts";
 import { productVersion } from "../../version/version.ts";
 import { publishedAddresses } from "../interface-facts.ts";
 import { fetchAccess } from "./ceph-access.ts";
+import { cephLinks } from "./ceph-links.ts";
 import { type DaemonFacts, readDaemonFacts } from "./daemon-facts.ts";
+import { heldVirtualIps } from "./held-virtual-ips.ts";
 import { LinkUpkeep } from "./link-upkeep.ts";
 import type { MemberContext } from "./member-context.ts";
 import { dropMonitor } from "./own-monitor.ts";
@@ -51,6 +53,7 @@ export class MemberUpkeep {
   #daemons: DaemonFacts | null = null;
   /** Periods since they were read. */
   #daemonsAge = 0;
+  #virtualIps: readonly HeldVirtualIp[] = [];
   readonly #publishSoon = sharedLook(() =>
     this.#gatherFacts().catch((error) =>
       this.#runtime.deps.log.warn({ error: messageOf(error) }, "could not publish this node's facts"),
@@ -192,6 +195,8 @@ export class MemberUpkeep {
       this.#daemons = await readDaemonFacts(cephNode, now());
     }
     const unreached = this.#runtime.presence.unreached().sort().slice(0, mostOfFacts.unreached);
+    this.#virtualIps = heldVirtualIps(cephNode.deps.memory, this.#virtualIps, now());
+    const virtualIps = this.#virtualIps.slice(0, mostOfFacts.virtualIps);
     const facts: NodeFacts = {
       name: settings.name,
       addresses: publishedAddresses(interfaces(), this.#runtime.publicNetwork()),
@@ -204,8 +209,10 @@ export class MemberUpkeep {
       updatedAt: new Date(now()).toISOString(),
       ...this.#daemons.facts,
       ...(unreached.length > 0 && { unreached }),
+      ...(virtualIps.length > 0 && { virtualIps }),
       namesMemory: true,
       knowsOrigin: true,
+      cephLinks: cephLinks(interfaces(), this.#runtime.publicNetwork()),
     };
     this.#runtime.document.setFacts(fitFacts(facts));
   }

@@ -22,7 +22,6 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { EntryId, Handle, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { ClusterKey } from "../../mesh/identity/cluster-key.ts";
-import { ownNetworks } from "../../mesh/membership/public-network.ts";
 import type { EtcdMember } from "../../state/etcd/etcd-api.ts";
 import type { EtcdClient } from "../../state/etcd/etcd-client.ts";
 import { addLearner, handleOf, promoteLearner, removeMember } from "../../state/etcd/voters.ts";
@@ -30,6 +29,7 @@ import type { Decider } from "../../state/journal/decider.ts";
 import { replaceKeyKind } from "../../state/journal/seals.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import type { LeaseKeeper } from "../../state/lease/lease-keeper.ts";
+import { newSubnets } from "../address-history.ts";
 import { addressIn } from "../interface-facts.ts";
 import { admissionControl } from "./admission-planner.ts";
 import { fsidOf, isGoneForGood, lostForGood, networksOf, recoveredKind } from "./cluster-facts.ts";
@@ -102,7 +102,7 @@ export class VoterControl {
       networks: () => ({
         publicNetwork: runtime.publicNetwork(),
         clusterNetwork: networksOf(journal.entries())?.clusterNetwork ?? null,
-        own: ownNetworks(deps.interfaces()),
+        own: newSubnets(deps.interfaces()),
       }),
       addressIn,
       monitorsLost: (monitors) =>

@@ -3,6 +3,21 @@ import type { Json } from "../../ids/json.ts";
 import type { Admission } from "./admission-policy.ts";
 import type { Approval } from "./approval-policy.ts";
 
+/** An address of a member in one of Ceph's networks that has an outage or is on Wi-Fi. */
+export interface CephLink {
+  readonly interface: string;
+  readonly address: string;
+  /** "no-carrier" or "no-address". */
+  readonly outage?: string | undefined;
+  readonly wireless?: boolean | undefined;
+}
+
+export interface HeldVirtualIp {
+  readonly address: string;
+  /** RFC 3339. */
+  readonly since: string;
+}
+
 /** What a node says of itself; written and signed only by that node. No liveness, nothing that flaps. */
 export interface NodeFacts {
   readonly name: string;
@@ -38,6 +53,10 @@ export interface NodeFacts {
   readonly namesMemory?: boolean | undefined;
   /** It bootstraps no Ceph where one is adopted or deferred. Absent from nodes of an earlier version. */
   readonly knowsOrigin?: boolean | undefined;
+  /** Absent from nodes of an earlier version, which cannot move monitors on request. */
+  readonly cephLinks?: readonly CephLink[] | undefined;
+  /** Absent while it holds none. */
+  readonly virtualIps?: readonly HeldVirtualIp[] | undefined;
   /** How many addresses, disks, OSDs and services it has besides, for which there is no room. */
   readonly leftOut?: Readonly<Record<string, number>> | undefined;
 }

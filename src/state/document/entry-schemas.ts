@@ -68,6 +68,8 @@ export const mostOfFacts = {
   services: 128,
   unreached: 32,
   missingExports: 4,
+  cephLinks: 4,
+  virtualIps: 4,
 } as const;
 
 /** Unknown fields are kept: a later version may say more of itself. */
@@ -98,6 +100,21 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
   unreached: z.array(z.string().max(128)).max(mostOfFacts.unreached).optional(),
   namesMemory: z.boolean().optional(),
   knowsOrigin: z.boolean().optional(),
+  cephLinks: z
+    .array(
+      z.object({
+        interface: z.string().max(32),
+        address: ipAddress,
+        outage: z.string().max(32).optional(),
+        wireless: z.boolean().optional(),
+      }),
+    )
+    .max(mostOfFacts.cephLinks)
+    .optional(),
+  virtualIps: z
+    .array(z.object({ address: ipAddress, since: time }))
+    .max(mostOfFacts.virtualIps)
+    .optional(),
   leftOut: z.record(z.string().max(32), z.int().min(1)).optional(),
 });
 

@@ -130,6 +130,15 @@ describe("the decision that renumbers all monitors", () => {
     expect(calls).toEqual(["cancel 0", "cancel 1", "cancel 2"]);
   });
 
+  it("on request replaces the map of a working quorum, unless its monitors have changed since the plan", async () => {
+    entry = { ...entry, body: { ...body, wish: "w" } as Json };
+    maps = [ranked("10.0.0").slice(1)];
+    expect(await carryOut()).toMatchObject({ state: "abandoned" });
+    maps = [ranked("10.0.0"), ranked("10.9.0")];
+    expect(await carryOut()).toMatchObject({ state: "done" });
+    expect(calls).toEqual(["order 0", "order 1", "order 2", "adopt 10.9.0.0/24"]);
+  });
+
   it("is given up when a host has moved once more; not when one has injected the map already", async () => {
     own[1] = ["10.7.0.1"];
     entry = decided("open", true);
@@ -290,6 +299,17 @@ describe("a node whose monitors or address have moved", () => {
     // Not the monitor that a later decision took out.
     expect(await node.dropMonitor({ generation: 1, revision: 8 })).toBe(true);
     expect(await catchUp(node, met, () => true)).toBe(false);
+  });
+
+  it("which missed a requested move follows it although it has the old address, unless its monitor is newer", async () => {
+    await prepareMon(fake.deps, { handle: self, fsid: cluster, monitors: [], monKey: key });
+    const met = { ...(renumberingOf([decided("done")]) as Renumbering), wish: "w" };
+    addresses = ["10.0.0.1", "10.9.0.1"];
+    node.rememberMonAddress("10.0.0.1", { generation: 1, revision: 8 });
+    expect(await catchUp(node, met, () => true)).toBe(false);
+    node.rememberMonAddress("10.0.0.1", { generation: 1, revision: 1 });
+    expect(await catchUp(node, met, () => true)).toBe(true);
+    expect(node.monAddress()).toBe("10.9.0.1");
   });
 
   it("which has a monitor puts the former map back as long as nobody has met with the new one", async () => {

@@ -20,6 +20,11 @@ const input: CephConfInput = {
 };
 
 describe("ceph.conf", () => {
+  it("leaves the address for replication to a cluster network in the extra configuration", () => {
+    const extra = "[global]\ncluster_network = 10.9.0.0/24";
+    expect(renderCephConf({ ...input, extra })).not.toContain("cluster addr");
+  });
+
   it("puts the daemons' files below the state directory, and none of a client", () => {
     const files = (socket: string): string => `run dir = /s/run
 pid file = /s/run/$name.pid
@@ -66,6 +71,7 @@ keyring = $osd_data/keyring
 crush location = root=default host=n2
 bdev aio poll ms = 25
 public addr = 10.0.0.2
+cluster addr = 10.0.0.2
 
 [client.rgw.n2]
 ${files("$name.$pid")}

@@ -90,7 +90,7 @@ function runtime(): ClusterRuntime {
       return false;
     },
     osds: async () => [],
-    deps: { runner: { list: async () => units } },
+    deps: { runner: { list: async () => units }, memory: new Map() },
   };
   return {
     get upkeep() {
@@ -340,7 +340,7 @@ describe("what a member sees to", () => {
     entries.push({ ...{ id: "8-a", body }, kind: "ceph.renumber", state: "done" } as never);
     upkeep.journalChanged();
     await settle();
-    expect(moves).toEqual([null, null, "8-a"]);
+    expect(moves).toEqual([null, "8-a"]);
     // Whatever another member said of the networks meanwhile.
     expect(networks).toEqual(["8-a 10.9.0.0/24"]);
   });

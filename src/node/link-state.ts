@@ -1,0 +1,41 @@
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+
+const systemDirectory = "/sys/class/net";
+/** IFF_UP of linux/if.h. */
+const upFlag = 0x1;
+/** ARPHRD_PPP and ARPHRD_NONE of linux/if_arp.h. WireGuard and tun devices have the second type. */
+const tunnelTypes: readonly string[] = ["512", "65534"];
+
+/** `off`: the interface is missing, is switched off, or has become a port of a bridge or bond. */
+export type LinkState = "up" | "no-carrier" | "off";
+
+/** The device of an address label: Linux lists an alias as `eth0:1`. */
+export function deviceOf(name: string): string {
+  return name.split(":")[0] ?? name;
+}
+
+export function linkState(name: string, directory = systemDirectory): LinkState {
+  const home = join(directory, deviceOf(name));
+  if ((Number(attribute(home, "flags")) & upFlag) === 0 || existsSync(join(home, "master"))) return "off";
+  // Drivers that do not report a state, such as those of tunnels, have the state "unknown".
+  return ["up", "unknown"].includes(attribute(home, "operstate")) ? "up" : "no-carrier";
+}
+
+export function isWireless(name: string, directory = systemDirectory): boolean {
+  return /^DEVTYPE=wlan$/m.test(attribute(join(directory, deviceOf(name)), "uevent"));
+}
+
+/** Whether an interface is the local end of a VPN, such as WireGuard, Tailscale, OpenVPN or ZeroTier. */
+export function isTunnel(name: string, directory = systemDirectory): boolean {
+  const home = join(directory, deviceOf(name));
+  return tunnelTypes.includes(attribute(home, "type")) || existsSync(join(home, "tun_flags"));
+}
+
+function attribute(home: string, name: string): string {
+  try {
+    return readFileSync(join(home, name), "utf8").trim();
+  } catch {
+    return "";
+  }
+}

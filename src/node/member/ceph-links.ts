@@ -1,0 +1,21 @@
+import type { InterfaceFact } from "../../mesh/membership/cidr.ts";
+import type { CephLink } from "../../state/document/cluster-document.ts";
+import { mostOfFacts } from "../../state/document/entry-schemas.ts";
+import { addressIn } from "../interface-facts.ts";
+
+/** The addresses in Ceph's networks that an operator must know about: those with an outage, and those on Wi-Fi. */
+export function cephLinks(interfaces: readonly InterfaceFact[], publicNetwork: string | null): CephLink[] {
+  const isPublic = (address: string): boolean =>
+    publicNetwork !== null && addressIn([address], publicNetwork) !== null;
+  return interfaces
+    .filter(({ address, outage, wireless, standby }) =>
+      outage === undefined ? wireless && isPublic(address) : !standby,
+    )
+    .slice(0, mostOfFacts.cephLinks)
+    .map(({ name, address, outage, wireless }) => ({
+      interface: name,
+      address,
+      ...(outage !== undefined && { outage }),
+      ...(wireless && { wireless }),
+    }));
+}

@@ -1,0 +1,35 @@
+import type { Logger } from "pino";
+import { accessKey } from "../control/ceph-node.ts";
+import { cephAccess } from "../control/decisions.ts";
+import { sharedAddresses } from "../control/ingress.ts";
+import { messageOf } from "../errors/microceph-error.ts";
+import type { InterfaceFact } from "../mesh/membership/cidr.ts";
+import type { LocalStore } from "../state/store/local-store.ts";
+import { addressHistory, reviseAddresses } from "./address-history.ts";
+import { markChosen } from "./chosen-address.ts";
+import { linkState } from "./link-state.ts";
+
+const historyKey = "address-history";
+const cephNetworks = cephAccess.pick({ publicNetwork: true, clusterNetwork: true });
+
+/** This node's own addresses: the kernel's without the virtual IP, and those that an outage has taken away. */
+export function ownInterfaces(
+  listed: readonly InterfaceFact[],
+  { store, log }: { readonly store: Pick<LocalStore, "get" | "put">; readonly log: Logger },
+): InterfaceFact[] {
+  const shared = sharedAddresses(store);
+  const live = listed.filter(({ address }) => !shared.has(address));
+  const networks = cephNetworks.safeParse(store.get(accessKey)).data;
+  if (networks === undefined) return markChosen(store, live);
+  const before = addressHistory.safeParse(store.get(historyKey)).data ?? null;
+  const { history, interfaces } = reviseAddresses(before, { ...networks, live, linkState });
+  if (history !== null && JSON.stringify(history) !== JSON.stringify(before)) {
+    try {
+      store.put(historyKey, history);
+    } catch (error) {
+      // A full disk is reported elsewhere, and the next reading tries again.
+      log.debug({ error: messageOf(error) }, "could not store this node's addresses");
+    }
+  }
+  return markChosen(store, interfaces);
+}
