@@ -52,6 +52,7 @@ const distributionRelations = [
 const conffiles = [
   ["microcephd.apparmor", "etc/apparmor.d/microcephd"],
   ["needrestart.conf", "etc/needrestart/conf.d/microceph-mesh.conf"],
+  ["ufw.profile", "etc/ufw/applications.d/microceph-mesh"],
 ] as const;
 
 /** Build the Debian package. The same sources and epoch give the same bytes. */
@@ -86,6 +87,9 @@ export function buildDeb(options: DebOptions): void {
   copy("packaging/deb/before-shutdown", join(lib, "before-shutdown"), 0o755);
   copy("packaging/deb/microceph.sysusers", "usr/lib/sysusers.d/microceph-mesh.conf");
   copy("packaging/deb/microcephd.default", join(lib, "microcephd.default"));
+  for (const name of ["mesh", "gateways"]) {
+    copy(`packaging/deb/firewalld-${name}.xml`, `usr/lib/firewalld/services/microceph-${name}.xml`);
+  }
   for (const [name, path] of conffiles) copy(`packaging/deb/${name}`, path);
   for (const name of ["microceph", "microcephd"]) {
     const page = readFileSync(
