@@ -65,7 +65,7 @@ function evaluate(snapshot: PlacementSnapshot, mappings: ReadonlyMap<string, Poo
       degraded: fewerThan(size),
       belowMinSize: fewerThan(minSize),
       unreadable: fewerThan(dataShards),
-      unknown: pool.groups.filter(({ state }) => /\b(unknown|stale)\b/.test(state)).length,
+      unknown: pool.groups.filter(({ state }) => /\b(unknown|stale|peering)\b/.test(state)).length,
       tolerates: toleranceOf(usable, minSize, locate),
       keepsData: toleranceOf(usable, dataShards, locate),
       ...spaceOf(pool, mapping, osds, snapshot.ratios.full),

@@ -120,6 +120,8 @@ function groupReader(
 
 /** In a degraded group, an acting OSD may still lack objects. Ceph's `ok-to-stop` makes the same distinction. */
 function completeOsds({ state, acting, avail_no_missing: listed }: GroupReport): number[] {
+  // Such a group can have a full acting set, although no OSD in it has all objects.
+  if (/\b(down|incomplete|\w*unfound)\b/.test(state)) return [];
   const osds = acting.filter((osd) => osdOrNull(osd) !== null);
   if (!/\bdegraded\b/.test(state)) return osds;
   if (listed !== undefined && listed.length > 0) {
