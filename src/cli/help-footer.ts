@@ -35,6 +35,8 @@ export const examples: readonly string[] = [
   "disable nfs --all",
   "certificate set rgw --ssl-certificate ./s3.crt --ssl-private-key ./s3.key",
   "replication enable rbd images --remote siteb",
+  "capacity show --add n2=4T",
+  "capacity raise-full-ratio --for 1h",
   "explain osd.3",
   "explain rgw",
   "history n2 --limit 10",

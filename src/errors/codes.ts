@@ -507,6 +507,12 @@ export const errorCodes = {
     meaning: "The operation would delete data, or leave it with a single replica.",
     remedy: "To accept this, run the command again with --yes-i-really-mean-it.",
   },
+  FULL_RATIO_REFUSED: {
+    http: 409,
+    exit: 4,
+    meaning: "Ceph's full ratio was not raised, because no OSD is full or an OSD has too little space left.",
+    remedy: "Run `microceph doctor`. Adding a disk and removing a pool both work while the cluster is full.",
+  },
   DAEMON_NEEDED: {
     http: 409,
     exit: 4,

@@ -68,6 +68,7 @@ export class CephView {
   #olderKeys: OlderKeyHealth | null = null;
   /** Epoch of the map that pools and tree are of; null: not known. */
   #mapOf: number | null = null;
+  #stamp = "";
   #defaultSize = 3;
   #answersNow = false;
   /** The last look found something else than the one before it. */
@@ -148,6 +149,16 @@ export class CephView {
   /** What Ceph reports about older keys; null if it raises no such check, muted or not. */
   get olderKeys(): OlderKeyHealth | null {
     return this.#olderKeys;
+  }
+
+  /** Epoch of the OSD map, as Ceph last reported it; null while it is not known. */
+  get osdEpoch(): number | null {
+    return this.#mapOf;
+  }
+
+  /** Changes when the OSD map, the states of the placement groups or Ceph's health checks change. */
+  get stamp(): string {
+    return this.#stamp;
   }
 
   /** How often Ceph was asked since the start. */
@@ -253,6 +264,7 @@ export class CephView {
       this.#olderKeys = complains ? await olderKeyHealth(ceph, call) : null;
       this.#health = healthOf(status, this.#deps.now());
       this.#quorum = status.quorum;
+      this.#stamp = stampOf(status);
       this.#missesMonitor = status.health.checks.some(({ code }) => code === "MON_DOWN");
       this.#answersNow = true;
       this.#misses = 0;
@@ -299,6 +311,13 @@ export class CephView {
     this.#mapOf = epochs.osds;
     return this.#tree;
   }
+}
+
+function stampOf({ epochs, pgs, mgr, health, bytes }: CephStatus): string {
+  // A scrub changes the state of a group, but not where its data is.
+  const states = new Set(Object.keys(pgs.states).map((state) => state.replace(/\+(scrubbing|deep)/g, "")));
+  const checks = health.checks.map(({ code }) => code);
+  return JSON.stringify([epochs.osds, [...states].sort(), mgr.available, checks, bytes.total]);
 }
 
 function osdsOf({ osds }: OsdTree): CephSnapshot["osds"] {

@@ -1,3 +1,4 @@
+const findFullOsd = "find the OSD with `microceph capacity`, then add a disk to its host or delete data";
 const slowPings = {
   text: "heartbeats between OSDs were slow; Ceph keeps reporting this for up to 15 minutes after an outage",
   remedy: "if the network had an outage, wait; otherwise run `ceph health detail` to find the OSDs",
@@ -32,15 +33,19 @@ export const cephChecks: Readonly<Record<string, { readonly text: string; readon
   OSD_HOST_DOWN: { text: "all OSDs of a host are down", remedy: "microceph status" },
   OSD_NEARFULL: {
     text: "an OSD is nearly full; a full OSD blocks all writes",
-    remedy: "add disks (microceph disk add), or delete data",
+    remedy: findFullOsd,
   },
   OSD_BACKFILLFULL: {
     text: "an OSD is too full to accept rebalanced data",
-    remedy: "add disks (microceph disk add), or delete data",
+    remedy: findFullOsd,
   },
   OSD_FULL: {
     text: "an OSD is full: nothing can be written",
-    remedy: "add disks (microceph disk add), or delete data",
+    remedy: findFullOsd,
+  },
+  OSD_OUT_OF_ORDER_FULL: {
+    text: "Ceph's fullness limits are not in ascending order, as happens while the full ratio is raised above 97 %",
+    remedy: "microceph capacity restore-full-ratio; otherwise ceph health detail names the limits",
   },
   OSDMAP_FLAGS: {
     text: "a cluster flag prevents Ceph from rebalancing or repairing data",
@@ -114,3 +119,22 @@ export const cephChecks: Readonly<Record<string, { readonly text: string; readon
     remedy: "microceph fs list",
   },
 };
+
+/** Ceph raises a pool's check whenever an OSD of the pool has the matching check. POOL_FULL alone means a quota. */
+const osdCheckOf: Readonly<Record<string, string>> = {
+  POOL_FULL: "OSD_FULL",
+  POOL_BACKFILLFULL: "OSD_BACKFILLFULL",
+  POOL_NEARFULL: "OSD_NEARFULL",
+};
+
+/** Leaves out the fullness checks that only repeat another check, or that one of our conditions explains by name. */
+export function unexplainedChecks<Check extends { readonly code: string }>(
+  checks: readonly Check[],
+  conditions: readonly { readonly code: string }[],
+): Check[] {
+  const has = (list: readonly { readonly code: string }[], code?: string): boolean =>
+    list.some((one) => one.code === code);
+  return checks.filter(
+    ({ code }) => !code.endsWith("FULL") || !(has(checks, osdCheckOf[code]) || has(conditions, code)),
+  );
+}

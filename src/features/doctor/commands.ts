@@ -1,6 +1,8 @@
 import { type CliCommand, command } from "../../cli/command.ts";
 import type { Paint, Style } from "../../cli/render/paint.ts";
 import { counted, line } from "../../cli/render/words.ts";
+import { headroomRows } from "../capacity/headroom-text.ts";
+import { labelled } from "../mesh/status-text.ts";
 import type { Examination, Finding } from "./contract.ts";
 
 const styles: Readonly<Record<Finding["severity"], Style>> = { error: "red", warning: "yellow", info: "dim" };
@@ -11,7 +13,7 @@ export const commands: CliCommand[] = [
   ),
 ];
 
-function reportText({ examined, silent, findings }: Examination, paint: Paint): string {
+function reportText({ examined, silent, findings, headroom }: Examination, paint: Paint): string {
   const absent = silent.length === 0 ? "" : `; no answer from ${silent.join(", ")}`;
   const found = findings.map(({ severity, text, remedy }) =>
     line(
@@ -19,5 +21,7 @@ function reportText({ examined, silent, findings }: Examination, paint: Paint): 
     ),
   );
   const heading = `${counted(examined.length, "node")} examined (${examined.join(", ")})${absent}`;
-  return [line(heading), ...(found.length === 0 ? ["No problems found.\n"] : found)].join("");
+  const promises =
+    headroom === undefined ? "" : labelled(headroomRows(headroom, new Date().toISOString()), paint);
+  return [line(heading), promises, ...(found.length === 0 ? ["No problems found.\n"] : found)].join("");
 }

@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
 import { type Shape, text } from "../../api/contract/shape.ts";
+import { headroom } from "../capacity/contract.ts";
 
 const finding = z.object({
   code: z.string(),
@@ -14,6 +15,9 @@ const examination = z.object({
   examined: z.array(z.string()).describe("names of the nodes that were examined"),
   silent: z.array(z.string()).describe("members that did not answer"),
   findings: z.array(finding).describe("most severe first"),
+  headroom: headroom
+    .optional()
+    .describe("what the cluster survives and can still store; omitted without disks"),
 });
 export type Examination = Shape<typeof examination>;
 

@@ -9,7 +9,8 @@ import type { MemberContext } from "../../node/member/member-context.ts";
 import { readFrom } from "../../node/member-job.ts";
 import { meshStatusOf } from "../../node/mesh-status.ts";
 import type { NodeContext } from "../../node/node-context.ts";
-import { cephChecks } from "./ceph-checks.ts";
+import { CapacityWatch, headroomOf } from "../capacity/capacity-watch.ts";
+import { cephChecks, unexplainedChecks } from "./ceph-checks.ts";
 import { compareNodes, type Examined } from "./compare.ts";
 import { doctorEndpoints, type Examination, type Finding, nodeExamination } from "./contract.ts";
 import { examineNode } from "./examine-node.ts";
@@ -39,6 +40,8 @@ async function examine(daemon: NodeContext, signal: AbortSignal): Promise<Examin
   const { cluster, settings } = daemon;
   const mesh = meshStatusOf(daemon);
   const members = cluster === null ? [] : namedMembers(cluster);
+  const watch = daemon.resident(CapacityWatch).member;
+  const renewal = watch?.renewed();
   const asked = await Promise.all(
     cluster === null
       ? [examineNode(daemon, signal).then((seen) => ({ name: settings.name, aheadMs: 0, slackMs: 0, seen }))]
@@ -47,18 +50,24 @@ async function examine(daemon: NodeContext, signal: AbortSignal): Promise<Examin
   const nodes = asked.filter((one) => one !== null);
   const nameOf = (peer: string): string => members.find(({ id }) => id === peer)?.name ?? peer;
   const { waitingFor } = mesh.self;
+  await renewal;
+  const capacity = watch?.assessment().findings ?? [];
+  // The capacity conditions are these findings without their remedies.
+  const conditions = daemon.conditions(mesh).filter(({ code }) => !capacity.some((one) => one.code === code));
   const findings = [
-    ...daemon.conditions(mesh).map((one): Finding => ({ ...one, remedy: remedies[one.code] ?? null })),
+    ...conditions.map((one): Finding => ({ ...one, remedy: remedies[one.code] ?? null })),
+    ...capacity.map((one) => ({ ...one, remedy: one.remedy && asTyped(one.remedy, settings.snap) })),
     ...(waitingFor === null ? [] : [waits(waitingFor)]),
     ...members.filter(({ alive }, at) => alive && asked[at] === null).map(({ name }) => hangs(name)),
     ...setupFindings(mesh.pending, cluster?.cephView.health?.osds.total),
-    ...cephFindings(cluster, settings.snap),
+    ...cephFindings(cluster, capacity, settings.snap),
     ...compareNodes(nodes, nameOf),
   ];
   return {
     examined: nodes.map(({ name }) => name),
     silent: members.filter((_, at) => asked[at] === null).map(({ name }) => name),
     findings: findings.sort((a, b) => ranks.indexOf(a.severity) - ranks.indexOf(b.severity)),
+    ...headroomOf(daemon),
   };
 }
 
@@ -95,8 +104,18 @@ function hangs(name: string): Finding {
   };
 }
 
-/** `snap`: the name before Ceph's programs there; undefined outside of one. */
-function cephFindings(cluster: MemberContext | null, snap: string | undefined): Finding[] {
+/** In a snap, Ceph's programs have the snap's name as a prefix. `snap` is undefined outside of a snap. */
+function asTyped(remedy: string, snap: string | undefined): string {
+  return snap === undefined
+    ? remedy
+    : remedy.replace(/\bceph (?=health|osd|pg|crash|device)/g, `${snap}.ceph `);
+}
+
+function cephFindings(
+  cluster: MemberContext | null,
+  ours: readonly Finding[],
+  snap: string | undefined,
+): Finding[] {
   if (cluster === null || fsidOf(cluster.journal.entries()) === null) return [];
   const { health } = cluster.cephView;
   const unheard = {
@@ -104,15 +123,13 @@ function cephFindings(cluster: MemberContext | null, snap: string | undefined): 
     severity: "HEALTH_ERR",
     summary: "no response since the daemon started",
   };
-  const typed = (remedy: string): string =>
-    snap === undefined ? remedy : remedy.replace(/\bceph (?=health|osd|pg|crash|device)/g, `${snap}.ceph `);
-  return (health?.checks ?? [unheard]).map(({ code, severity, summary }) => {
+  return unexplainedChecks(health?.checks ?? [unheard], ours).map(({ code, severity, summary }) => {
     const known = cephChecks[code];
     return {
       code,
       severity: severity === "HEALTH_ERR" ? "error" : "warning",
       text: known === undefined ? `Ceph says: ${summary}` : `${known.text} (Ceph: ${summary})`,
-      remedy: typed(known?.remedy ?? "ceph health detail"),
+      remedy: asTyped(known?.remedy ?? "ceph health detail", snap),
     };
   });
 }

@@ -117,24 +117,7 @@ export const conversionPlan = z.object({
 });
 export type ConversionPlan = Shape<typeof conversionPlan>;
 
-const capacity = z.object({
-  osds: z
-    .array(z.object({ osd: z.int(), size_bytes: z.number(), used_bytes: z.number(), pgs: z.int() }))
-    .describe("empty if no manager has reported usage"),
-  pools: z.array(
-    poolRow.pick({ pool: true, size: true, erasure: true }).extend({
-      failure_domain: z.string().describe("the level over which replicas are spread"),
-      places: z.int().describe("number of failure domains with running OSDs"),
-    }),
-  ),
-});
-export type Capacity = Shape<typeof capacity>;
-
 export const poolEndpoints = {
-  capacity: {
-    summary: "Usage of each OSD, and the failure domain of each pool",
-    reply: capacity,
-  },
   pools: {
     summary: "Pools with their replica counts, CRUSH rules and usage",
     reply: z.array(poolRow),

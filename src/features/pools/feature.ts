@@ -5,7 +5,6 @@ import type { Feature } from "../../node/feature.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { refusalOf } from "../../node/refusal.ts";
 import type { Condition } from "../status/contract.ts";
-import { capacityOf } from "./capacity.ts";
 import { poolEndpoints } from "./contract.ts";
 import { checkConversion, convertPoolsJob, previewConversion } from "./conversion.ts";
 import { copyConditions } from "./copy-conditions.ts";
@@ -40,7 +39,6 @@ export const feature: Feature<typeof poolEndpoints> = {
     executors: (_deps, { ceph }) => ({ [kinds.poolLayout]: layoutExecutor(ceph, holder) }),
   }),
   handlers: {
-    capacity: (_, { ceph, signal }) => capacityOf(ceph, signal),
     pools: (_, { cluster, signal }) => listPools(cluster, signal),
     createPool: (request, { cluster, signal }) => createPool(cluster, request, signal),
     removePool: async ({ pool, confirmed }, { cluster, signal, start }) =>

@@ -10,5 +10,4 @@ export const routes: Routes<typeof poolEndpoints> = {
   removePool: { method: "DELETE", path: "/1.0/pools/{pool}", deadline: "ceph" },
   planReplicas: { method: "POST", path: "/1.0/pools-op/plan", deadline: "ceph" },
   setReplicas: { method: "PUT", path: "/1.0/pools-op", deadline: "ceph" },
-  capacity: { method: "GET", path: "/1.0/capacity", deadline: "ceph" },
 };

@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
 import { name, type Shape, text, time } from "../../api/contract/shape.ts";
+import { headroom } from "../capacity/contract.ts";
 import { configuredDisk } from "../disks/contract.ts";
 import { meshStatus, nodeState } from "../mesh/contract.ts";
 
@@ -87,6 +88,9 @@ export type CephHealth = Shape<typeof cephHealth>;
 const statusReport = meshStatus.extend({
   /** Null while there is no Ceph or it was never heard of here. */
   health: cephHealth.nullable(),
+  headroom: headroom
+    .optional()
+    .describe("what the cluster survives and can still store; omitted without disks"),
   disks: z.array(configuredDisk),
   services: z.array(service),
   conditions: z.array(condition),

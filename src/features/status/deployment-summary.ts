@@ -1,4 +1,5 @@
 import { naturally, serviceOrder } from "../../cli/render/words.ts";
+import { headroomSummary } from "../capacity/headroom-text.ts";
 import type { StatusReport } from "./contract.ts";
 
 /** MicroCeph's `status`, byte for byte: charms and scripts read it. */
@@ -18,7 +19,7 @@ export function deploymentSummary(report: StatusReport): string {
  * What MicroCeph's summary does not tell, in lines that its readers pass over: codes alone, because charms look for the
  * names of hosts in the whole text, and a node that is spoken of need not be a member.
  */
-export function healthSummary({ health, conditions, members }: StatusReport): string {
+export function healthSummary({ health, conditions, members, headroom }: StatusReport): string {
   const codes = [
     ...(health?.checks ?? []).map(({ code }) => code),
     ...conditions.filter(({ severity }) => severity !== "info").map(({ code }) => code),
@@ -28,6 +29,7 @@ export function healthSummary({ health, conditions, members }: StatusReport): st
   const isUnsupported = conditions.some(({ code }) => code === "VERSION_UNSUPPORTED");
   return [
     `Health: ${health?.status ?? "not known yet"}${trouble}\n`,
+    ...(headroom === undefined ? [] : [headroomSummary(headroom)]),
     ...(away.length === 0
       ? []
       : [`Away: ${away.map(({ name, presence }) => `${name} (${presence})`).join(", ")}\n`]),

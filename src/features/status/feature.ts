@@ -10,6 +10,7 @@ import { meshStatusOf, waitingFor } from "../../node/mesh-status.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { shownHealth } from "../../node/shown-health.ts";
 import { productVersion } from "../../version/version.ts";
+import { headroomOf } from "../capacity/capacity-watch.ts";
 import { specOf } from "../services/placed-report.ts";
 import { statusConditions } from "./conditions.ts";
 import type { Readiness, Service } from "./contract.ts";
@@ -50,6 +51,7 @@ export const feature: Feature<typeof statusEndpoints> = {
       return {
         ...mesh,
         health: shownHealth(cluster?.cephView.health ?? null, conditions),
+        ...headroomOf(daemon),
         disks: cluster === null ? [] : configuredDisks(cluster),
         services: services(daemon, cluster),
         conditions,

@@ -1,6 +1,7 @@
 import type { Paint, Style } from "../../cli/render/paint.ts";
 import { alignedTable, type Cell } from "../../cli/render/table.ts";
 import { ago, bytes, counted, presenceText, serviceOrder } from "../../cli/render/words.ts";
+import { headroomRows } from "../capacity/headroom-text.ts";
 import { admissionText } from "../mesh/admission-text.ts";
 import { decisionsText, labelled, memberTable, quorumAlarm } from "../mesh/status-text.ts";
 import type { CephHealth, Condition, StatusReport } from "./contract.ts";
@@ -50,6 +51,7 @@ function heading(report: StatusReport, paint: Paint): string {
     rows.push(["Ceph", cephText(health, report.monitors?.wanted ?? 0)]);
     const { usedBytes, totalBytes } = health.usage;
     rows.push(["Data", `${bytes(usedBytes, " ")} of ${bytes(totalBytes, " ")} used`]);
+    if (report.headroom) rows.push(...headroomRows(report.headroom, report.asOf));
     if (health.recovery) rows.push(["Recovery", recoveryText(health.recovery)]);
   } else if (cluster) {
     rows.push(["Health", paint("yellow", "Ceph has not responded to this node yet")]);

@@ -1,6 +1,6 @@
 import { counted } from "../../cli/render/words.ts";
-import { cephChecks } from "../doctor/ceph-checks.ts";
-import type { Capacity } from "../pools/contract.ts";
+import type { PoolCapacity } from "../capacity/contract.ts";
+import { cephChecks, unexplainedChecks } from "../doctor/ceph-checks.ts";
 import type { StatusReport } from "../status/contract.ts";
 
 /** A node that was refused on purpose is no fault of the cluster. */
@@ -16,7 +16,7 @@ export interface Verdict {
 /** Only a first word that is plainly English gets a capital: it may be a node's name. */
 export function sentence(text: string): string {
   const begun = text.replace(
-    /^(?:an?|another|the|this|there|no|some|too|you|it) /,
+    /^(?:an?|another|the|this|there|no|some|too|you|it|if|at|writes) /,
     (word) => word.charAt(0).toUpperCase() + word.slice(1),
   );
   return /[.?!]$/.test(text) ? begun : `${begun}.`;
@@ -53,12 +53,15 @@ function faultsOf({
   const ours = (severity: string): string[] =>
     conditions.filter((one) => one.severity === severity && one.code !== denied).map(({ text }) => text);
   const cephs = (severity: string): string[] =>
-    (health?.checks ?? [])
+    unexplainedChecks(health?.checks ?? [], conditions)
       .filter((one) => one.severity === severity)
       .map(({ code, summary }) => cephChecks[code]?.text ?? summary);
   const when = (holds: boolean, text: string): string[] => (holds ? [text] : []);
   const bare = (status: string): string[] =>
-    when(health?.status === status && cephs(status).length === 0, `Ceph says ${status}`);
+    when(
+      health?.status === status && !health.checks.some(({ severity }) => severity === status),
+      `Ceph says ${status}`,
+    );
   return {
     errors: [
       ...cephs("HEALTH_ERR"),
@@ -80,11 +83,13 @@ function faultsOf({
 
 const placeWords: Readonly<Record<string, string>> = { osd: "disk", host: "node" };
 
-/** Where a pool's copies go, and whether there are places enough for them. */
-export function spreadOf({ size, erasure, failure_domain, places }: Capacity["pools"][number]): string {
+/** The rule by which a pool's copies are placed. What that survives comes from the placement model. */
+export function spreadOf({
+  size,
+  erasure,
+  failure_domain,
+}: Pick<PoolCapacity, "size" | "erasure" | "failure_domain">): string {
   if (size === 1) return "One copy only: if a disk fails, data is lost.";
-  const place = placeWords[failure_domain] ?? failure_domain;
-  const rule = `${size} ${erasure ? "chunks" : "copies"}, each on another ${place}`;
-  if (places < size) return `${rule}, but only ${counted(places, place)} can take one now.`;
-  return failure_domain === "osd" ? `${rule}; one node may hold them all.` : `${rule}.`;
+  const copies = `${size} ${erasure ? "chunks" : "copies"}`;
+  return `${copies}, each on another ${placeWords[failure_domain] ?? failure_domain}.`;
 }

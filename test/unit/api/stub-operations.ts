@@ -30,6 +30,8 @@ export const clusterId = "0123456789abcdef0123456789abcdef";
 export const fsid = "11111111-2222-3333-4444-555555555555";
 
 /** A healthy cluster of three with one pending node. */
+const anyHost = { hosts: 1, disks: 1, text: "any one host", reasons: [] };
+
 export function healthyStatus(): StatusReport {
   const member = (id: string, name: string, octet: number) => ({
     id,
@@ -946,7 +948,18 @@ export class StubOperations implements Partial<Handlers> {
     return { path };
   }
   async capacity() {
-    return { osds: [], pools: [] };
+    return { asOf: at, survives: anyHost, space: null, osds: [], pools: [], hosts: [] };
+  }
+  async planCapacity(input: object) {
+    this.#note("planCapacity", input);
+    return { disks: [], pools: [], survives: anyHost, hosts: [], movedBytes: 0, notes: [] };
+  }
+  async raiseFullRatio(input: object) {
+    this.#note("raiseFullRatio", input);
+    return { original: 0.95, raised: 0.96, until: at };
+  }
+  async restoreFullRatio() {
+    return { ratio: 0.95, changed: true };
   }
   async openPage(input: object) {
     this.#note("openPage", input);

@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { bytes, naturally, presenceText, serviceOrder } from "../../../cli/render/words.ts";
+import type { Capacity } from "../../capacity/contract.ts";
 import type { MemberStatus } from "../../mesh/contract.ts";
-import type { Capacity } from "../../pools/contract.ts";
 import type { StatusReport } from "../../status/contract.ts";
 import { Fill, Section, Why } from "./parts.tsx";
 

@@ -1,14 +1,12 @@
 import type { VNode } from "preact";
-import { bytes } from "../../../cli/render/words.ts";
-import type { Capacity } from "../../pools/contract.ts";
-import type { CephHealth, StatusReport } from "../../status/contract.ts";
+import type { StatusReport } from "../../status/contract.ts";
 import { recoveryText } from "../../status/recovery-text.ts";
-import { spreadOf } from "../sentences.ts";
 import { call } from "./api.ts";
+import { Copies, FreeSpace } from "./capacity.tsx";
 import { useAnswer } from "./hooks.ts";
 import { Pending } from "./joining.tsx";
 import { Nodes } from "./nodes.tsx";
-import { Fill, Section, Shown, Why } from "./parts.tsx";
+import { Section, Shown } from "./parts.tsx";
 
 /** Members whose jobs the page asks for, one request each. */
 const mostAsked = 16;
@@ -29,56 +27,15 @@ export function Overview({ status }: { readonly status: StatusReport }): VNode {
         </Section>
       ) : (
         <div class="cards wide">
-          {health && <Room usage={health.usage} pools={capacity.value?.pools ?? []} />}
+          <Section title="Capacity">
+            <Shown answer={capacity}>{(report) => <FreeSpace report={report} usage={health?.usage} />}</Shown>
+          </Section>
           <Section title="Copies">
-            <Shown answer={capacity}>{({ pools }) => <Copies pools={pools} />}</Shown>
+            <Shown answer={capacity}>{(report) => <Copies report={report} />}</Shown>
           </Section>
         </div>
       )}
     </>
-  );
-}
-
-function Room({ usage, pools }: Pick<CephHealth, "usage"> & Pick<Capacity, "pools">): VNode {
-  const copies = Math.max(1, ...pools.filter(({ erasure }) => !erasure).map(({ size }) => size));
-  return (
-    <Section title="Capacity">
-      <Fill label="Used capacity" used={usage.usedBytes} size={usage.totalBytes} />
-      <p>
-        {bytes(usage.usedBytes, " ")} of {bytes(usage.totalBytes, " ")} used on all disks.
-      </p>
-      {copies > 1 && (
-        <p class="quiet">
-          With {copies} copies there is room for at most{" "}
-          {bytes(Math.floor(usage.availableBytes / copies), " ")} more; less where nodes differ in size.
-        </p>
-      )}
-    </Section>
-  );
-}
-
-function Copies({ pools }: Pick<Capacity, "pools">): VNode {
-  if (pools.length === 0) return <p class="quiet">The cluster stores nothing yet.</p>;
-  return (
-    <ul class="lines">
-      {[...new Set(pools.map(spreadOf))].map((spread) => (
-        <li key={spread}>
-          <p>{spread}</p>
-          <div class="row">
-            {pools
-              .filter((one) => spreadOf(one) === spread)
-              .map(({ pool }) => (
-                <Why
-                  key={pool}
-                  subject={pool}
-                  label={pool}
-                  title={`Where does the pool ${pool} keep its copies?`}
-                />
-              ))}
-          </div>
-        </li>
-      ))}
-    </ul>
   );
 }
 

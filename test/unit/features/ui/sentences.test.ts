@@ -37,10 +37,25 @@ it.each<[string, string, Partial<StatusReport>]>([
 });
 
 it.each([
-  [3, "host", 3, "3 copies, each on another node."],
-  [3, "rack", 2, "3 copies, each on another rack, but only 2 racks can take one now."],
-  [2, "osd", 4, "2 copies, each on another disk; one node may hold them all."],
-  [1, "host", 3, "One copy only: if a disk fails, data is lost."],
-])("tells how %i copies spread over %s", (size, failure_domain, places, words) => {
-  expect(spreadOf({ pool: "a", erasure: false, size, failure_domain, places })).toBe(words);
+  [3, "host", "3 copies, each on another node."],
+  [2, "osd", "2 copies, each on another disk."],
+  [1, "host", "One copy only: if a disk fails, data is lost."],
+])("tells how %i copies spread over %s", (size, failure_domain, words) => {
+  expect(spreadOf({ erasure: false, size, failure_domain })).toBe(words);
+});
+
+it("blames a quota only if no OSD is full, and prefers the condition that names the OSD", () => {
+  const poolFull = { code: "POOL_FULL", severity: "HEALTH_WARN", summary: "" };
+  const osdFull = { code: "OSD_FULL", severity: "HEALTH_ERR", summary: "" };
+  const full = { ...well, ...ceph({ status: "HEALTH_ERR", checks: [osdFull, poolFull] }) };
+  expect(verdictOf(full).more).toEqual([]);
+  const conditions = [{ code: "OSD_FULL", severity: "error", text: "osd.1 on n2 is full" }] as const;
+  expect(verdictOf({ ...full, conditions })).toEqual({
+    tone: "error",
+    sentence: "osd.1 on n2 is full.",
+    more: [],
+  });
+  expect(verdictOf({ ...well, ...ceph({ status: "HEALTH_WARN", checks: [poolFull] }) }).sentence).toContain(
+    "quota",
+  );
 });

@@ -1,0 +1,135 @@
+import { type CliCommand, command } from "../../cli/command.ts";
+import { parseDuration } from "../../cli/duration.ts";
+import { confirmOption } from "../../cli/option-values.ts";
+import type { Paint } from "../../cli/render/paint.ts";
+import { alignedTable } from "../../cli/render/table.ts";
+import { bytes, line, moment, naturally } from "../../cli/render/words.ts";
+import { labelled } from "../mesh/status-text.ts";
+import type { Capacity, CapacityPlan, HostCapacity, PoolCapacity } from "./contract.ts";
+import { headroomRows } from "./headroom-text.ts";
+import { listed, percent } from "./words.ts";
+
+export const commands: CliCommand[] = [
+  command("capacity", "Show free space and what the cluster survives; --add NODE=SIZE tries out a new disk"),
+
+  command("capacity [show]", "Show what the cluster survives and how much each pool can still store")
+    .option(
+      "--add <node=size>",
+      "show what a new disk would gain, for example n2=4T or n2=2x500GiB:ssd; T and TB are powers of ten, as on a disk's label; may be repeated",
+      (disk: string, before: readonly string[] = []) => [...before, disk],
+    )
+    .run(({ client, print, paint }, { add }) =>
+      add === undefined
+        ? print(client.capacity(), (report) => capacityText(report, new Date().toISOString(), paint))
+        : print(client.planCapacity({ add }), (plan) => planText(plan, paint)),
+    ),
+
+  command("capacity raise-full-ratio", "Let a full cluster accept deletions for a limited time")
+    .option("--for <duration>", "time until the ratio is restored, at most 4h (default: 30m)", parseDuration)
+    .option(confirmOption, "allow a ratio above 97 %; an OSD that then runs out of space may not start again")
+    .run(({ client, print }, { for: seconds, yesIReallyMeanIt: confirmed }) =>
+      print(
+        client.raiseFullRatio({ seconds, confirmed }),
+        ({ original, raised, until }) =>
+          line(`Raised the full ratio from ${percent(original)} to ${percent(raised)}. Delete data now.`) +
+          line("Programs that write can use this space too, so keep them stopped.") +
+          line(`The ratio is restored as soon as enough is deleted, or at ${moment(until)} UTC.`),
+      ),
+    ),
+
+  command("capacity restore-full-ratio", "End a temporary raise of the full ratio now").run(
+    ({ client, print }) =>
+      print(client.restoreFullRatio(), ({ ratio, changed }) =>
+        line(
+          changed
+            ? `Restored the full ratio to ${percent(ratio)}.`
+            : `The full ratio is ${percent(ratio)}; no raise is in effect.`,
+        ),
+      ),
+  ),
+];
+
+export function capacityText(report: Capacity, now: string, paint: Paint): string {
+  const pools = report.pools.filter(({ internal }) => !internal);
+  const rows = pools.map((pool) => [
+    pool.pool,
+    size(pool.storedBytes),
+    size(pool.writableBytes),
+    pool.limit,
+    fullText(pool),
+    pool.survives.hosts === null ? "unknown" : pool.survives.text,
+  ]);
+  const notes = [
+    ...(pools.length > 1 ? ["Pools share the disks: WRITABLE applies if only that pool grows."] : []),
+    ...(pools.some((pool) => fullText(pool) === "unknown")
+      ? ["FULL BY needs one day of usage history."]
+      : []),
+  ];
+  return [
+    labelled(headroomRows(report, now), paint),
+    table(["POOL", "STORED", "WRITABLE", "LIMIT", "FULL BY", "SURVIVES"], rows, paint) +
+      notes.map(line).join(""),
+    hostTable(report.hosts, paint),
+  ]
+    .filter((part) => part !== "")
+    .join("\n");
+}
+
+function fullText({ writableBytes, fullAt, growthBytesPerDay }: PoolCapacity): string {
+  if (writableBytes === 0) return "now";
+  if (fullAt !== null) return fullAt.slice(0, 10);
+  return growthBytesPerDay === null || writableBytes === null ? "unknown" : "not in sight";
+}
+
+export function planText(
+  { disks, pools, survives, hosts, movedBytes, notes }: CapacityPlan,
+  paint: Paint,
+): string {
+  const added = disks.map(
+    ({ host, sizeBytes, deviceClass }) =>
+      `${size(sizeBytes)}${deviceClass === null ? "" : ` (${deviceClass})`} in ${host}`,
+  );
+  const rows = pools.map(({ before, after }) => {
+    const gain = (after.writableBytes ?? Number.NaN) - (before.writableBytes ?? Number.NaN);
+    const gainText = Number.isNaN(gain) ? "unknown" : `${gain < 0 ? "-" : "+"}${size(Math.abs(gain))}`;
+    return [
+      before.pool ?? "(a new pool)",
+      size(before.writableBytes),
+      size(after.writableBytes),
+      gainText,
+      after.limit,
+    ];
+  });
+  const summary: [string, string][] = [
+    ["Adding", `${listed(added)}; nothing was changed`],
+    ["Moves", size(movedBytes)],
+    ["Survives", survives.text],
+  ];
+  return [
+    labelled(summary, paint) + notes.map(line).join(""),
+    table(["POOL", "WRITABLE", "WITH DISKS", "GAIN", "LIMIT"], rows, paint),
+    hostTable(hosts, paint),
+  ].join("\n");
+}
+
+function hostTable(hosts: readonly HostCapacity[], paint: Paint): string {
+  const rows = hosts
+    .toSorted((a, b) => naturally(a.host, b.host))
+    .map(({ host, sizeBytes, usedBytes, strandedBytes }) => [
+      host,
+      size(sizeBytes),
+      size(usedBytes),
+      size(strandedBytes),
+    ]);
+  const note = "STRANDED space stays empty, because a smaller host or a fuller disk runs out first.\n";
+  return rows.length === 0 ? "" : table(["HOST", "SIZE", "USED", "STRANDED"], rows, paint) + note;
+}
+
+function table(header: readonly string[], rows: readonly (readonly string[])[], paint: Paint): string {
+  const cells = rows.map((row) => row.map((text) => ({ text })));
+  return rows.length === 0 ? "" : alignedTable(header, cells, paint);
+}
+
+function size(count: number | null): string {
+  return count === null ? "unknown" : bytes(count, " ");
+}

@@ -1,0 +1,102 @@
+import { z } from "zod";
+import type { Endpoint } from "../../api/contract/endpoint.ts";
+import { flag, type Shape, text, time } from "../../api/contract/shape.ts";
+
+export const longestRaiseSeconds = 4 * 3600;
+
+const survival = z.object({
+  hosts: z.int().nullable().describe("hosts that may fail at once while all I/O continues; null if unknown"),
+  disks: z.int().nullable().describe("disks that may fail at once while all I/O continues; null if unknown"),
+  text: text.describe('for example "any one host", or "any one disk, but not host n1"'),
+  reasons: z.array(text).describe("what would happen after each failure that is not survived"),
+});
+export type Survival = Shape<typeof survival>;
+
+const space = z.object({
+  pool: z.string().nullable().describe("null for a new pool with the default settings"),
+  writableBytes: z
+    .number()
+    .nullable()
+    .describe("bytes that clients can still write if only this pool grows; null if unknown"),
+  limit: text.describe("what ends the writes, for example the OSD that fills first"),
+  fullAt: time.nullable().describe("projected time of running full; null without growth or history"),
+});
+export type Space = Shape<typeof space>;
+
+/** What the cluster survives, and how much can be written. `status`, `doctor` and the web page all show this. */
+export const headroom = z.object({
+  asOf: time.nullable().describe("when Ceph's maps and usage were read; null if they were not read yet"),
+  survives: survival,
+  space: space.nullable().describe("of the pool that stores the most data; null if unknown"),
+});
+export type Headroom = Shape<typeof headroom>;
+
+const poolCapacity = space.extend({
+  pool: z.string(),
+  size: z.int().describe("number of replicas, or of chunks for an erasure-coded pool"),
+  erasure: z.boolean(),
+  failure_domain: z.string().describe("the level over which replicas are spread"),
+  places: z.int().describe("number of failure domains with running OSDs"),
+  internal: z.boolean().describe("true for a pool that only Ceph itself uses"),
+  storedBytes: z.number().nullable().describe("stored data before replication; null if unknown"),
+  growthBytesPerDay: z.number().nullable().describe("trend of up to 14 days; null during the first day"),
+  survives: survival.describe("ignores the monitors"),
+});
+export type PoolCapacity = Shape<typeof poolCapacity>;
+
+const hostCapacity = z.object({
+  host: z.string(),
+  sizeBytes: z.number(),
+  usedBytes: z.number(),
+  strandedBytes: z.number().describe("disk space that no pool can use, because another OSD fills first"),
+});
+export type HostCapacity = Shape<typeof hostCapacity>;
+
+const capacity = headroom.extend({
+  osds: z
+    .array(z.object({ osd: z.int(), size_bytes: z.number(), used_bytes: z.number(), pgs: z.int() }))
+    .describe("empty if no manager has reported usage"),
+  pools: z.array(poolCapacity),
+  hosts: z.array(hostCapacity).describe("empty if the usage is unknown"),
+});
+export type Capacity = Shape<typeof capacity>;
+
+const capacityPlan = z.object({
+  disks: z.array(z.object({ host: z.string(), sizeBytes: z.number(), deviceClass: z.string().nullable() })),
+  pools: z.array(z.object({ before: space, after: space })),
+  survives: survival.describe("after the data has moved"),
+  hosts: z.array(hostCapacity).describe("after the data has moved"),
+  movedBytes: z.number(),
+  notes: z.array(text),
+});
+export type CapacityPlan = Shape<typeof capacityPlan>;
+
+export const capacityEndpoints = {
+  capacity: {
+    summary: "What the cluster survives, how much each pool can still store, and the usage of each OSD",
+    reply: capacity,
+  },
+  planCapacity: {
+    summary: "What additional disks would gain; changes nothing",
+    body: z.strictObject({
+      add: z.array(z.string().max(1024)).min(1).max(64).describe("disks as NODE=SIZE or NODE=SIZE:CLASS"),
+    }),
+    reply: capacityPlan,
+  },
+  raiseFullRatio: {
+    summary: "Raise Ceph's full ratio for a limited time, so that data can be deleted from a full cluster",
+    body: z.strictObject({
+      seconds: z
+        .int()
+        .min(10, "a raise lasts at least 10 seconds")
+        .max(longestRaiseSeconds, "a raise lasts at most 4 hours")
+        .default(1800),
+      confirmed: flag("allow a ratio above 0.97, which uses the reserve of an OSD's database"),
+    }),
+    reply: z.object({ original: z.number(), raised: z.number(), until: time }),
+  },
+  restoreFullRatio: {
+    summary: "End a temporary raise of the full ratio now",
+    reply: z.object({ ratio: z.number(), changed: z.boolean() }),
+  },
+} as const satisfies Record<string, Endpoint>;

@@ -1,0 +1,126 @@
+import { applyChanges, type Change } from "../../ceph/placement/changes.ts";
+import { CrushTree, replicatedSteps } from "../../ceph/placement/crush-tree.ts";
+import { obstaclesOf, summarize } from "../../ceph/placement/obstacles.ts";
+import type { PlacementModel } from "../../ceph/placement/placement-model.ts";
+import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
+import { fewestPlaces, ourRules } from "../../ceph/plan/failure-domain.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import { crushOptions } from "../failure-domain/planner.ts";
+import { hostNames, type LiveFacts } from "./assessment.ts";
+import type { CapacityPlan } from "./contract.ts";
+import type { Reading } from "./reading.ts";
+import { SpaceView } from "./space.ts";
+import { survivalOf } from "./survival.ts";
+import { poolList } from "./words.ts";
+
+export type AddedDisk = Change & { readonly kind: "add-osd" };
+
+export interface GainFacts {
+  readonly reading: Reading;
+  readonly live: Pick<LiveFacts, "members" | "monitors">;
+  /** False if an operator has fixed the failure domain. */
+  readonly isDomainAutomatic: boolean;
+}
+
+/** Compares the settled cluster with and without the disks. Throws NOT_READY, or USAGE for an unknown device class. */
+export async function planGain(
+  model: Pick<PlacementModel, "predict">,
+  { reading, live, isDomainAutomatic }: GainFacts,
+  disks: readonly AddedDisk[],
+  signal?: AbortSignal,
+): Promise<CapacityPlan> {
+  const { snapshot, newPool } = reading;
+  checkPredictable(reading, disks);
+  const nameOf = hostNames(live);
+  const viewAfter = async (changes: readonly Change[]): Promise<SpaceView> =>
+    new SpaceView(applyChanges(snapshot, changes), await model.predict(snapshot, changes, signal), nameOf);
+  const widening = isDomainAutomatic ? spreadOverHosts(applyChanges(snapshot, [...newPool, ...disks])) : [];
+  const before = await viewAfter(newPool);
+  const withDisks = await viewAfter([...newPool, ...disks]);
+  const widened = widening.length === 0 ? null : await viewAfter([...newPool, ...disks, ...widening]);
+  // The leader makes the same check before it changes the rule.
+  const obstacles = widened === null ? [] : obstaclesOf(withDisks.forecast, widened.forecast);
+  const after = widened !== null && obstacles.length === 0 ? widened : withDisks;
+  const added = after.forecast.osds.filter(({ id }) => !snapshot.osds.some((osd) => osd.id === id));
+  const unused = added.filter(({ groups }) => groups === 0).map(({ host }) => nameOf(host ?? ""));
+  return {
+    disks: added.map(({ host, sizeBytes, deviceClass }) => ({
+      host: nameOf(host ?? ""),
+      sizeBytes,
+      deviceClass,
+    })),
+    pools: before.clientPools().flatMap((pool) => {
+      const changed = after.forecast.pools.find(({ id }) => id === pool.id);
+      return changed === undefined ? [] : [{ before: before.spaceOf(pool), after: after.spaceOf(changed) }];
+    }),
+    survives: survivalOf(after.clientPools(), live.monitors, nameOf),
+    hosts: after.hosts(),
+    movedBytes: after.forecast.movedBytes,
+    notes: [
+      ...noGainNotes(before, after),
+      ...(widened === null ? [] : [wideningNote(widened.forecast.movedBytes, obstacles)]),
+      ...[...new Set(unused)].map((host) => `No pool would store data on a new disk in ${host}.`),
+    ],
+  };
+}
+
+function wideningNote(movedBytes: number, obstacles: readonly string[]): string {
+  if (obstacles.length > 0)
+    return `The copies could not move to three different hosts, because ${summarize(obstacles)}.`;
+  return movedBytes > crushOptions.freeMoveBytes
+    ? "This applies only after you allow the copies to move to three different hosts: add the disk, then run `microceph cluster failure-domain set auto --yes`."
+    : "With disks in three hosts, the cluster moves each copy to a different host by itself.";
+}
+
+function noGainNotes(before: SpaceView, after: SpaceView): string[] {
+  const [main] = before.clientPools();
+  const changed = after.forecast.pools.find(({ id }) => id === main?.id);
+  if (main === undefined || !changed?.limitedBy || changed.writableBytes > main.writableBytes) return [];
+  const loss =
+    "A new disk also reshuffles data on the other disks, which can cost a little space until Ceph's balancer has run.";
+  return [
+    `There is no gain for ${poolList([main])}, because ${after.label(changed.limitedBy)} fills first.`,
+    ...(changed.writableBytes < main.writableBytes ? [loss] : []),
+  ];
+}
+
+function checkPredictable({ snapshot, hasUsage }: Reading, disks: readonly AddedDisk[]): void {
+  if (!hasUsage)
+    throw new MicrocephError(
+      "NOT_READY",
+      "no Ceph manager is reachable, so the usage of the OSDs is unknown",
+    );
+  if (snapshot.osds.length === 0) {
+    throw new MicrocephError(
+      "NOT_READY",
+      "the cluster has no disks yet, so there is nothing to compare with",
+      {
+        hint: "Add the first disk with `microceph disk add PATH`.",
+      },
+    );
+  }
+  const classes = new Set([
+    "hdd",
+    "ssd",
+    "nvme",
+    ...snapshot.crush.devices.flatMap((osd) => osd.deviceClass ?? []),
+  ]);
+  const unknown = disks.find(({ deviceClass }) => deviceClass !== undefined && !classes.has(deviceClass));
+  if (unknown !== undefined) {
+    const message = `there is no device class "${unknown.deviceClass}"; the classes are ${[...classes].join(", ")}`;
+    throw new MicrocephError("USAGE", message);
+  }
+}
+
+/** Once three hosts have disks, the leader moves the pools from the rule over OSDs to the rule over hosts. */
+function spreadOverHosts({ crush, osds, pools }: PlacementSnapshot): Change[] {
+  const tree = new CrushTree(crush);
+  const hosts = new Set(osds.flatMap(({ id, reweight }) => (reweight > 0 && tree.above(id, "host")) || []))
+    .size;
+  const moved = pools.filter(({ rule, size }) => rule === ourRules.osd && size <= hosts);
+  if (hosts < fewestPlaces || moved.length === 0) return [];
+  return [
+    { kind: "add-rule", name: ourRules.host, steps: replicatedSteps("host") },
+    ...moved.map(({ name }): Change => ({ kind: "set-pool", pool: name, rule: ourRules.host })),
+  ];
+}
