@@ -11,7 +11,7 @@ export const routes: Routes<typeof configEndpoints> = {
   resetClientConfig: { method: "DELETE", path: "/1.0/client/configs/{key}" },
   rekeyClient: { method: "POST", path: "/1.0/client/keys/{client}", deadline: "ceph" },
   keepOlderKey: { method: "PUT", path: "/1.0/client/older-keys/{client}", deadline: "ceph" },
-  createKernelKey: { method: "PUT", path: "/1.0/client/kernel-keys/{use}", deadline: "ceph" },
+  createKernelKey: { method: "PUT", path: "/1.0/client/kernel-keys/{use}", deadline: "minutes" },
   removeKernelKey: { method: "DELETE", path: "/1.0/client/kernel-keys/{use}", deadline: "ceph" },
   localClients: { method: "GET", path: "/1.0/client/sessions", deadline: "ceph" },
 };
