@@ -10,6 +10,7 @@ import type { MemberContext } from "./member/member-context.ts";
 const begun = z.object({ id: z.string() });
 const looked = z.object({
   state: z.string(),
+  step: z.string().default(""),
   error: z.object({ message: z.string() }).loose().nullable().default(null),
   result: z.json().optional(),
 });
@@ -44,13 +45,15 @@ const lookSeconds = 20;
 
 /**
  * Have a member, this one too, begin a job by POST to `start`, and wait for its end. Throws what the member refused it
- * with, PROGRAM_FAILED with its words when it failed, DEADLINE_EXCEEDED, PEER_UNREACHABLE.
+ * with, PROGRAM_FAILED with its words when it failed, DEADLINE_EXCEEDED, PEER_UNREACHABLE. `onStep` receives the step of
+ * a job that is still running, and may end the wait by throwing.
  */
 export async function finishOn(
   cluster: MemberContext,
   peer: PeerId,
   start: string,
   { deadlineMs, signal }: RequestContext,
+  onStep?: (step: string) => void,
 ): Promise<Json> {
   const end = performance.now() + deadlineMs;
   const ask = (asked: ForwardRequest, ms: number): Promise<Json> =>
@@ -64,6 +67,7 @@ export async function finishOn(
     if (job.state === "failure") {
       throw new MicrocephError("PROGRAM_FAILED", job.error?.message ?? "the job failed");
     }
+    onStep?.(job.step);
     if (performance.now() > end) {
       throw new MicrocephError("DEADLINE_EXCEEDED", `${start} did not finish in time on the other member`);
     }

@@ -9,10 +9,11 @@ import { makeLuksKey } from "../disks/luks.ts";
 import type { UnitStatus } from "../runner/runner.ts";
 import { lastComplaint } from "./complaint.ts";
 import { type DaemonDeps, unitName } from "./deps.ts";
-import { type LocalOsd, listLocalOsds, startOsd, stopOsd, stoppedMarker, waitOsdUp } from "./osd.ts";
+import { type LocalOsd, listLocalOsds, startOsd, stopOsd, stoppedMarker } from "./osd.ts";
 import { type EncryptedOsd, isUnlocked, rotateKey } from "./osd-encryption.ts";
 import { encryptedDevices, osdParts } from "./osd-parts.ts";
 import { movedParts } from "./osd-places.ts";
+import { type OsdStartOptions, waitOsdStarted } from "./osd-start-wait.ts";
 
 /**
  * Give an encrypted OSD of this node another key, while it runs or not. Taken up again after a crash it completes.
@@ -124,7 +125,7 @@ export async function controlOsd(
   deps: DaemonDeps,
   osd: OsdId,
   action: OsdAction,
-  options: { readonly signal?: AbortSignal; readonly upDeadlineMs?: number } = {},
+  options: OsdStartOptions = {},
 ): Promise<void> {
   if (!(await listLocalOsds(deps)).some((one) => one.osd === osd)) {
     throw new MicrocephError("NOT_FOUND", `osd.${osd} is not on this node`, { data: { osd } });
@@ -139,16 +140,12 @@ export async function controlOsd(
   await rm(marker, { force: true });
   if (action === "restart") await stopOsd(deps, osd);
   await startOsd(deps, osd);
-  const { signal, upDeadlineMs = 60_000 } = options;
   try {
-    await waitOsdUp(deps, osd, { deadlineMs: upDeadlineMs, ...(signal ? { signal } : {}) });
+    await waitOsdStarted(deps, osd, options);
   } catch (error) {
     if (!isMicrocephError(error, "DEADLINE_EXCEEDED")) throw error;
     const report = (await reportOsds(deps)).find((one) => one.osd === osd);
-    throw new MicrocephError(
-      "CEPH_DAEMON_DOWN",
-      `osd.${osd} did not come up: ${report?.reason ?? `it is ${report?.state ?? "gone"}`}`,
-      { data: { osd }, cause: error },
-    );
+    const message = report?.reason ? `osd.${osd} did not come up: ${report.reason}` : error.message;
+    throw new MicrocephError("CEPH_DAEMON_DOWN", message, { data: { osd }, cause: error });
   }
 }

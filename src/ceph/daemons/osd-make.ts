@@ -14,11 +14,12 @@ import { type DaemonDeps, ensureCephFolders } from "./deps.ts";
 import { orDiskFull } from "./disk-full.ts";
 import { deviceKey, ownersOf } from "./disk-owners.ts";
 import { checkLoopSpace, measureLoopSpace } from "./loop-space.ts";
-import { backingFile, listLocalOsds, readyMarker, startOsd, waitOsdUp } from "./osd.ts";
+import { backingFile, listLocalOsds, readyMarker, startOsd } from "./osd.ts";
 import { ensureKey, lock, makeEncrypted } from "./osd-encryption.ts";
 import { makeStore } from "./osd-mkfs.ts";
 import { auxSchema, encryptedDevices, type OsdAux, type OsdParts, ownStore, partsFile } from "./osd-parts.ts";
 import { checkOsdSize } from "./osd-size.ts";
+import { waitOsdStarted } from "./osd-start-wait.ts";
 
 /** What an OSD is made of. A device is named by a path that stays the same over reboots. */
 export type OsdSource =
@@ -173,12 +174,12 @@ export async function abandonOsdPlan(deps: Pick<DaemonDeps, "paths">, uuid: stri
  * rename when it is finished. Throws NOT_FOUND without a plan, and what `register` throws.
  */
 export async function makeOsd(deps: DaemonDeps, options: MakeOsdOptions): Promise<OsdId> {
-  const { uuid, signal, onStep = () => undefined } = options;
+  const { uuid, onStep = () => undefined } = options;
   const finished = (await listLocalOsds(deps)).find((osd) => osd.uuid === uuid)?.osd;
   const osd = finished ?? (await registerAndFormat(deps, options));
   onStep("starting", osd);
   await startOsd(deps, osd);
-  await waitOsdUp(deps, osd, { deadlineMs: options.upDeadlineMs ?? 60_000, ...(signal ? { signal } : {}) });
+  await waitOsdStarted(deps, osd, options);
   onStep("up", osd);
   return osd;
 }

@@ -2,11 +2,13 @@ import { z } from "zod";
 import type { CallOptions } from "../../ceph/command/commands.ts";
 import { osdCapabilities } from "../../ceph/config/keyring.ts";
 import { makeKeyLike } from "../../ceph/daemons/key-kind.ts";
-import { startOsd, waitOsdUp } from "../../ceph/daemons/osd.ts";
+import { startOsd } from "../../ceph/daemons/osd.ts";
 import { adoptOsd, type FoundOsd, findOsds } from "../../ceph/daemons/osd-adopt.ts";
 import { movedOsds } from "../../ceph/daemons/osd-control.ts";
 import { diskOwners } from "../../ceph/daemons/osd-make.ts";
 import type { OsdAux } from "../../ceph/daemons/osd-parts.ts";
+import { waitOsdStarted } from "../../ceph/daemons/osd-start-wait.ts";
+import { searchableDevices } from "../../ceph/disks/device-kinds.ts";
 import { locateOwners } from "../../ceph/disks/device-owners.ts";
 import { type BlockDevice, listBlockDevices } from "../../ceph/disks/inventory.ts";
 import { allOurs, readTable } from "../../ceph/disks/partitions.ts";
@@ -56,7 +58,9 @@ export const adoptDisksJob = defineJob({
       listBlockDevices(),
     ]);
     const found = await findOsds(deps, {
-      devices: devices.filter(({ device }) => !owners.some((owner) => owner.device === device)),
+      devices: searchableDevices(devices).filter(
+        ({ device }) => !owners.some((owner) => owner.device === device),
+      ),
       registered: dump?.osds.filter(({ destroyed }) => !destroyed) ?? null,
       fsid,
     });
@@ -64,7 +68,9 @@ export const adoptDisksJob = defineJob({
     const report: AdoptedDisk[] = [];
     const start = async (osd: OsdId): Promise<void> => {
       await startOsd(deps, osd);
-      if (!withoutMonitors) await waitOsdUp(deps, osd, { deadlineMs: upMs, signal: tools.signal });
+      const onProgress = (text: string): void => tools.report(50, text);
+      if (!withoutMonitors)
+        await waitOsdStarted(deps, osd, { upDeadlineMs: upMs, signal: tools.signal, onProgress });
     };
     /** One line of the report: what is found, and what became of it. */
     const attempt = async (osd: number, path: string, act: () => Promise<unknown>): Promise<void> => {

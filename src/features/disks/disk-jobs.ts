@@ -99,6 +99,7 @@ async function controlOsdHere(action: keyof typeof osdJobs, osd: OsdId, tools: M
   tools.report(10, `osd.${osd}: ${action}`);
   const { deps } = cluster.deps.cephNode;
   const needed = action === "stop" && (await isNeeded(cluster, osd, tools.signal));
+  const wait = { signal: tools.signal, onProgress: (text: string): void => tools.report(50, text) };
   if (action === "rotate-key") {
     // Two changes of one key at a time would each undo the other's half.
     await daemon.diskTurns.run([`key of osd.${osd}`], () => rotateOsdKey(deps, osd));
@@ -106,9 +107,9 @@ async function controlOsdHere(action: keyof typeof osdJobs, osd: OsdId, tools: M
     await renewKey(cluster.deps.cephNode, osd, tools.signal);
     // One that was stopped stays so, and has the key for its next start.
     const own = (await listLocalOsds(deps)).find((one) => one.osd === osd);
-    if (own?.stopped === false) await controlOsd(deps, osd, "restart", { signal: tools.signal });
+    if (own?.stopped === false) await controlOsd(deps, osd, "restart", wait);
   } else {
-    await controlOsd(deps, osd, action, { signal: tools.signal });
+    await controlOsd(deps, osd, action, wait);
   }
   await shown(cluster);
   return needed

@@ -268,7 +268,9 @@ function maintenanceOf(member: NamedMember, { cluster, daemon, signal }: MemberW
   /** On the member itself, by its own job. */
   async function control(action: "stop" | "start", some: readonly number[]): Promise<void> {
     for (const osd of some) {
-      await finishOn(cluster, id, `/1.0/disks/${osd}/${action}`, { deadlineMs: stopMs, signal });
+      // A large disk may take long to start. The job on the member fails if the OSD cannot start at all.
+      const deadlineMs = action === "start" ? Number.POSITIVE_INFINITY : stopMs;
+      await finishOn(cluster, id, `/1.0/disks/${osd}/${action}`, { deadlineMs, signal });
     }
   }
 

@@ -9,9 +9,9 @@ import { commandsOf } from "../../node/runtime-of.ts";
 import { judgeStop } from "../maintenance/spare-osds.ts";
 
 const callMs = 30_000;
-/** Milliseconds that one daemon has to come back. */
+/** Milliseconds that one daemon has to come back. An OSD has no limit: its own job fails if it cannot start. */
 const restartMs = 300_000;
-/** Milliseconds that the cluster has to become whole between two steps. */
+/** Milliseconds that the cluster has to become whole between two steps, counted from the last progress of recovery. */
 const calmMs = 600_000;
 /** As above, where it was said to go on all the same. */
 const forcedCalmMs = 60_000;
@@ -28,12 +28,17 @@ export function rollingOf(tools: MemberWork, force: boolean, warnings: string[])
 
   /** Wait until nothing is out of quorum, all data is whole, and it stays served without this OSD. */
   async function calm(percent: number, before: string, osd: number | null = null): Promise<void> {
-    const end = performance.now() + (force ? forcedCalmMs : calmMs);
+    let end = performance.now() + (force ? forcedCalmMs : calmMs);
     let neededSince: number | null = null;
+    let fewestLeft = Number.POSITIVE_INFINITY;
+    const onRecovery = (left: number): void => {
+      if (left < fewestLeft && !force) end = performance.now() + calmMs;
+      fewestLeft = Math.min(fewestLeft, left);
+    };
     for (;;) {
       if (tools.isCancelled?.())
         throw new MicrocephError("CANCELLED", `the restarts stopped before ${before}`);
-      const restless = await unrest().catch((error: unknown) => {
+      const restless = await unrest(onRecovery).catch((error: unknown) => {
         if (signal.aborted) throw error;
         return [messageOf(error)];
       });
@@ -64,14 +69,16 @@ export function rollingOf(tools: MemberWork, force: boolean, warnings: string[])
     }
   }
 
-  async function unrest(): Promise<string[]> {
+  /** `onRecovery` receives the number of replicas that Ceph still has to copy, while there are any. */
+  async function unrest(onRecovery: (left: number) => void): Promise<string[]> {
     const [{ quorum, monMap }, status, { takingOver }] = await Promise.all([
       ceph().quorumStatus(call),
       ceph().status(call),
       ceph().mdsStat(call),
     ]);
     const out = monMap.monitors.map(({ name }) => name).filter((name) => !quorum.includes(name));
-    const { pgs } = status;
+    const { pgs, recovery } = status;
+    if (recovery) onRecovery(recovery.degraded + recovery.misplaced);
     const clean = Object.entries(pgs.states)
       .filter(([state]) => state.startsWith("active+clean"))
       .reduce((sum, [, count]) => sum + count, 0);
@@ -94,7 +101,12 @@ export function rollingOf(tools: MemberWork, force: boolean, warnings: string[])
     if (type === "mgr" || type === "mds") await failOver(ceph(), type, host, call);
     const verb = rekey ? "rekey" : "restart";
     const path = type === "osd" ? `/1.0/disks/${id}/${verb}` : `/1.0/services/${type}/${verb}`;
-    await finishOn(cluster, member.id, path, { deadlineMs: restartMs, signal });
+    const deadlineMs = type === "osd" ? Number.POSITIVE_INFINITY : restartMs;
+    await finishOn(cluster, member.id, path, { deadlineMs, signal }, (step) => {
+      if (type === "osd" && tools.isCancelled?.())
+        throw new MicrocephError("CANCELLED", `the restarts stopped while osd.${id} was starting`);
+      tools.report(percent, `${member.name}: ${step}`);
+    });
   }
 
   return { calm, restart };

@@ -220,8 +220,8 @@ describe("a node whose monitors or address have moved", () => {
     expect(await node.followMove(null)).toBe(false);
     addresses = ["10.0.0.77"];
     expect(await node.followMove(null)).toBe(true);
-    // Nothing answers for the OSD: it is restarted some times more.
-    expect(restarted).toEqual(["mgr.n1", ...Array<string>(5).fill("osd.4")]);
+    // Nothing answers for the OSD: it may be opening a large store, so it is not restarted again.
+    expect(restarted).toEqual(["mgr.n1", "osd.4"]);
     expect(await config()).toContain("public addr = 10.0.0.77");
     expect(await node.followMove(null)).toBe(false);
   });
@@ -252,8 +252,7 @@ describe("a node whose monitors or address have moved", () => {
     expect(await node.followMove(move)).toBe(true);
     expect(await config()).toContain("v2:10.9.0.2:3300");
     expect(await config()).toContain("public_network = 10.9.0.0/24");
-    // Nothing answers for the OSD: it is restarted some times more.
-    expect(restarted).toEqual(["mgr.n1", ...Array<string>(5).fill("osd.4")]);
+    expect(restarted).toEqual(["mgr.n1", "osd.4"]);
     expect(await node.followMove(move)).toBe(false);
   });
 
