@@ -78,7 +78,14 @@ export function removalPlanner(deps: RemovalPlannerDeps): Planner {
       if (plan.step === "pause") paused.add(uuid);
       if (plan.step === "drain") paused.delete(uuid);
       if (plan.reason !== "") reasons.push(plan.reason);
-      if (plan.step === "forget") deps.forget(uuid);
+      // Of an OSD that was purged with Ceph's own commands, the host erases the disk only after a decision.
+      const isLeftOver =
+        plan.step === "forget" &&
+        mode === "now" &&
+        deps.ownerOf(uuid) !== null &&
+        !purgedOsds(deps.entries()).has(uuid);
+      if (isLeftOver) proposals.push(proposal("purge", { osd, uuid, weight, mode }, plan.reason, deps));
+      else if (plan.step === "forget") deps.forget(uuid);
       else if (plan.step !== null) {
         proposals.push(proposal(plan.step, { osd, uuid, weight, mode }, plan.reason, deps));
       } else if (spec !== undefined) deps.later(lookMs);

@@ -4,6 +4,7 @@ import type { CephHealth, Condition } from "../features/status/contract.ts";
 const beforeCeph = new Map([
   ["LINK_BROKEN", "some members cannot reach each other"],
   ["OSD_DOWN", "an OSD is not running"],
+  ["OSD_FAILING", "an OSD is failing"],
 ]);
 
 /** Ceph's health as `status` and events give it: not HEALTH_OK while the members know better. */

@@ -11,6 +11,7 @@ import { lastComplaint } from "./complaint.ts";
 import { type DaemonDeps, unitName } from "./deps.ts";
 import { type LocalOsd, listLocalOsds, startOsd, stopOsd, stoppedMarker } from "./osd.ts";
 import { type EncryptedOsd, isUnlocked, rotateKey } from "./osd-encryption.ts";
+import { readNotice, setNotice } from "./osd-notice.ts";
 import { encryptedDevices, osdParts } from "./osd-parts.ts";
 import { movedParts } from "./osd-places.ts";
 import { type OsdStartOptions, waitOsdStarted } from "./osd-start-wait.ts";
@@ -59,6 +60,8 @@ async function reportOsd(deps: Pick<DaemonDeps, "paths" | "runner">, osd: LocalO
   const status = await deps.runner.status(unit);
   const state = status?.state ?? "stopped";
   const gone = await firstGone(osd);
+  const notice = await readNotice(deps, osd.osd);
+  if (notice !== null) return { ...osd, state, reason: notice };
   if (osd.stopped) return { ...osd, state, reason: "stopped by an operator" };
   if (state === "running" || state === "starting") {
     return { ...osd, state, reason: gone === null ? null : `${gone} is missing` };
@@ -74,6 +77,7 @@ async function reportOsd(deps: Pick<DaemonDeps, "paths" | "runner">, osd: LocalO
 /** Start an OSD that was stopped, without waiting for it. */
 export async function letRun(deps: DaemonDeps, osd: OsdId): Promise<void> {
   await rm(join(deps.paths.dataDir("osd", osd), stoppedMarker), { force: true });
+  await setNotice(deps, osd, null);
   await startOsd(deps, osd);
 }
 
@@ -131,6 +135,7 @@ export async function controlOsd(
     throw new MicrocephError("NOT_FOUND", `osd.${osd} is not on this node`, { data: { osd } });
   }
   const marker = join(deps.paths.dataDir("osd", osd), stoppedMarker);
+  await setNotice(deps, osd, null);
   if (action === "stop") {
     // First: a daemon that is killed in between must not start it again.
     await writeFileAtomic(marker, "");

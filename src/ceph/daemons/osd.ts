@@ -13,7 +13,7 @@ import { type WaitOptions, waitUntil } from "./wait-until.ts";
 
 /** Present once an OSD is formatted and may be started; the name is MicroCeph's. */
 export const readyMarker = "ready";
-/** Present while an operator wants the OSD stopped. */
+/** Present while the OSD is to stay stopped: an operator stopped it, or it kept failing. */
 export const stoppedMarker = "stopped";
 /** Name of a loop OSD's file inside its data directory; the name is MicroCeph's. */
 export const backingFile = "osd-backing.img";
@@ -30,7 +30,7 @@ export interface LocalOsd {
   /** Devices of its write-ahead log and its database, where it has some of their own. */
   readonly wal: string | null;
   readonly db: string | null;
-  /** An operator stopped it: it stays so, also over a boot. */
+  /** It stays stopped, also after a reboot. */
   readonly stopped: boolean;
   /** Size of the loop file in bytes; null for a device. */
   readonly bytes: number | null;

@@ -6,12 +6,13 @@ import type { Condition } from "../status/contract.ts";
 /** Of OSDs in these states there is nothing to say, or Ceph says it itself. */
 const untold: readonly unknown[] = [undefined, "running", "starting", "down", "out", "unknown"];
 
-/** OSDs that are draining or do not run, with the reason. */
+/** OSDs that are draining, do not run, or run with a fault, with the reason. */
 export function osdConditions({ cluster }: NodeContext): Condition[] {
   const disks = cluster === null ? [] : configuredDisks(cluster);
   return disks
-    .filter(({ state }) => !untold.includes(state))
+    .filter(({ state, reason }) => !untold.includes(state) || (state === "running" && reason !== undefined))
     .map(({ osd, location, state, reason }): Condition => {
+      if (state === "running") return warning("OSD_FAILING", `osd.${osd} on ${location}: ${reason}`);
       if (state === "removing") {
         return info(
           "OSD_DRAINING",

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands, OsdDumpEntry } from "../../ceph/command/commands.ts";
 import { purgedOsds } from "../../control/osd-removal.ts";
-import { MicrocephError } from "../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { DecisionWait } from "../../node/decision-wait.ts";
 import { defineJob } from "../../node/define-job.ts";
 import { isAlive } from "../../node/member/cluster-report.ts";
@@ -46,7 +46,9 @@ export const removeDiskJob = defineJob({
       tools.report(1, "checking that the OSD can be removed safely");
       const call: CallOptions = { deadlineMs: callMs, signal: tools.signal };
       const ceph = commandsOf(cluster);
-      const { uuid, destroyed } = await entryOf(ceph, asked.osd, call);
+      const { uuid, destroyed } = await entryOf(ceph, asked.osd, call).catch((error: unknown) =>
+        leftOverOsd(cluster, asked.osd, error),
+      );
       const { osd, bypass, confirmDowngrade, prohibitScaledown } = asked;
       const running = cluster.document.view().removals[uuid]?.mode;
       // The same command again only waits for the running drain, which the leader keeps checking.
@@ -95,6 +97,17 @@ export const removeDiskJob = defineJob({
     }
   },
 });
+
+/** An OSD that was purged with Ceph's own commands still occupies a disk of its host. Otherwise throws `error`. */
+function leftOverOsd(cluster: MemberContext, osd: number, error: unknown): { uuid: string; destroyed: true } {
+  const { nodes } = cluster.document.view();
+  const purged = purgedOsds(cluster.journal.entries());
+  const [only, ...others] = [...cluster.journal.members().keys()]
+    .flatMap((peer) => (isAlive(cluster, peer) ? (nodes[peer]?.osds ?? []) : []))
+    .filter((one) => one.osd === osd && !purged.has(one.uuid));
+  if (!isMicrocephError(error, "NOT_FOUND") || only === undefined || others.length > 0) throw error;
+  return { uuid: only.uuid, destroyed: true };
+}
 
 /** Whether Ceph has it: the end of the request may be heard of before that of the decision. */
 export async function isThere(cluster: MemberContext, uuid: string, signal: AbortSignal): Promise<boolean> {

@@ -9,6 +9,7 @@ import { restoreDeletedKeys } from "./deleted-keys.ts";
 import { monitorRebuildPlanner } from "./monitor-rebuild.ts";
 import { planMonitorRebuild, rebuildJob, rebuildMonitors } from "./monitor-recovery.ts";
 import { monitorSurvivorPlanner } from "./monitor-survivor.ts";
+import { watchOsds } from "./osd-watch.ts";
 import { planRecovery, recover, recoverJob } from "./recovery.ts";
 import { tellKeys } from "./tell-keys.ts";
 
@@ -17,7 +18,7 @@ export const feature: Feature<typeof recoveryEndpoints> = {
   endpoints: recoveryEndpoints,
   jobs: [recoverJob, rebuildJob],
   upkeep: (member) =>
-    [tellKeys, restoreDeletedKeys, restartBlocklisted].flatMap((upkeep) => upkeep(member)),
+    [tellKeys, watchOsds, restoreDeletedKeys, restartBlocklisted].flatMap((upkeep) => upkeep(member)),
   decisions: (member, holder) => ({
     planners: {
       monitorRebuild: unlessGuest(member.journal, monitorRebuildPlanner(member)),

@@ -1,0 +1,150 @@
+// OSDs on disks that are slow, that stall, and that make them crash.
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { isRootless } from "../../scripts/lab/machine.ts";
+import type { ConfiguredDisk } from "../../src/features/disks/contract.ts";
+import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { makeHealthy } from "../lab/support/healthy-trio.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
+import { pidOf } from "../lab/support/supervised.ts";
+import { canSlowDisks, SlowDisk } from "../support/slow-disk.ts";
+
+labSuite("OSDs on failing disks", () => {
+  let lab: Lab;
+  let cluster: LabCluster;
+  /** The first of the two OSDs of each host. */
+  const first = new Map<string, ConfiguredDisk>();
+  const osdOn = (node: string): number => first.get(node)?.osd ?? -1;
+
+  const disks = async (): Promise<ConfiguredDisk[]> =>
+    (await lab.get("n1", "/1.0/disks")) as ConfiguredDisk[];
+  const shown = async (osd: number): Promise<ConfiguredDisk | undefined> =>
+    (await disks()).find((disk) => disk.osd === osd);
+  const mapped = async (osd: number): Promise<{ up: number; in: number } | undefined> => {
+    type Dump = { osds: { osd: number; up: number; in: number }[] };
+    return (await cluster.cephJson<Dump>("n1", "osd", "dump")).osds.find((one) => one.osd === osd);
+  };
+  const untilUp = (osd: number, up: 0 | 1): Promise<unknown> =>
+    lab.waitFor(`osd.${osd} to be ${up ? "up" : "down"}`, async () => (await mapped(osd))?.up === up, {
+      ...minutes(1.5),
+      everyMs: 1000,
+    });
+
+  /** Repeats a failure whenever the OSD is up, until its node stops it. */
+  const failUntilStopped = (osd: number, fail: () => Promise<void>): Promise<ConfiguredDisk> =>
+    lab.waitFor(
+      `osd.${osd} to stay down`,
+      async (note) => {
+        const disk = await shown(osd);
+        note(disk);
+        if (disk?.state === "stopped") return disk;
+        if (disk?.state === "running" && (await mapped(osd))?.up === 1) await fail();
+        return undefined;
+      },
+      { ...minutes(3), everyMs: 5000 },
+    );
+
+  beforeAll(async () => {
+    lab = await Lab.up("failing", { nodes: 3 });
+    cluster = new LabCluster(lab);
+    const devices = !isRootless();
+    await makeHealthy(cluster, async (node) => (devices ? lab.disk(node, "1G", 2) : ["loop,1G,2"]));
+    for (const disk of (await disks()).reverse()) first.set(disk.location, disk);
+  });
+  afterAll(async () => {
+    await lab?.down();
+  });
+
+  it.concurrent("waits for an OSD that needs more than a minute to start, and shows the progress", async () => {
+    const osd = osdOn("n1");
+    await cluster.run("n1", "disk", "stop", String(osd));
+    const starting = cluster.cli("n1", "disk", "start", String(osd));
+    const pid = await lab.waitFor("its process", () => pidOf(lab, "n1", `osd.${osd}`), {
+      ...minutes(1),
+      everyMs: 10,
+    });
+    process.kill(pid, "SIGSTOP");
+    try {
+      await lab.waitFor(
+        "the job to report a minute of waiting",
+        async (note) => {
+          const jobs = JSON.stringify(await lab.get("n1", "/1.0/jobs"));
+          note(jobs);
+          return /is opening its store[^"]*1 minute so far/.test(jobs);
+        },
+        { ...minutes(1.5), everyMs: 2000 },
+      );
+    } finally {
+      process.kill(pid, "SIGCONT");
+    }
+    expect(await starting).toMatchObject({ exitCode: 0 });
+    expect(await pidOf(lab, "n1", `osd.${osd}`)).toBe(pid);
+  });
+
+  it.concurrent("stops an OSD that keeps crashing, so that Ceph copies its data elsewhere", async () => {
+    const osd = osdOn("n2");
+    const crash = async (): Promise<void> =>
+      void process.kill(await pidOf(lab, "n2", `osd.${osd}`), "SIGABRT");
+    const { reason } = await failUntilStopped(osd, crash);
+    expect(reason).toContain(`so it was stopped; replace its disk (microceph disk replace ${osd} PATH)`);
+    expect((await cluster.cli("n3", "doctor")).stdout).toContain("crashed or stalled 4 times");
+    await lab.kill("n2", "daemon");
+    await lab.start("n2");
+    await lab.waitFor(
+      "all placement groups to be clean without it",
+      async (note) => {
+        type Status = { pgmap: { pgs_by_state: { state_name: string }[] } };
+        const states = (await cluster.cephJson<Status>("n1", "status")).pgmap.pgs_by_state;
+        note(states);
+        return (
+          (await mapped(osd))?.in === 0 && states.every((one) => one.state_name.startsWith("active+clean"))
+        );
+      },
+      { ...minutes(2), everyMs: 2000 },
+    );
+    expect(await mapped(osd)).toMatchObject({ up: 0, in: 0 });
+    expect(await cluster.object("n1", "data", "before")).toBe("written when all was well");
+  });
+
+  it.skipIf(!canSlowDisks)(
+    "stops an OSD whose disk keeps stalling, although its process never exits",
+    async () => {
+      const osd = osdOn("n3");
+      await cluster.ceph("n1", "config", "set", `osd.${osd}`, "osd_op_thread_timeout", "2");
+      await cluster.rados("n1", [
+        "-p",
+        "data",
+        "bench",
+        "3",
+        "write",
+        "-b",
+        "65536",
+        "--max-objects",
+        "64",
+        "--no-cleanup",
+      ]);
+      const disk = new SlowDisk(first.get("n3")?.path ?? "");
+      try {
+        await failUntilStopped(osd, async () => {
+          await cluster.ceph("n3", "daemon", `osd.${osd}`, "cache", "drop");
+          disk.stall(await pidOf(lab, "n3", `osd.${osd}`));
+          await cluster.ceph("n1", "osd", "deep-scrub", "all");
+          await untilUp(osd, 0).finally(() => disk.release());
+        });
+      } finally {
+        disk.remove();
+      }
+      expect(await shown(osd)).toMatchObject({ reason: expect.stringContaining("crashed or stalled") });
+    },
+  );
+
+  it("starts a failing OSD again when data is unavailable without it", async () => {
+    const others = (await disks()).filter(({ state, location }) => state !== "stopped" && location !== "n1");
+    for (const { osd } of others) await cluster.run("n1", "disk", "stop", String(osd));
+    await untilUp(osdOn("n2"), 1);
+    expect(await cluster.object("n1", "data", "before")).toBe("written when all was well");
+    // What an operator stopped stays stopped.
+    for (const { osd } of others)
+      expect(await shown(osd)).toMatchObject({ reason: "stopped by an operator" });
+  });
+});
