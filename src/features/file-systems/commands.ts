@@ -4,6 +4,7 @@ import { confirmOption, numberFromOne } from "../../cli/option-values.ts";
 import type { Table } from "../../cli/render/table.ts";
 import { bytes as bytesText } from "../../cli/render/words.ts";
 import { packagedRuntime } from "../../process/runtime.ts";
+import { remindOfAdmission } from "../mesh/admission-reminder.ts";
 import type { FileSystemRow } from "./contract.ts";
 
 export const commands: CliCommand[] = [
@@ -17,9 +18,11 @@ export const commands: CliCommand[] = [
     .argument("<name>", "file system name: letters, digits, '.', '_' and '-'")
     .option("--size <n>", "number of replicas (default: the cluster's default for new pools)", numberFromOne)
     .option(confirmOption, "allow a single replica; one disk failure then loses data")
-    .run(async ({ client, print, io }, name, { size, yesIReallyMeanIt: confirmed }) => {
+    .run(async (session, name, { size, yesIReallyMeanIt: confirmed }) => {
+      const { client, print, io } = session;
       const request = { name, confirmed, size };
       await print(client.createFileSystem(request), (made) => madeText(made, io.env));
+      await remindOfAdmission(session);
     }),
 
   command("fs remove", "Remove a file system, its pools and all files")

@@ -1,6 +1,12 @@
 import { left } from "../../cli/render/words.ts";
 import type { Admission } from "./contract.ts";
 
+/** One sentence per line, short enough for `status`. */
+export const openAdmissionWarning: readonly string[] = [
+  "Any new machine on this network can join and read all data.",
+  "When yours have joined, run: microceph mesh admission approve",
+];
+
 /** What an admission policy means, in one sentence. */
 export function admissionText(admission: Admission, asOf: string): string {
   const { mode, until } = admission;

@@ -1,6 +1,7 @@
 import { type CliCommand, command } from "../../cli/command.ts";
 import { collect } from "../../cli/option-values.ts";
 import type { Table } from "../../cli/render/table.ts";
+import { remindOfAdmission } from "../mesh/admission-reminder.ts";
 import type { PlacedReport } from "../services/contract.ts";
 import type { NfsExportRow } from "./contract.ts";
 import { mountCommand } from "./mount-command.ts";
@@ -27,7 +28,8 @@ export const commands: CliCommand[] = [
       collect,
       [],
     )
-    .run(async ({ client, print, tell }, pseudo, { fs, path, readOnly = false, squash, client: clients }) => {
+    .run(async (session, pseudo, { fs, path, readOnly = false, squash, client: clients }) => {
+      const { client, print, tell } = session;
       const request = { pseudo_path: pseudo, fs, path, read_only: readOnly, squash, clients };
       const made = await client.createExport(request);
       const gateways = await client.nfs();
@@ -37,6 +39,7 @@ export const commands: CliCommand[] = [
         (all) => all.made,
       );
       tell(made, openAccessText);
+      await remindOfAdmission(session);
       if (path === "/") return;
       const isServed = (await client.fileSystems()).some((one) => one.name === fs && one.active.length > 0);
       if (!isServed) tell({ fs, path }, uncheckedText);

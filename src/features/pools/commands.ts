@@ -5,6 +5,7 @@ import { borderedTable, type Table } from "../../cli/render/table.ts";
 import { bytes as bytesText, warningLines } from "../../cli/render/words.ts";
 import { refuse } from "../../errors/microceph-error.ts";
 import { counted } from "../../ids/counted.ts";
+import { remindOfAdmission } from "../mesh/admission-reminder.ts";
 import type { ConversionPlan, PoolPlan, PoolRow, ReplicasPlan } from "./contract.ts";
 
 export const commands: CliCommand[] = [
@@ -28,20 +29,20 @@ export const commands: CliCommand[] = [
     )
     .option(confirmOption, "allow a single replica; one disk failure then loses data")
     .option("--dry-run", "show the effect without changing anything")
-    .run(
-      async ({ client, print }, name, { size, pgNum, application, dryRun, yesIReallyMeanIt: confirmed }) => {
-        const request = { name, confirmed, size, pg_num: pgNum, application };
-        if (dryRun) {
-          const plan = await client.planPool(request);
-          await print(plan, newPoolText);
-          return refuse(plan.refused);
-        }
-        await print(
-          await client.createPool(request),
-          (row) => `Created pool ${row.pool} with ${row.size} copies.\n`,
-        );
-      },
-    ),
+    .run(async (session, name, { size, pgNum, application, dryRun, yesIReallyMeanIt: confirmed }) => {
+      const { client, print } = session;
+      const request = { name, confirmed, size, pg_num: pgNum, application };
+      if (dryRun) {
+        const plan = await client.planPool(request);
+        await print(plan, newPoolText);
+        return refuse(plan.refused);
+      }
+      await print(
+        await client.createPool(request),
+        (row) => `Created pool ${row.pool} with ${row.size} copies.\n`,
+      );
+      await remindOfAdmission(session);
+    }),
 
   command("pool remove", "Remove a pool and all its data")
     .argument("<name>", "pool to remove")

@@ -2,6 +2,7 @@ import { type CliCommand, command } from "../../cli/command.ts";
 import type { Table } from "../../cli/render/table.ts";
 import { bytes as bytesText } from "../../cli/render/words.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import { remindOfAdmission } from "../mesh/admission-reminder.ts";
 import type { S3Bucket, S3UserRow } from "./contract.ts";
 import { s3UserText } from "./user-text.ts";
 
@@ -50,9 +51,11 @@ export const commands: CliCommand[] = [
   command("s3 bucket create", "Create a bucket for a user")
     .argument("<name>", "bucket name")
     .requiredOption("--owner <user>", "user who owns the bucket (see `microceph s3 user list`)")
-    .run(async ({ client, print }, name, { owner }) => {
+    .run(async (session, name, { owner }) => {
+      const { client, print } = session;
       const made = await client.createS3Bucket({ name, owner });
       await print(made, (clean) => `Bucket ${clean.name} is ready and belongs to ${clean.owner}.\n`);
+      await remindOfAdmission(session);
     }),
 
   command("s3 bucket list", "List the buckets with their owners and sizes").list(({ client, print }) =>

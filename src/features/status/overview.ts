@@ -2,7 +2,7 @@ import type { Paint, Style } from "../../cli/render/paint.ts";
 import { alignedTable, type Cell } from "../../cli/render/table.ts";
 import { ago, bytes, counted, presenceText, serviceOrder } from "../../cli/render/words.ts";
 import { headroomRows } from "../capacity/headroom-text.ts";
-import { admissionText } from "../mesh/admission-text.ts";
+import { admissionText, openAdmissionWarning } from "../mesh/admission-text.ts";
 import { decisionsText, labelled, memberTable, quorumAlarm } from "../mesh/status-text.ts";
 import type { CephHealth, Condition, StatusReport } from "./contract.ts";
 import { recoveryText } from "./recovery-text.ts";
@@ -59,6 +59,9 @@ function heading(report: StatusReport, paint: Paint): string {
   if (cluster) {
     rows.push(["Decisions", decisionsText(report, paint)]);
     rows.push(["Admission", admissionText(cluster.admission, report.asOf)]);
+    if (cluster.admission.mode === "auto") {
+      rows.push(...openAdmissionWarning.map((line): [string, string] => ["", paint("yellow", line)]));
+    }
   }
   if (self.waitingFor !== null) rows.push(["Waiting", paint("yellow", self.waitingFor)]);
   if (report.pending.length > 0) {

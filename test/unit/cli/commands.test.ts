@@ -744,6 +744,20 @@ describe("services", () => {
     }
   });
 
+  test.each([
+    "pool create a",
+    "fs create a",
+    "nfs export create /a --fs home",
+    "s3 bucket create abc --owner alice",
+  ])("%s reminds of automatic admission", async (line) => {
+    await using api = await runServer();
+    const reminder = "run: microceph mesh admission approve";
+    api.operations.admission = async () => ({ mode: "auto", until: null });
+    expect((await run(api, line)).stderr).toContain(reminder);
+    api.operations.admission = async () => ({ mode: "approve", until: null });
+    expect((await run(api, line)).stderr).not.toContain(reminder);
+  });
+
   test("an export for all clients comes with a warning", async () => {
     await using api = await runServer();
     const warning = "everybody on the network may read and write this export as root";

@@ -1,4 +1,5 @@
 import type { VNode } from "preact";
+import { openAdmissionWarning } from "../../mesh/admission-text.ts";
 import type { StatusReport } from "../../status/contract.ts";
 import { recoveryText } from "../../status/recovery-text.ts";
 import { call } from "./api.ts";
@@ -16,6 +17,11 @@ export function Overview({ status }: { readonly status: StatusReport }): VNode {
   const { health } = status;
   return (
     <>
+      {status.cluster?.admission.mode === "auto" && (
+        <Section title="Open to new machines">
+          <p class="warning">{openAdmissionWarning.join(" ")}</p>
+        </Section>
+      )}
       <Pending nodes={status.pending} />
       <Nodes status={status} usage={capacity.value?.osds ?? []} />
       <Work status={status} />
