@@ -129,11 +129,11 @@ describe("what is bundled", () => {
   });
 });
 
-it("npm's service has the settings of Debian's, but for the program's place, manual pages and AppArmor", async () => {
+it("npm's service has the settings of Debian's, except for the program's path, manual pages, AppArmor and the shutdown unit", async () => {
   const settings = async (way: string): Promise<string[]> =>
     (await readFile(join(root, "packaging", way, "microcephd.service"), "utf8"))
       .replace(/^ExecStart=\S+/m, "")
       .split("\n")
-      .filter((line) => !/^(?:#|Documentation=|AppArmorProfile=)/.test(line));
+      .filter((line) => !/^(?:#|Documentation=|AppArmorProfile=|Wants=microcephd-shutdown)/.test(line));
   expect(await settings("npm")).toEqual(await settings("deb"));
 });
