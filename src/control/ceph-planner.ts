@@ -11,6 +11,7 @@ import {
   quorumSize,
 } from "../ceph/plan/quorum.ts";
 import { desiredQuorum } from "../ceph/plan/quorum-specs.ts";
+import { removedByHand } from "../ceph/plan/removed-monitors.ts";
 import { planDaemons, surplusDaemons } from "../ceph/plan/service-daemons.ts";
 import { counted } from "../ids/counted.ts";
 import type { Handle, PeerId } from "../ids/ids.ts";
@@ -31,6 +32,7 @@ import { isDeferred, isGuest, unlessGuest } from "./origin.ts";
 import { placedDaemons } from "./placed-daemons.ts";
 import type { PlannedMember, PlannerDeps } from "./planner-deps.ts";
 import { quorumOrNull } from "./quorum-or-null.ts";
+import { recordedEpoch } from "./recorded-epoch.ts";
 import { wholeMaps } from "./renumber.ts";
 
 const callMs = 20_000;
@@ -121,6 +123,13 @@ export function cephPlanners(
           });
       if (quorum === null) return moves.renumbering(members);
       monmap = quorum.monMap;
+      // A monitor that was restored from a snapshot may answer alone. To follow it would remove the real ones.
+      if (monmap.epoch < recordedEpoch(deps.entries())) {
+        deps.explain("seats", [
+          `a monitor answers with an outdated map (epoch ${monmap.epoch}), so none is changed`,
+        ]);
+        return [];
+      }
       const seen = monitorsIn(quorum);
       const monitorsLost = [...seen.monitorsLost, ...moves.lost(monmap.monitors, members)];
       plan = planQuorum({ self, members: desired.members, voters, ...seen, monitorsLost });
@@ -131,7 +140,7 @@ export function cephPlanners(
         ? `the cluster has the ${counted(plan.target, "voter")} and ${counted(plan.target, "monitor")} that it needs`
         : reason,
     );
-    const next = plan.next ?? (monmap && removedByHand(deps.entries(), monmap, members));
+    const next = plan.next ?? (monmap && removedByHand(decidedMonitors(deps.entries()), monmap, members));
     deps.explain("seats", [...desired.reasons, ...reasons, ...(next === null ? [] : [next.reason])]);
     if (plan.handOver) deps.handOver();
     if (next === null) return [];
@@ -335,26 +344,6 @@ function isSettled(
       (leaving !== null || seats === "away") && (monitors.has(handle) || voters.includes(peer)),
   );
   return !leaves && monitors.size === target && voters.length === target;
-}
-
-/** A monitor that left the map without a decision, and is not needed again. The decision makes its host clean up. */
-function removedByHand(
-  entries: readonly Entry[],
-  map: MonMap,
-  members: readonly QuorumMember[],
-): QuorumStep | null {
-  const decided = decidedMonitors(entries);
-  const gone = members.find(
-    ({ handle }) => decided.has(handle) && map.monitors.every(({ name }) => name !== handle),
-  );
-  if (gone === undefined) return null;
-  const { peer, handle } = gone;
-  return {
-    kind: "monitor-out",
-    peer,
-    handle,
-    reason: `the monitor ${handle} was removed with Ceph's own commands`,
-  };
 }
 
 const placedBody = bootstrapBody.pick({ handle: true, address: true, v2Only: true });

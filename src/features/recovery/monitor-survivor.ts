@@ -1,9 +1,9 @@
-import { z } from "zod";
 import { findBrokenPair, type MonitorReport } from "../../ceph/plan/quorum-survivor.ts";
 import { decidedMonitors } from "../../control/ceph-planner.ts";
 import type { Planner } from "../../control/controller.ts";
-import { kinds, lanes, monitorOutBody } from "../../control/decisions.ts";
+import { kinds, lanes } from "../../control/decisions.ts";
 import type { PlannedMember, PlannerDeps } from "../../control/planner-deps.ts";
+import { recordedEpoch } from "../../control/recorded-epoch.ts";
 import { wholeMaps } from "../../control/renumber.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Entry } from "../../state/journal/types.ts";
@@ -12,8 +12,6 @@ import type { Entry } from "../../state/journal/types.ts";
 const goneMs = 30_000;
 const pollIntervalMs = 5_000;
 const subject = "monitor-quorum";
-
-const withEpoch = z.object({ epoch: z.int() });
 
 export interface MonitorSurvivorDeps
   extends Pick<PlannerDeps, "ceph" | "entries" | "members" | "voters" | "later" | "explain" | "now"> {
@@ -89,18 +87,4 @@ export function monitorSurvivorPlanner(deps: MonitorSurvivorDeps): Planner {
     };
     return [{ kind: kinds.monitorOut, body, agent: survivor.peer, reason, lane: lanes.rebuild }];
   };
-}
-
-/** The newest epoch of the monitor map that a decision has recorded. Rebuilt monitors count from 1 again. */
-function recordedEpoch(entries: readonly Entry[]): number {
-  let newest = 0;
-  for (const { kind, state, body, result } of entries) {
-    if (state !== "done") continue;
-    if (kind === kinds.rebuild) newest = 0;
-    if (kind !== kinds.monitor && kind !== kinds.monitorOut && kind !== kinds.renumber) continue;
-    const removal = kind === kinds.monitorOut ? monitorOutBody.safeParse(body).data : undefined;
-    const afterRemoval = removal?.withoutQuorum === undefined ? 0 : removal.monmapEpoch + 1;
-    newest = Math.max(newest, afterRemoval, withEpoch.safeParse(result).data?.epoch ?? 0);
-  }
-  return newest;
 }

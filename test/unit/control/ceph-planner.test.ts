@@ -330,6 +330,17 @@ describe("seats", () => {
     expect(await plan("seats")).toMatchObject([{ kind: kinds.monitorOut, body: { handle: "n2" } }]);
   });
 
+  it("changes no monitor by a map that is older than the one it has recorded", async () => {
+    nodes = 3;
+    voters = [0, 1, 2];
+    entries.push(
+      ...[1, 2].map((n) => ({ ...entry(kinds.monitor, monitorOf(`n${n}`)), result: { epoch: 1000 } })),
+    );
+    mapped = monitors = ["n0"];
+    expect(await plan("seats")).toEqual([]);
+    expect(reasons.get("seats")?.join()).toContain("outdated map");
+  });
+
   it("moves the monitor of a host where none is wanted, and says where one stays all the same", async () => {
     nodes = 4;
     voters = [0, 1, 2];
