@@ -8,10 +8,10 @@ import { type OwnKey, ownServiceKeys } from "../../control/own-keys.ts";
 import type { Upkeep } from "../../node/member/upkeep-task.ts";
 
 const callTimeoutMs = 10_000;
-/** How long a new entry is compared with the monitors' sessions. A client that was cut off may reconnect late. */
-const watchMs = 120_000;
 /** Managers, metadata servers and mirror daemons usually recover from the blocklist by themselves within this time. */
 const selfRecoveryMs = 45_000;
+/** When a gateway's host compares a new entry with the sessions. A client that was cut off may reconnect late. */
+const gatewayChecksMs: readonly number[] = [0, 15_000, selfRecoveryMs];
 
 /** The keys look like `192.0.2.1:0/3398239`. The nonce tells the clients of one host apart. */
 const blocklistSchema = z.object({ blocklist: z.record(z.string().max(100), z.string()).default({}) });
@@ -23,6 +23,15 @@ const sessionsSchema = z.array(
 );
 
 type Service = OwnKey["type"];
+
+/** An entry of the blocklist with an address of this host. */
+interface Watched {
+  readonly since: number;
+  /** How often it was compared with the sessions. Each time starts one `ceph` process for each monitor. */
+  checks: number;
+}
+
+const isGateway = (type: Service): boolean => type === "nfs" || type === "rgw";
 
 export interface BlocklistDeps {
   readonly services: () => Promise<readonly Pick<OwnKey, "type" | "entity">[]>;
@@ -38,8 +47,7 @@ export interface BlocklistDeps {
  */
 export class BlocklistWatch {
   readonly #deps: BlocklistDeps;
-  /** When each entry for this host was first seen; minus infinity once its daemon was restarted. */
-  #firstSeen = new Map<string, number>();
+  #watched = new Map<string, Watched>();
 
   constructor(deps: BlocklistDeps) {
     this.#deps = deps;
@@ -56,21 +64,24 @@ export class BlocklistWatch {
     const here = listed.filter(
       (entry) => !entry.endsWith("/0") && hasAddress(hostOf(entry.split("/")[0] ?? "")),
     );
-    this.#firstSeen = new Map(here.map((entry) => [entry, this.#firstSeen.get(entry) ?? now()]));
-    const ages = new Map([...this.#firstSeen].map(([entry, since]) => [entry, now() - since]));
-    if (![...ages.values()].some((age) => age < watchMs)) return true;
-    const sessions = await readSessions(ceph, monitors, call);
-    for (const { type, entity } of own) {
-      const graceMs = type === "nfs" || type === "rgw" ? 0 : selfRecoveryMs;
-      const blocked = (sessions.get(entity) ?? []).filter((address) => {
-        const age = ages.get(address);
-        return age !== undefined && age >= graceMs && age < watchMs;
-      });
-      if (blocked.length === 0) continue;
-      for (const address of blocked) this.#firstSeen.set(address, Number.NEGATIVE_INFINITY);
-      await restart(type, signal);
+    const firstSeen = (address: string): Watched => this.#watched.get(address) ?? { since: now(), checks: 0 };
+    this.#watched = new Map(here.map((address) => [address, firstSeen(address)]));
+    const schedule = own.some(({ type }) => isGateway(type)) ? gatewayChecksMs : [selfRecoveryMs];
+    const due = new Map(
+      [...this.#watched].filter(([, { since, checks }]) => now() - since >= (schedule[checks] ?? Infinity)),
+    );
+    if (due.size > 0) {
+      const sessions = await readSessions(ceph, monitors, call);
+      for (const { type, entity } of own) {
+        const blocked = (sessions.get(entity) ?? [])
+          .flatMap((address) => due.get(address) ?? [])
+          .filter(({ since }) => isGateway(type) || now() - since >= selfRecoveryMs);
+        for (const entry of blocked) entry.checks = Infinity;
+        if (blocked.length > 0) await restart(type, signal);
+      }
+      for (const entry of due.values()) entry.checks += 1;
     }
-    return false;
+    return [...this.#watched.values()].every(({ checks }) => checks >= schedule.length);
   }
 }
 

@@ -59,6 +59,8 @@ it.each([
 ])("restarts nothing for %s, and stops asking the monitors", async (_, entry) => {
   listed = [entry];
   await check();
-  now += 120_000;
+  now += 15_000;
+  await check();
+  now += 30_000;
   expect([await check(), restarted]).toEqual([true, []]);
 });
