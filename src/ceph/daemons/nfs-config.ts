@@ -125,6 +125,9 @@ function exportBlock(one: NfsExport, user: string): string[] {
     `\tPath = "${one.path}";`,
     `\tAccess_Type = ${isOpen ? access : "None"};`,
     `\t${squash}`,
+    // Other gateways and CephFS mounts change files too. This also makes ganesha check a cached directory before each
+    // use. Not `Dir_Chunk = 0`, as in ganesha's sample: with it, listings show outdated sizes.
+    "\tAttr_Expiration_Time = 0;",
     "\tFSAL {",
     "\t\tName = CEPH;",
     `\t\tUser_Id = "${user}";`,
