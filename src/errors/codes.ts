@@ -415,6 +415,12 @@ export const errorCodes = {
     remedy:
       "Leave the cluster first (`microceph cluster leave`), or run `microceph cluster reset --keep-disks`.",
   },
+  DUPLICATE_NODE: {
+    http: 409,
+    exit: 4,
+    meaning: "Two machines have the identity of one member, usually because one is a clone of the other.",
+    remedy: "Power off the clone, or run `microceph cluster reset --keep-disks` on the clone.",
+  },
   RECOVERY_REFUSED: {
     http: 409,
     exit: 4,

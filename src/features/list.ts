@@ -13,6 +13,7 @@ export const list = {
   maintenance: { api: await import("./maintenance/routes.ts"), words: ["cluster"] },
   shutdown: { api: await import("./shutdown/routes.ts"), words: ["cluster"] },
   recovery: { api: await import("./recovery/routes.ts"), words: ["cluster"] },
+  duplicates: { api: await import("./duplicates/routes.ts"), words: ["cluster"] },
   backup: { api: await import("./backup/routes.ts"), words: ["cluster"] },
   networks: { api: await import("./networks/routes.ts"), words: ["cluster"] },
   upgrade: { api: await import("./upgrade/routes.ts"), words: ["cluster"] },

@@ -1,5 +1,4 @@
 import type { Logger } from "pino";
-import type { EventData } from "../api/contract/events.ts";
 import { CephAhead } from "../ceph/command/ceph-ahead.ts";
 import { startCephAhead } from "../ceph/command/ceph-runner.ts";
 import { cephPaths } from "../ceph/config/ceph-paths.ts";
@@ -23,19 +22,15 @@ import { warmUpDocument } from "../state/document/durable-document.ts";
 import type { LocalStore } from "../state/store/local-store.ts";
 import { productVersion } from "../version/version.ts";
 import { CephRuntime } from "./ceph-runtime.ts";
+import type { DuplicateGuard } from "./duplicates/duplicate-guard.ts";
 import type { EventLog } from "./events/event-log.ts";
 import { InstanceLock } from "./instance-lock.ts";
 import { recentInterfaceFacts } from "./interface-facts.ts";
 import type { Jobs } from "./jobs.ts";
 import type { MemberContext } from "./member/member-context.ts";
 import { keepHandle, MemberLife } from "./member-life.ts";
-import { meshStatusOf } from "./mesh-status.ts";
-import { cephMetrics } from "./metrics/ceph.ts";
 import { LoopWatch } from "./metrics/loop-watch.ts";
-import { meshMetrics } from "./metrics/mesh.ts";
-import { processMetrics } from "./metrics/process.ts";
-import { renderMetrics } from "./metrics/registry.ts";
-import { stateMetrics } from "./metrics/state.ts";
+import { nodeMetrics } from "./metrics/node.ts";
 import { diskOwnersOf, makeCephNode } from "./node-ceph.ts";
 import type { NodeContext, Resident, ResidentKind } from "./node-context.ts";
 import { NodeDisks } from "./node-disks.ts";
@@ -46,7 +41,6 @@ import { ownInterfaces } from "./own-interfaces.ts";
 import type { ProgramVersions } from "./program-versions.ts";
 import { Residents } from "./residents.ts";
 import type { DaemonSettings } from "./settings.ts";
-import { shownHealth } from "./shown-health.ts";
 import { SnapRefresh } from "./snap-refresh.ts";
 import type { StaticPeers } from "./static-peers.ts";
 
@@ -77,6 +71,7 @@ export class Daemon implements NodeContext {
   readonly #residents = new Residents();
   readonly #life: MemberLife;
   readonly #apiOpen = Promise.withResolvers<void>();
+  #apiOpening: Promise<void> | null = null;
   #starting: Promise<void> | null = null;
   #stopping: Promise<void> | null = null;
 
@@ -122,16 +117,6 @@ export class Daemon implements NodeContext {
     });
   }
 
-  /** Figures in Prometheus' text format. */
-  metrics(): string {
-    const { lobby, events } = this.#require();
-    const { cluster, loop } = this;
-    return renderMetrics([
-      ...processMetrics({ loop, events, lobby, version: productVersion, startedAt: this.#startedAt }),
-      ...(cluster === null ? [] : [meshMetrics, stateMetrics, cephMetrics].flatMap((of) => of(cluster))),
-    ]);
-  }
-
   conditions(mesh: MeshStatus): Condition[] {
     return features.flatMap((feature) => feature.conditions?.(this, mesh) ?? []);
   }
@@ -173,6 +158,10 @@ export class Daemon implements NodeContext {
     return this.#require().membership;
   }
 
+  get duplicates(): DuplicateGuard {
+    return this.#require().duplicates;
+  }
+
   get staticPeers(): StaticPeers {
     return this.#require().staticPeers;
   }
@@ -203,10 +192,10 @@ export class Daemon implements NodeContext {
     if (left > 0) log.info({ files: left }, "removed temporary files left by an interrupted run");
     if (await finishReset(settings.stateDir)) log.info("this node was reset and is now a fresh node");
     await this.cephRuntime.open();
-    const parts = await openParts(this, features, {
+    const parts: NodeParts = await openParts(this, features, {
       started: () => this.#apiOpen.promise,
-      metrics: () => this.metrics(),
-      health: () => this.#health(),
+      metrics: () => nodeMetrics(this, parts.lobby, this.#startedAt),
+      restart: () => void this.#restart(),
       interfaces: () => this.#interfaces(),
       membership: {
         onFounded: (founded) => this.#life.founded(founded),
@@ -223,41 +212,59 @@ export class Daemon implements NodeContext {
     this.#parts = { ...parts, cephNode: null };
     this.#interfaces = this.#ownInterfaces(parts.store);
     this.#residents.make(this, features);
-    const { identity, events, health, lobby, membership, jobs } = parts;
+    const { events, health, lobby, discovery, duplicates } = parts;
     events.emit("daemon.started", { version: productVersion });
 
-    const { lifecycle } = membership;
-    if (lifecycle.state === "member") {
-      // Ceph first, from local disk alone: neither mesh nor etcd is needed for it.
-      const node = this.#cephNode(lifecycle.certificate.handle);
-      node
-        .startAll(() => this.#life.mayMonitorJoin())
-        .catch((error) => log.error({ error: messageOf(error) }, "Ceph was not started"));
-    }
-    // An earlier run may have ended in the middle of it.
-    this.#life
-      .retire()
-      .catch((error) =>
-        log.error(
-          { error: messageOf(error) },
-          "could not finish cleaning up after the removal from the cluster",
-        ),
-      );
+    const { mayRun } = duplicates;
+    if (mayRun) this.#life.resume();
     await assertPortFree(settings.meshPort);
     await lobby.start();
-    await open(this.#opening(parts));
-    jobs.resume();
+    if (!mayRun) await discovery.start();
+    duplicates.start();
+    if (mayRun) return this.#run(parts);
+
+    // Two clones that boot together must announce themselves to meet. Other nodes only listen, which is faster:
+    // a duplicate's announcement has the same name as this node's, and is hidden until the conflict is settled.
+    if (duplicates.own.moved) this.#announce();
+    await duplicates.whenCheckedOrSlow();
+    if (this.#stopped) return;
+    const resume = (): Promise<void> => {
+      this.#life.resume();
+      return this.#run(parts);
+    };
+    if (duplicates.mayRun) return resume();
+    // The API explains why this machine does not run as the member.
+    await this.#openApi();
     health.start();
-    this.loop.start();
-    this.refresh?.start();
-    log.info({ peer: identity.peerId, version: productVersion }, "microcephd is up");
+    void duplicates.whenRunning().then(() => {
+      if (!this.#stopped) this.#starting = resume();
+      return this.#starting;
+    });
   }
 
-  #opening({ api, discovery, membership }: NodeParts): Opening {
+  async #run(parts: NodeParts): Promise<void> {
+    await open(this.#opening(parts));
+    parts.jobs.resume();
+    parts.health.start();
+    this.loop.start();
+    this.refresh?.start();
+    this.log.info({ peer: parts.identity.peerId, version: productVersion }, "microcephd is up");
+  }
+
+  #openApi(): Promise<void> {
+    this.#apiOpening ??= this.#require().api.start().then(this.#apiOpen.resolve);
+    return this.#apiOpening;
+  }
+
+  async #restart(): Promise<void> {
+    this.#require().api.handOver((await this.#onReset()).#require().api);
+  }
+
+  #opening({ discovery, membership }: NodeParts): Opening {
     const paths = cephPaths(this.settings.stateDir);
     return {
       isFresh: () => membership.lifecycle.state === "fresh" && !this.#stopped,
-      openApi: () => api.start().then(this.#apiOpen.resolve),
+      openApi: () => this.#openApi(),
       meetOthers: async () => {
         await discovery.start();
         membership.start();
@@ -281,12 +288,15 @@ export class Daemon implements NodeContext {
   async #stop(): Promise<void> {
     this.#stopped = true;
     this.#life.close();
+    // Ends the startup check, which the start may be waiting for.
+    await this.#parts?.duplicates.stop();
     await this.#starting?.catch(() => undefined);
     const parts = this.#parts;
     if (parts) {
       this.loop.stop();
       this.#cephAhead.stop();
       await this.refresh?.stop();
+      await parts.duplicates.stop();
       parts.health.stop();
       await parts.discovery.stop();
       await parts.membership.stop();
@@ -356,7 +366,7 @@ export class Daemon implements NodeContext {
     await checkReset(this, options);
     await this.#life.reset();
     // The answer to who asked for it goes out first.
-    setImmediate(async () => this.#require().api.handOver((await this.#onReset()).#require().api));
+    setImmediate(() => this.#restart());
   }
 
   #announce(): void {
@@ -369,16 +379,6 @@ export class Daemon implements NodeContext {
     });
     this.#neighboursChanged();
     void this.#residents.follow();
-  }
-
-  #health(): EventData<"health.changed"> {
-    const conditions = this.conditions(meshStatusOf(this));
-    const ceph = shownHealth(this.cluster?.cephView.health ?? null, conditions);
-    return {
-      ceph: ceph?.status ?? null,
-      checks: ceph?.checks.map(({ code }) => code) ?? [],
-      conditions: conditions.map(({ code }) => code),
-    };
   }
 
   #neighboursChanged(): void {

@@ -9,6 +9,7 @@ import { chooseHandle } from "../mesh/membership/handle-choice.ts";
 import type { Founded } from "../mesh/membership/lifecycle.ts";
 import { restoredFolder } from "../state/etcd/snapshot.ts";
 import type { LocalStore } from "../state/store/local-store.ts";
+import { isDuplicate } from "./duplicates/duplicate-text.ts";
 import { ClusterRuntime } from "./member/cluster-runtime.ts";
 import type { ClusterDeps } from "./member/member-context.ts";
 import type { NodeContext } from "./node-context.ts";
@@ -67,6 +68,23 @@ export class MemberLife {
     await this.#cluster?.stop();
   }
 
+  /** Continues from the local disk alone: starts a member's Ceph daemons, or finishes an interrupted removal. */
+  resume(): void {
+    const { node, cephNode, log } = this.#deps;
+    const { lifecycle } = node.membership;
+    if (lifecycle.state === "member") {
+      cephNode(lifecycle.certificate.handle)
+        .startAll(() => this.mayMonitorJoin())
+        .catch((error) => log.error({ error: messageOf(error) }, "Ceph was not started"));
+    }
+    this.retire().catch((error) =>
+      log.error(
+        { error: messageOf(error) },
+        "could not finish cleaning up after the removal from the cluster",
+      ),
+    );
+  }
+
   founded(founded: Founded): Promise<void> {
     return this.#change(async () => {
       const { node, settings } = this.#deps;
@@ -109,11 +127,14 @@ export class MemberLife {
     return this.#change(async () => {
       const { node, settings, cephNode } = this.#deps;
       const { lifecycle } = node.membership;
-      const handle = lifecycle.state === "removed" ? lifecycle.tombstone.handle : this.#cluster?.handle;
+      const certified = lifecycle.state === "member" ? lifecycle.certificate.handle : undefined;
+      const handle =
+        lifecycle.state === "removed" ? lifecycle.tombstone.handle : (this.#cluster?.handle ?? certified);
+      // The cluster of a removed node or of a clone still exists, and would admit the fresh node at once.
+      const shut = lifecycle.state === "removed" || isDuplicate(node.duplicates);
       await this.#end();
       if (handle !== undefined) await cephNode(handle).retire();
-      // Only who was removed has a cluster that is still there.
-      await markReset(settings.stateDir, { now: node.now(), shut: lifecycle.state === "removed" });
+      await markReset(settings.stateDir, { now: node.now(), shut });
     });
   }
 

@@ -1,16 +1,18 @@
 import type { MeshStatus } from "../features/mesh/contract.ts";
 import { interfaceProblem } from "./chosen-interfaces.ts";
+import { startupObstacle } from "./duplicates/duplicate-text.ts";
 import { clusterFacts } from "./member/cluster-report.ts";
 import type { NodeContext } from "./node-context.ts";
 import { lobbyPending } from "./nodes-in-sight.ts";
 
 /** What a node waits for. A fresh node cannot see other nodes through a wrong `--interface`, so that comes first. */
 export function waitingFor(
-  { settings }: Pick<NodeContext, "settings">,
+  { settings, duplicates }: Pick<NodeContext, "settings" | "duplicates">,
   membership: { readonly state: string; readonly waitingFor: string | null },
 ): string | null {
   const problem = membership.state === "fresh" ? interfaceProblem(settings.interfaces) : null;
-  return [problem, membership.waitingFor].filter((text) => text !== null).join("; meanwhile ") || null;
+  const awaited = startupObstacle(duplicates) ?? membership.waitingFor;
+  return [problem, awaited].filter((text) => text !== null).join("; meanwhile ") || null;
 }
 
 /** What this node knows of the mesh now; nobody is asked. */

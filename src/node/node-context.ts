@@ -9,6 +9,7 @@ import type { NodeIdentity } from "../mesh/identity/node-identity.ts";
 import type { Membership } from "../mesh/membership/membership.ts";
 import type { LocalStore } from "../state/store/local-store.ts";
 import type { CephRuntime } from "./ceph-runtime.ts";
+import type { DuplicateGuard } from "./duplicates/duplicate-guard.ts";
 import type { EventLog } from "./events/event-log.ts";
 import type { Jobs } from "./jobs.ts";
 import type { MemberContext } from "./member/member-context.ts";
@@ -36,6 +37,7 @@ export interface NodeContext {
   readonly events: EventLog;
   readonly jobs: Jobs;
   readonly membership: Membership;
+  readonly duplicates: DuplicateGuard;
   readonly staticPeers: StaticPeers;
   readonly disks: NodeDisks;
   /** What touches a disk of this node does so one at a time for each disk. */

@@ -4,8 +4,9 @@ import { ApiServer } from "../api/server.ts";
 import { ProcessRunner } from "../ceph/runner/process-runner.ts";
 import { startDetached, startInSystemd } from "../ceph/runner/start-supervisor.ts";
 import { Discovery } from "../discovery/discovery.ts";
-import { loadOrCreateIdentity, type NodeIdentity } from "../mesh/identity/node-identity.ts";
-import { LobbyHost } from "../mesh/lobby/lobby-host.ts";
+import { messageOf } from "../errors/microceph-error.ts";
+import { discardIdentity, loadOrCreateIdentity, type NodeIdentity } from "../mesh/identity/node-identity.ts";
+import { type LobbyHandler, LobbyHost } from "../mesh/lobby/lobby-host.ts";
 import { onceStarted } from "../mesh/lobby/once-started.ts";
 import type { InterfaceFact } from "../mesh/membership/cidr.ts";
 import type { MembershipHooks } from "../mesh/membership/context.ts";
@@ -14,6 +15,8 @@ import { EventRing } from "../state/store/event-ring.ts";
 import type { LocalStore } from "../state/store/local-store.ts";
 import { openOrSetAside } from "../state/store/set-aside.ts";
 import { productVersion } from "../version/version.ts";
+import type { DuplicateGuard } from "./duplicates/duplicate-guard.ts";
+import { makeDuplicateGuard } from "./duplicates/make-guard.ts";
 import { EventLog } from "./events/event-log.ts";
 import { HealthWatch } from "./events/health-watch.ts";
 import { PeersInSight } from "./events/sight-events.ts";
@@ -22,9 +25,11 @@ import { bootId, firstStart } from "./first-start.ts";
 import { type JobRunner, Jobs } from "./jobs.ts";
 import { restoreLogLevel } from "./log-level.ts";
 import { memberView } from "./member/lobby-answers.ts";
+import { meshStatusOf } from "./mesh-status.ts";
 import type { NodeContext } from "./node-context.ts";
 import { isShut } from "./node-reset.ts";
 import { served } from "./served.ts";
+import { shownHealth } from "./shown-health.ts";
 import { StaticPeers } from "./static-peers.ts";
 
 /** Events that are kept for those who ask for them later; some hundred bytes each. */
@@ -41,6 +46,7 @@ export interface NodeParts {
   readonly lobby: LobbyHost;
   readonly discovery: Discovery;
   readonly membership: Membership;
+  readonly duplicates: DuplicateGuard;
   readonly staticPeers: StaticPeers;
   readonly jobs: Jobs;
   readonly api: ApiServer;
@@ -51,9 +57,10 @@ interface PartHooks {
   readonly started: () => Promise<void>;
   /** Figures in Prometheus' text format. */
   readonly metrics: () => string;
-  readonly health: () => EventData<"health.changed">;
   readonly interfaces: () => readonly InterfaceFact[];
   readonly membership: MembershipHooks;
+  /** Stops this daemon and starts another one in the same process. */
+  readonly restart: () => void;
 }
 
 /** Make the parts of a node from what its disk has. Of `node` they use nothing before they are all there. */
@@ -74,14 +81,17 @@ export async function openParts(
     log,
   });
   const sights = new PeersInSight(events);
-  const health = new HealthWatch({ events, read: () => hooks.health() });
+  const health = new HealthWatch({ events, read: () => healthOf(node) });
   const start = settings.runner === "systemd" ? startInSystemd() : startDetached;
   const runner = new ProcessRunner({ folder: join(settings.stateDir, "supervisors"), start }, { log });
   await runner.open();
 
-  const lobby = new LobbyHost(
+  const handler: LobbyHandler = onceStarted(hooks.started, (from, request) =>
+    membership.handleLobby(from, request),
+  );
+  const lobby: LobbyHost = new LobbyHost(
     { identity, listen: ["0.0.0.0", "::"], port: settings.lobbyPort },
-    { handler: onceStarted(hooks.started, (from, request) => membership.handleLobby(from, request)), log },
+    { handler: (from, request) => duplicates.handleLobby(from, request, handler), log },
   );
   const discovery = new Discovery(
     settings.interfaces === undefined ? {} : { interfaces: settings.interfaces },
@@ -116,6 +126,30 @@ export async function openParts(
       hooks: hooks.membership,
     },
   );
+  const duplicates = await makeDuplicateGuard(identity.peerId, settings, {
+    runner,
+    membership,
+    staticPeers,
+    store,
+    discovery,
+    log,
+    interfaces: () => hooks.interfaces(),
+    lobbyPort: () => lobby.port,
+    replaceKey: () => {
+      try {
+        membership.release();
+        discardIdentity(settings.stateDir);
+      } catch (error) {
+        log.error({ error: messageOf(error) }, "could not replace this node's key");
+        return false;
+      }
+      hooks.restart();
+      return true;
+    },
+    onChange: () => health.lookSoon(),
+    now: () => node.now(),
+    steadyNow: () => node.steadyNow(),
+  });
   const kinds = features.flatMap(({ jobs = [] }) => jobs);
   const jobs = new Jobs({
     store,
@@ -137,7 +171,28 @@ export async function openParts(
     { ...served(node, features, hooks.metrics), log },
   );
   return {
-    ...{ store, identity, events, sights, health, runner, lobby, discovery, membership, staticPeers },
-    ...{ jobs, api },
+    store,
+    identity,
+    events,
+    sights,
+    health,
+    runner,
+    lobby,
+    discovery,
+    membership,
+    duplicates,
+    staticPeers,
+    jobs,
+    api,
+  };
+}
+
+function healthOf(node: NodeContext): EventData<"health.changed"> {
+  const conditions = node.conditions(meshStatusOf(node));
+  const ceph = shownHealth(node.cluster?.cephView.health ?? null, conditions);
+  return {
+    ceph: ceph?.status ?? null,
+    checks: ceph?.checks.map(({ code }) => code) ?? [],
+    conditions: conditions.map(({ code }) => code),
   };
 }

@@ -8,6 +8,7 @@ import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../files/atom
 import { exists } from "../files/exists.ts";
 import { nodeKeyFile } from "../mesh/identity/node-identity.ts";
 import { restoredFolder } from "../state/etcd/snapshot.ts";
+import { isDuplicate } from "./duplicates/duplicate-text.ts";
 import { meshStatusOf } from "./mesh-status.ts";
 import type { NodeContext } from "./node-context.ts";
 
@@ -30,10 +31,14 @@ export async function checkReset(
     throw new MicrocephError("RESET_REFUSED", why);
   };
   const { self, members, cluster, lease } = meshStatusOf(daemon);
-  if (self.state === "fresh") refuse("this node is not part of a cluster, so there is nothing to reset");
-  if (self.state === "claimed")
+  const state = isDuplicate(daemon.duplicates) ? "duplicate" : self.state;
+  if (state === "fresh") refuse("this node is not part of a cluster, so there is nothing to reset");
+  if (state === "claimed")
     refuse("this node is claimed by a cluster: run `microceph mesh release` to release it");
-  if (self.state === "member") {
+  if (state === "member") {
+    if (daemon.duplicates.stage === "starting" && daemon.duplicates.hasNetwork) {
+      refuse("this node is still starting; try again in a few seconds");
+    }
     const others = members.filter(({ id }) => id !== self.id);
     const there = others.find(({ presence }) => presence === "alive" || presence === "suspect");
     if (there !== undefined) {

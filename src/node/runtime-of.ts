@@ -2,14 +2,23 @@ import { notInitialized } from "../api/not-initialized.ts";
 import type { CephCommands } from "../ceph/command/commands.ts";
 import type { CephAccess } from "../control/decisions.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
+import { startupObstacle } from "./duplicates/duplicate-text.ts";
 import type { JobTools } from "./jobs.ts";
 import type { MemberContext } from "./member/member-context.ts";
 import type { NodeContext } from "./node-context.ts";
 
 /** What runs on a member. Throws NOT_INITIALIZED on any other node. */
 export function runtimeOf(daemon: NodeContext): MemberContext {
-  if (daemon.cluster === null) throw notInitialized();
-  return daemon.cluster;
+  if (daemon.cluster !== null) return daemon.cluster;
+  assertStarted(daemon);
+  throw notInitialized();
+}
+
+/** Throws DUPLICATE_NODE on a blocked machine, and NOT_READY during the startup check for duplicates. */
+export function assertStarted({ duplicates }: NodeContext): void {
+  const obstacle = startupObstacle(duplicates);
+  if (obstacle === null) return;
+  throw new MicrocephError(duplicates.stage === "blocked" ? "DUPLICATE_NODE" : "NOT_READY", obstacle);
 }
 
 /** Milliseconds that a job gives a member that has just joined until it is told how to reach Ceph. */

@@ -3,6 +3,7 @@ import type { CephHealth, Condition } from "../features/status/contract.ts";
 /** Conditions under which writes wait or lose a copy, and which Ceph tells of later or never; with a check's words. */
 const beforeCeph = new Map([
   ["LINK_BROKEN", "some members cannot reach each other"],
+  ["DUPLICATE_RUNNING", "two machines are running as the same member"],
   ["OSD_DOWN", "an OSD is not running"],
   ["OSD_FAILING", "an OSD is failing"],
 ]);

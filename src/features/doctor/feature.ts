@@ -49,11 +49,12 @@ async function examine(daemon: NodeContext, signal: AbortSignal): Promise<Examin
   );
   const nodes = asked.filter((one) => one !== null);
   const nameOf = (peer: string): string => members.find(({ id }) => id === peer)?.name ?? peer;
-  const { waitingFor } = mesh.self;
   await renewal;
   const capacity = watch?.assessment().findings ?? [];
   // The capacity conditions are these findings without their remedies.
   const conditions = daemon.conditions(mesh).filter(({ code }) => !capacity.some((one) => one.code === code));
+  // The condition NODE_BLOCKED has the same text.
+  const waitingFor = daemon.duplicates.stage === "blocked" ? null : mesh.self.waitingFor;
   const findings = [
     ...conditions.map((one): Finding => ({ ...one, remedy: remedies[one.code] ?? null })),
     ...capacity.map((one) => ({ ...one, remedy: one.remedy && asTyped(one.remedy, settings.snap) })),

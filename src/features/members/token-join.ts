@@ -1,3 +1,4 @@
+import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import type { Shape } from "../../api/contract/shape.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
@@ -19,6 +20,8 @@ const memorySchema = z.object({ added: z.array(z.object({ address: z.string(), p
 
 /** Milliseconds for which a token that no member knows is shown again: what one member was told takes a moment. */
 const unknownMs = 15_000;
+/** An unreachable address in a token delays the join by at most this long. */
+const keyCheckMs = 1_000;
 
 /** Refuse at once what could not be; who is in under this name already is in. Throws USAGE, ALREADY_INITIALIZED. */
 export function checkTokenJoin(daemon: NodeContext, { token, microcephIp }: TokenJoin): void {
@@ -72,6 +75,7 @@ async function joinByToken(
     for (const peer of added) staticPeers.add(peer);
     membership.refreshStaticPeers();
     membership.join(content.cluster);
+    await checkOwnKey(tools);
     try {
       await shown(content, lobbies, tools);
     } catch (error) {
@@ -100,6 +104,15 @@ async function joinByToken(
   if (microcephIp !== undefined) await cluster.deps.cephNode.rewriteConf();
   await cluster.upkeep.settleFacts();
   return { cluster: content.cluster, name: content.name };
+}
+
+/**
+ * Without multicast, a token's addresses are a clone's first chance to meet the member that has the same key. The
+ * daemon then restarts with a new key and runs this job again, so the token must not be spent on the old key.
+ */
+async function checkOwnKey({ daemon: { duplicates, events }, signal }: NodeWork): Promise<void> {
+  await Promise.race([duplicates.scan(), delay(keyCheckMs, undefined, { ref: false })]);
+  while (duplicates.isReplacingKey) await events.next(signal, 1_000);
 }
 
 /** Until a member honours it. Throws TOKEN_REFUSED. */

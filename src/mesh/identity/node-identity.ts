@@ -1,4 +1,5 @@
 import { randomBytes } from "node:crypto";
+import { unlinkSync } from "node:fs";
 import { chmod, link, mkdir, open, stat, unlink } from "node:fs/promises";
 import { join } from "node:path";
 import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from "@libp2p/crypto/keys";
@@ -40,6 +41,11 @@ export async function loadOrCreateIdentity(stateDir: string): Promise<NodeIdenti
   if (await createFile(stateDir, path, text)) return identity;
   const other = await readFileIfPresent(path);
   return parseKey(other ?? "", path);
+}
+
+/** Deletes the key, so that the next start creates a new one. */
+export function discardIdentity(stateDir: string): void {
+  unlinkSync(join(stateDir, nodeKeyFile));
 }
 
 /** Create a whole file or none, and never replace one: a link to a synced temporary file. */

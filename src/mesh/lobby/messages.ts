@@ -29,7 +29,7 @@ const base64 = z
   .max(128)
   .regex(/^[A-Za-z0-9+/]+=*$/);
 // Names are shown on terminals: what could steer one is taken out here, at the edge.
-const label = z
+export const label = z
   .string()
   .max(64)
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what has to go

@@ -23,6 +23,7 @@ export class HealthWatch {
   }
 
   start(): void {
+    this.#off();
     this.#off = this.#deps.events.on(({ type }) => {
       if (type !== "health.changed") this.lookSoon();
     });

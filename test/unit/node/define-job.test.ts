@@ -23,6 +23,7 @@ describe("a job", () => {
   const daemonWith = (cluster: unknown): Daemon =>
     ({
       cluster: null,
+      duplicates: { stage: "running" },
       async settled() {
         steps.push("settled");
         Object.assign(this, { cluster });

@@ -55,6 +55,7 @@ class FakeDaemon {
 
   readonly disks = { look: async () => undefined };
   readonly diskTurns = new Exclusive();
+  readonly duplicates = { stage: "running" };
 
   asDaemon(): Daemon {
     const { store } = this;

@@ -33,6 +33,7 @@ const daemon = (): Daemon =>
         peers = peers.filter((peer) => peer.address !== address);
       },
     },
+    duplicates: { scan: async () => undefined, isReplacingKey: false },
     membership: {
       get lifecycle() {
         return { state };

@@ -1,0 +1,11 @@
+import { z } from "zod";
+import type { Endpoint } from "../../api/contract/endpoint.ts";
+import { flag } from "../../api/contract/shape.ts";
+
+export const duplicateEndpoints = {
+  unblock: {
+    summary: "Let a machine that was blocked as a duplicate of a member run as that member",
+    body: z.strictObject({ confirm: flag("the other machine is powered off and will not return") }),
+    reply: z.object({ unblocked: z.boolean().describe("false if this machine was not blocked") }),
+  },
+} as const satisfies Record<string, Endpoint>;

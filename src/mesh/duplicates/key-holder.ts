@@ -1,0 +1,51 @@
+import { z } from "zod";
+import { label } from "../lobby/messages.ts";
+
+/** What a running daemon reports about itself to another daemon that holds the same node key. */
+export const keyHolderSchema = z.object({
+  /** Random for each run of the daemon. It breaks ties. */
+  run: z.string().max(64),
+  name: label,
+  /** How strongly a cluster depends on the key. A node that only has a member's Ceph data counts as a member. */
+  binding: z.enum(["none", "claim", "member", "removed"]),
+  /** Only a daemon in the stage `running` runs Ceph daemons and takes part in the mesh. */
+  stage: z.enum(["starting", "running", "blocked"]),
+  /** The state directory was last used on different hardware. */
+  moved: z.boolean(),
+  /** When this state directory last entered the stage `running` after a boot, in epoch milliseconds; 0 if unknown. */
+  lastStart: z.number().min(0).max(8.64e15),
+});
+export type KeyHolder = z.infer<typeof keyHolderSchema>;
+
+export type DuplicateAction = "continue" | "replace-key" | "block";
+
+/**
+ * Decides what a daemon does after another daemon has proved that it holds the same key. A running member always
+ * continues: it cannot know which machine has the data that the user wants to keep.
+ */
+export function duplicateAction(own: KeyHolder, other: KeyHolder): DuplicateAction {
+  switch (own.binding) {
+    case "none":
+      return "replace-key";
+    case "claim": {
+      const otherKeepsKey = other.binding === "claim" ? other.run <= own.run : other.binding !== "none";
+      return otherKeepsKey ? "replace-key" : "continue";
+    }
+    case "member":
+      if (own.stage !== "starting" || !isActiveMember(other)) return "continue";
+      return other.stage === "running" || startsFirst(other, own) ? "block" : "continue";
+    case "removed":
+      return "continue";
+  }
+}
+
+/** Whether the daemon runs as the member, or is about to. */
+export function isActiveMember({ binding, stage }: KeyHolder): boolean {
+  return binding === "member" && stage !== "blocked";
+}
+
+/** Of two members that boot together, the one on its former hardware wins, and then the one that ran last. */
+function startsFirst(one: KeyHolder, other: KeyHolder): boolean {
+  if (one.moved !== other.moved) return other.moved;
+  return one.lastStart === other.lastStart ? one.run < other.run : one.lastStart > other.lastStart;
+}

@@ -1,0 +1,112 @@
+import { hostPort } from "../../ids/host-port.ts";
+import type { KeyHolder } from "../../mesh/duplicates/key-holder.ts";
+import { dialOrder } from "../../mesh/membership/dial-order.ts";
+import type { LobbyAddress } from "./machine-record.ts";
+
+/** Another daemon that has proved that it holds this node's key. */
+export interface Duplicate extends KeyHolder, LobbyAddress {
+  /** It answered its last probe. */
+  readonly answers: boolean;
+}
+
+interface Candidate {
+  readonly lobby: LobbyAddress;
+  /** The last answer, until it is forgotten. */
+  holder: KeyHolder | null;
+  answeredAt: number;
+  probe: Promise<void> | null;
+  probedAt: number | null;
+}
+
+interface SearchDeps {
+  /** Addresses at which a duplicate may be listening, the most trustworthy first. Anyone can forge a hint. */
+  readonly hints: () => readonly LobbyAddress[];
+  readonly probe: (lobby: LobbyAddress) => Promise<KeyHolder | null>;
+  readonly onDuplicate: (duplicate: Duplicate) => void;
+  readonly steadyNow: () => number;
+}
+
+/** These limits bound the work that forged hints can cause. */
+const maxHints = 32;
+const maxCallers = 8;
+const minProbeIntervalMs = 1_000;
+/** An overloaded machine misses probes, so a duplicate counts as gone only after this much silence. */
+const forgetMs = 20_000;
+
+/** Probes the addresses at which a duplicate may be, and remembers where one answered. */
+export class DuplicateSearch {
+  readonly #deps: SearchDeps;
+  readonly #candidates = new Map<string, Candidate>();
+  /** Lobbies that have probed this node and are probed once in return. */
+  readonly #callers = new Map<string, LobbyAddress>();
+
+  constructor(deps: SearchDeps) {
+    this.#deps = deps;
+  }
+
+  /** One entry for each daemon, even if it answers at several addresses. */
+  get duplicates(): Duplicate[] {
+    const found = [...this.#candidates.values()]
+      .sort((a, b) => b.answeredAt - a.answeredAt)
+      .flatMap(({ lobby: { address, port }, holder, answeredAt, probedAt }) =>
+        holder === null ? [] : [{ ...holder, address, port, answers: answeredAt === probedAt }],
+      );
+    const newest = found.filter((one, index) => found.findIndex(({ run }) => run === one.run) === index);
+    // The address is shown to people, so it should not alternate, and IPv4 is the familiar form.
+    return newest.map((one) => {
+      const addresses = found.flatMap(({ run, address }) => (run === one.run ? [address] : []));
+      return { ...one, address: dialOrder(addresses, [])[0] ?? one.address };
+    });
+  }
+
+  /** Whether some address has not answered or failed its first probe yet. */
+  get hasUntried(): boolean {
+    return [...this.#candidates.values()].some(({ probedAt }) => probedAt === null);
+  }
+
+  /** Returns whether the lobby is new to the search. */
+  addCaller(lobby: LobbyAddress): boolean {
+    const key = keyOf(lobby);
+    if (this.#callers.size >= maxCallers || this.#candidates.has(key)) return false;
+    this.#callers.set(key, lobby);
+    return true;
+  }
+
+  /** Probes every address whose last probe ended at least `olderThanMs` ago, and resolves when all probes have ended. */
+  async scan(olderThanMs = minProbeIntervalMs): Promise<void> {
+    const hints = [...this.#deps.hints().slice(0, maxHints), ...this.#callers.values()];
+    const hinted = new Map(hints.map((lobby) => [keyOf(lobby), lobby]));
+    for (const [key, lobby] of hinted) {
+      if (this.#candidates.has(key) || this.#candidates.size >= 2 * (maxHints + maxCallers)) continue;
+      this.#candidates.set(key, { lobby, holder: null, answeredAt: 0, probe: null, probedAt: null });
+    }
+    const now = this.#deps.steadyNow();
+    for (const [key, candidate] of this.#candidates) {
+      if (candidate.probe !== null) continue;
+      if (candidate.probedAt !== null && now - candidate.probedAt < olderThanMs) continue;
+      if (hinted.has(key) || candidate.holder !== null) candidate.probe = this.#probe(candidate);
+      else this.#candidates.delete(key);
+    }
+    await Promise.all([...this.#candidates.values()].map(({ probe }) => probe));
+  }
+
+  async #probe(candidate: Candidate): Promise<void> {
+    const { address, port } = candidate.lobby;
+    const holder = await this.#deps.probe(candidate.lobby);
+    const now = this.#deps.steadyNow();
+    candidate.probe = null;
+    candidate.probedAt = now;
+    this.#callers.delete(keyOf(candidate.lobby));
+    if (holder === null) {
+      if (now - candidate.answeredAt >= forgetMs) candidate.holder = null;
+      return;
+    }
+    candidate.holder = holder;
+    candidate.answeredAt = now;
+    this.#deps.onDuplicate({ ...holder, address, port, answers: true });
+  }
+}
+
+function keyOf({ address, port }: LobbyAddress): string {
+  return hostPort(address, port);
+}

@@ -1,0 +1,44 @@
+import { z } from "zod";
+import type { PeerId } from "../../ids/ids.ts";
+import type { InterfaceFact } from "../../mesh/membership/cidr.ts";
+import type { LocalStore } from "../../state/store/local-store.ts";
+import { hardwareSchema } from "./hardware.ts";
+
+const storeKey = "machine";
+const maxAddresses = 8;
+
+const lobbySchema = z.object({ address: z.string(), port: z.int() });
+export type LobbyAddress = z.infer<typeof lobbySchema>;
+
+/** Where a node key was last used. A clone inherits the record, and so knows where to look for its original. */
+const recordSchema = z.object({
+  peer: z.string(),
+  hardware: hardwareSchema,
+  lobbies: z.array(lobbySchema),
+  /** Epoch milliseconds. */
+  lastStart: z.number(),
+  /** The machine that was running as this member when this one started. Only an operator clears it. */
+  blockedBy: lobbySchema.extend({ name: z.string() }).nullable(),
+});
+export type MachineRecord = z.infer<typeof recordSchema>;
+
+/** Returns null if there is no record for this key. */
+export function readMachineRecord(store: Pick<LocalStore, "get">, self: PeerId): MachineRecord | null {
+  const record = recordSchema.safeParse(store.get(storeKey)).data;
+  return record?.peer === self ? record : null;
+}
+
+export function writeMachineRecord(store: Pick<LocalStore, "put">, record: MachineRecord): void {
+  store.put(storeKey, record);
+}
+
+/** Includes IPv6 link-local addresses, which still tell two machines apart when they share a static address. */
+export function lobbiesOn(interfaces: readonly InterfaceFact[], port: number): LobbyAddress[] {
+  return interfaces
+    .filter(({ hostOnly, expiring, outage }) => !hostOnly && !expiring && outage === undefined)
+    .slice(0, maxAddresses)
+    .map(({ name, address }) => ({
+      address: /^fe[89ab]/i.test(address) ? `${address}%${name}` : address,
+      port,
+    }));
+}

@@ -1,0 +1,59 @@
+import { readdir } from "node:fs/promises";
+import { join } from "node:path";
+import { cephPaths } from "../../ceph/config/ceph-paths.ts";
+import type { Runner } from "../../ceph/runner/runner.ts";
+import type { KeyHolder } from "../../mesh/duplicates/key-holder.ts";
+import type { Lifecycle } from "../../mesh/membership/lifecycle.ts";
+import type { Membership } from "../../mesh/membership/membership.ts";
+import type { DaemonSettings } from "../settings.ts";
+import type { StaticPeers } from "../static-peers.ts";
+import { DuplicateGuard, type DuplicateGuardDeps, type DuplicateGuardOptions } from "./duplicate-guard.ts";
+import { readHardware } from "./hardware.ts";
+
+interface GuardParts extends Omit<DuplicateGuardDeps, "binding" | "silentPeers"> {
+  readonly runner: Runner;
+  readonly membership: Membership;
+  readonly staticPeers: StaticPeers;
+}
+
+const bindings: Readonly<Record<Lifecycle["state"], KeyHolder["binding"]>> = {
+  fresh: "none",
+  claimed: "claim",
+  founding: "claim",
+  founded: "member",
+  member: "member",
+  removed: "removed",
+};
+
+/** Creates the guard from the state directory and the hardware of this machine. */
+export async function makeDuplicateGuard(
+  self: DuplicateGuardOptions["self"],
+  { name, stateDir }: DaemonSettings,
+  { runner, membership, staticPeers, ...deps }: GuardParts,
+): Promise<DuplicateGuard> {
+  const cephIsRunning = (await runner.list()).some(
+    ({ pid, supervisorPid }) => (pid ?? supervisorPid) !== null,
+  );
+  // A member whose state.db was damaged looks fresh, and needs its key to be admitted again.
+  const hasData = await hasCephData(stateDir);
+  return new DuplicateGuard(
+    { self, name, hardware: readHardware(), cephIsRunning },
+    {
+      ...deps,
+      binding: () => {
+        const binding = bindings[membership.lifecycle.state];
+        return hasData && binding !== "removed" ? "member" : binding;
+      },
+      silentPeers: () => {
+        const answering = new Set(membership.neighbours().map(({ address }) => address));
+        return staticPeers.list().filter(({ address }) => !answering.has(address));
+      },
+    },
+  );
+}
+
+async function hasCephData(stateDir: string): Promise<boolean> {
+  const { data } = cephPaths(stateDir);
+  const entries = await Promise.all(["mon", "osd"].map((type) => readdir(join(data, type)).catch(() => [])));
+  return entries.flat().length > 0;
+}

@@ -1,0 +1,60 @@
+import { pino } from "pino";
+import { afterEach, beforeEach, expect, it } from "vitest";
+import type { KeyHolder } from "../../../../src/mesh/duplicates/key-holder.ts";
+import { KeyProbe, parseKeyProbe } from "../../../../src/mesh/duplicates/key-probe.ts";
+import { generateIdentity, type NodeIdentity } from "../../../../src/mesh/identity/node-identity.ts";
+import { type LobbyHandler, LobbyHost } from "../../../../src/mesh/lobby/lobby-host.ts";
+
+const log = pino({ level: "silent" });
+const holder: KeyHolder = {
+  run: "a",
+  name: "n1",
+  binding: "member",
+  stage: "running",
+  moved: false,
+  lastStart: 1,
+};
+const lobbies: LobbyHost[] = [];
+let identity: NodeIdentity;
+let probe: KeyProbe;
+
+beforeEach(async () => {
+  identity = await generateIdentity();
+  probe = new KeyProbe(identity.peerId, { log });
+});
+afterEach(async () => {
+  await Promise.all([probe.stop(), ...lobbies.splice(0).map((lobby) => lobby.stop())]);
+});
+
+async function probeLobby(owner: NodeIdentity, handler: LobbyHandler): Promise<KeyHolder | null> {
+  const lobby = new LobbyHost({ identity: owner, listen: ["127.0.0.1"], port: 0 }, { handler, log });
+  lobbies.push(lobby);
+  await lobby.start();
+  return probe.send({ address: "127.0.0.1", port: lobby.port }, 7443);
+}
+
+function answeredBy(responder: KeyProbe): LobbyHandler {
+  return async (_, request) => {
+    const parsed = parseKeyProbe(request);
+    return parsed === undefined ? null : responder.reply(parsed, holder);
+  };
+}
+
+it("finds another daemon that holds the same key", async () => {
+  expect(await probeLobby(identity, answeredBy(new KeyProbe(identity.peerId, { log })))).toEqual(holder);
+});
+
+it("does not mistake its own lobby for a duplicate", async () => {
+  expect(await probeLobby(identity, answeredBy(probe))).toBeNull();
+});
+
+it("ignores a node that gives the same answer without holding the key", async () => {
+  expect(
+    await probeLobby(await generateIdentity(), answeredBy(new KeyProbe(identity.peerId, { log }))),
+  ).toBeNull();
+});
+
+it("treats a key holder of the previous release as a running member", async () => {
+  const found = await probeLobby(identity, async () => ({ error: "unknown-kind" }));
+  expect(found).toMatchObject({ binding: "member", stage: "running" });
+});
