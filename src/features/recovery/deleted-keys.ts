@@ -31,10 +31,15 @@ function restoreDaemonKeys(member: MemberContext): UpkeepTask {
       const ceph = cephNode.commands;
       if (ceph === null || !member.cephView.answers) return;
       // A daemon without a key exits at each start.
-      const restarts = (await cephNode.deps.runner.list()).reduce((sum, unit) => sum + unit.restarts, 0);
+      const units = await cephNode.deps.runner.list();
+      const restarts = units.reduce((sum, unit) => sum + unit.restarts, 0);
       if (restarts === last.restarts && steadyNow() - last.at < checkIntervalMs) return;
       const services = await missing(ceph, await ownServiceKeys(cephNode), signal);
-      const osds = await missing(ceph, await ownOsdKeys(cephNode, ceph), signal);
+      // An operator who removes an OSD step by step stops it first. A leftover key would block its number.
+      const started = (await ownOsdKeys(cephNode, ceph)).filter(({ entity }) =>
+        units.some(({ unit, state }) => unit === entity && state !== "stopped"),
+      );
+      const osds = await missing(ceph, started, signal);
       if (services.length + osds.length > 0) {
         // The cluster deletes the key of a daemon that it removes, and records that decision first.
         if (!(await catchUpWithLeader(member, signal))) return;
@@ -46,7 +51,11 @@ function restoreDaemonKeys(member: MemberContext): UpkeepTask {
             (one) => one.type === type && (one.nfs === null || `client.${nfsUser(one.nfs)}` === entity),
           ),
         );
-        const entities = await importKeys(ceph, [...wanted, ...osds]);
+        // `osd purge` deletes the key too, and may have run since the map was read.
+        const mapped = (await ownOsdKeys(cephNode, ceph)).filter(({ entity }) =>
+          osds.some((one) => one.entity === entity),
+        );
+        const entities = await importKeys(ceph, [...wanted, ...mapped]);
         if (entities.length > 0) log.warn({ entities }, "restored the deleted keys of this node's daemons");
       }
       last = { at: steadyNow(), restarts };
