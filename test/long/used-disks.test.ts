@@ -25,6 +25,9 @@ const disks = {
   ],
 } as const;
 
+/** Young groups move by recovery, which `norebalance` alone does not stop. */
+const frozen = ["norebalance", "nobackfill", "norecover"];
+
 labSuite("the disks of a used cluster", () => {
   let used: UsedCluster;
 
@@ -62,17 +65,17 @@ labSuite("the disks of a used cluster", () => {
   it("pauses a drain when new data would fill an OSD, and finishes it when a disk is added", async () => {
     const { lab, cluster } = used;
     expect((await planOf(1)).refused).toBeNull();
-    await used.commands({ prefix: "osd set", key: "norebalance" });
+    await used.commands(...frozen.map((key) => ({ prefix: "osd set", key })));
     const { id } = ((await lab.api("n2", "DELETE", "/1.0/disks/1", {})).body as { metadata: Job }).metadata;
-    const jobReports = (pattern: RegExp): Promise<boolean> =>
+    const jobReports = (pattern: RegExp, wait = minutes(1)): Promise<boolean> =>
       lab.waitFor(
         `the job to report ${pattern}`,
         async (note) => {
           const job = JSON.stringify(await lab.get("n2", `/1.0/jobs/${id}`));
-          note(job);
+          note({ job, groups: await used.commands({ prefix: "pg stat" }), usage: await used.usage() });
           return pattern.test(job);
         },
-        { ...minutes(3), everyMs: 1000 },
+        { ...wait, everyMs: 3000 },
       );
     await jobReports(/ceph osd unset norebalance/);
     expect(await weightOf(1)).toBe(0);
@@ -87,9 +90,9 @@ labSuite("the disks of a used cluster", () => {
     expect(await weightOf(1)).toBeGreaterThan(0);
 
     const fullest = await whileWriting(used, async () => {
-      await used.commands({ prefix: "osd unset", key: "norebalance" });
+      await used.commands(...frozen.map((key) => ({ prefix: "osd unset", key })));
       await cluster.run("n1", "disk", "add", ...(await lab.disk("n1", "1G")));
-      await jobReports(/"state":"(?!running)/);
+      await jobReports(/"state":"(?!running)/, minutes(4));
     });
     expect(await weightOf(1)).toBeUndefined();
     expect(fullest).toBeLessThan(0.85);

@@ -79,12 +79,14 @@ export function drainHold(
   return { kind: "unmappable", reason: `${summarize(stuck.map(unmappableText))}. ${remedy}` };
 }
 
-/** The number of groups that are still on the OSDs although CRUSH has a full set of other OSDs for them. */
+/** The number of groups that are still on the OSDs, or still recovering, although CRUSH has a full set of other OSDs for them. */
 function movableGroups({ pools }: PlacementSnapshot, after: Forecast, osds: readonly number[]): number {
   return pools.flatMap(({ name, size, groups }) => {
     const mapping = poolNamed(after, name)?.mapping;
     return groups.filter(
-      (group, index) => isOn(group, osds) && mapping?.[index]?.filter((osd) => osd !== null).length === size,
+      (group, index) =>
+        (isOn(group, osds) || group.complete.length < size) &&
+        mapping?.[index]?.filter((osd) => osd !== null).length === size,
     );
   }).length;
 }

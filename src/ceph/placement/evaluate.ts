@@ -48,7 +48,9 @@ function evaluate(snapshot: PlacementSnapshot, mappings: ReadonlyMap<string, Poo
     });
     const fewerThan = (count: number): number => usable.filter(({ length }) => length < count).length;
     const moves = pool.groups.map((group, index) => ({
-      copies: arrivals(pool, group, mapping[index]).filter((osd) => osds.get(osd)?.up).length,
+      copies: arrivals(pool, holdersOf(group, mappings !== null), mapping[index]).filter(
+        (osd) => osds.get(osd)?.up,
+      ).length,
       copyBytes: group.copyBytes,
     }));
     return {
@@ -95,15 +97,16 @@ function forecastOsds(
   for (const pool of snapshot.pools) {
     const mapping = mappingOf(pool);
     for (const [index, group] of pool.groups.entries()) {
-      held.add(present(group.acting), group.copyBytes);
-      backfilling.add(arrivals(pool, group, group.up), group.copyBytes);
+      const holders = holdersOf(group, isSettled);
+      held.add(present(holders), group.copyBytes);
+      backfilling.add(arrivals(pool, holders, group.up), group.copyBytes);
       final.add(present(mapping[index]), group.copyBytes);
       groups.add(present(mapping[index]), 1);
     }
   }
   return new Map(
     snapshot.osds.map(({ id, up, sizeBytes, usedBytes: usedNow, dataBytes }) => {
-      // The real usage already includes what a running backfill has copied so far.
+      // The real usage already includes what a running backfill or recovery has copied so far.
       const copied = isSettled ? Math.min(backfilling.of(id), Math.max(0, dataBytes - held.of(id))) : 0;
       const change = final.of(id) - held.of(id) - copied;
       const usedBytes = Math.round(Math.max(usedNow - dataBytes, usedNow + change));
@@ -165,10 +168,19 @@ function spaceOf(
   return { fullest, limitedBy, shares, writableBytes: limitedBy ? Math.max(0, Math.floor(writable)) : 0 };
 }
 
+/**
+ * The OSDs that have a group's data. If a group's log covers its whole history, Ceph does not backfill: it puts an empty
+ * OSD into the acting set at once and recovers it. A prediction must count that OSD's data as still to come.
+ */
+function holdersOf({ acting, complete }: GroupFacts, isSettled: boolean): OsdSet {
+  if (!isSettled || complete.length === 0) return acting;
+  return acting.map((osd) => (osd !== null && complete.includes(osd) ? osd : null));
+}
+
 /** The OSDs of `target` that need data. Replicas are interchangeable, but a shard belongs to its position. */
-function arrivals(pool: PoolFacts, { acting }: GroupFacts, target: OsdSet = []): number[] {
+function arrivals(pool: PoolFacts, holders: OsdSet, target: OsdSet = []): number[] {
   return present(
-    target.filter((osd, index) => (pool.erasure ? acting[index] !== osd : !acting.includes(osd))),
+    target.filter((osd, index) => (pool.erasure ? holders[index] !== osd : !holders.includes(osd))),
   );
 }
 

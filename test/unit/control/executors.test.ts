@@ -78,8 +78,10 @@ const ceph = {
   setPool: async (pool: string, key: string, value: string) =>
     void calls.push(`pool ${pool} ${key} ${value}`),
   osdTree: async () => ({
-    osds: Array.from({ length: osds }, (_, n) => ({ id: osdId(n), up: true, reweight: 1, host: "n1" })),
+    osds: Array.from({ length: osds }, (_, n) => ({ id: osdId(n), up: true, reweight: 1, host: `n${n}` })),
   }),
+  mgrStat: async () => ({ available: true }),
+  osdDf: async () => [],
 } as unknown as CephCommands;
 
 beforeEach(() => {
@@ -361,10 +363,11 @@ describe("a wider failure domain", () => {
     settings = new Map(chosen);
     pools = [pool("rbd")];
     expect(await widen()).toMatchObject({ state: "abandoned" });
-    expect(calls).toEqual(["rule microceph_auto_host"]);
+    expect(calls).toEqual([]);
   });
 
   it("goes on after a crash between the default and the pools", async () => {
+    rules.push({ id: 9, name: "microceph_auto_host" });
     settings.set("global osd_pool_default_crush_rule", "9");
     pools = [pool("rbd"), pool(".mgr", { crushRule: 9 })];
     expect(await widen()).toMatchObject({ state: "done", result: { pools: ["rbd"] } });

@@ -9,7 +9,12 @@ const decisionsWith = (deps: Partial<PlannerDeps>) =>
     ({ decisions }) => decisions?.({ deps: { cephNode: {} } } as MemberContext, deps as HolderContext) ?? [],
   );
 
-export const registeredExecutors = decisionsWith({}).flatMap(({ executors = [] }) => executors);
+const estimate: PlannerDeps["estimate"] = async () => ({
+  moved: { copies: 0, bytes: 0, pools: [] },
+  obstacles: [],
+});
+
+export const registeredExecutors = decisionsWith({ estimate }).flatMap(({ executors = [] }) => executors);
 
 /** Those that need no member. */
 export function registeredPlanners(deps: PlannerDeps): Record<string, Planner> {

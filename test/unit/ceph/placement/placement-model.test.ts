@@ -141,6 +141,17 @@ describe("predictions", () => {
     ]);
   });
 
+  it("counts the data of an OSD that already serves a group but has not recovered it yet", async () => {
+    const snapshot = await snapshotOf({ hosts: threeByTwo, pools: [{ name: "data", storedGib: 9 }] });
+    const recovering = withGroups(snapshot, ({ acting, complete }) => {
+      const moved = acting.map((osd) => (osd === 1 ? 2 : osd));
+      return { acting: moved, up: moved, complete: complete.filter((osd) => osd !== 1) };
+    });
+    const { osds, movedBytes } = await model.predict(recovering, [remove(1)]);
+    const atStart = await model.predict(snapshot, [remove(1)]);
+    expect([osds[0]?.usedBytes, movedBytes]).toEqual([9 * gib, atStart.movedBytes]);
+  });
+
   it("follows an upmap exception until its target is removed or it breaks the failure domain", async () => {
     const snapshot = await snapshotOf({ hosts: threeByTwo, pools: [{ name: "data" }] });
     const groupsOn = async (
