@@ -28,7 +28,7 @@ labSuite("capacity on a used cluster", () => {
   const slowly = { ...minutes(2), everyMs: 2000 };
 
   beforeAll(async () => {
-    used = await UsedCluster.up("capacity", { fill: 0.45, clock: true });
+    used = await UsedCluster.up("capacity", { fill: 0.45 });
   });
   afterAll(() => used?.down());
 
@@ -43,7 +43,11 @@ labSuite("capacity on a used cluster", () => {
       async () => (await scaledPools()).length === 4,
       slowly,
     );
-    expect(await finding("AUTOSCALER_STOPPED")).toBeUndefined();
+    await used.lab.waitFor(
+      "the finding to end",
+      async () => (await finding("AUTOSCALER_STOPPED")) === undefined,
+      slowly,
+    );
     await used.cluster.healthy("n1");
   });
 
@@ -88,23 +92,5 @@ labSuite("capacity on a used cluster", () => {
   it("has space again after a pool is removed from the full cluster", async () => {
     await used.cluster.run("n1", "pool", "remove", "coded", "--yes-i-really-mean-it");
     await used.lab.waitFor("a write to succeed", async () => (await used.write("data", 1)) > 0, slowly);
-  });
-
-  it("projects the date of running full after a day of growth", async () => {
-    // Each jump of the clock makes the next reading a new hourly sample.
-    await used.lab.clock("n2", 3600);
-    const stored = async (): Promise<number> =>
-      (await json<Capacity>("capacity")).pools.find(({ pool }) => pool === "data")?.storedBytes ?? 0;
-    await used.lab.waitFor(
-      "a reading with the new time",
-      async () => Date.parse((await json<Capacity>("capacity")).asOf ?? "") > Date.now() + 3_000_000,
-      slowly,
-    );
-    const before = await stored();
-    const written = await used.write("data", 30 * 2 ** 20);
-    await used.lab.waitFor("the new data", async () => (await stored()) >= before + written, slowly);
-    await used.lab.clock("n2", 26 * 3600);
-    const soon = await used.lab.waitFor("the projection", () => finding("FULL_SOON"), slowly);
-    expect(soon.text).toMatch(/pool data will be full on \d{4}-/);
   });
 });

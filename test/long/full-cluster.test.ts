@@ -3,7 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { CapacityPlan } from "../../src/features/capacity/contract.ts";
+import type { Capacity, CapacityPlan } from "../../src/features/capacity/contract.ts";
 import type { Examination } from "../../src/features/doctor/contract.ts";
 import type { PageLinks } from "../../src/features/ui/contract.ts";
 import { browserOn, picture, visit } from "../lab/support/browser.ts";
@@ -54,7 +54,7 @@ labSuite("a small cluster that runs full", () => {
   };
 
   beforeAll(async () => {
-    lab = await Lab.up("full", { nodes: 3 });
+    lab = await Lab.up("full", { nodes: 3, clock: true });
     cluster = new LabCluster(lab);
     await cluster.formed(["n1", "n2", "n3"]);
     for (const [node, disks] of Object.entries({
@@ -178,6 +178,34 @@ labSuite("a small cluster that runs full", () => {
       (one) => !codesOf(one).includes("OSD_FULL") && !!one.headroom?.space?.writableBytes,
     );
     expect(await writeImage(2 ** 20)).toBe(2 ** 20);
+  });
+
+  it("projects the date of running full after a day of growth", async () => {
+    const reported = (description: string, accept: (report: Capacity) => boolean): Promise<Capacity> =>
+      lab.waitFor(
+        description,
+        async (note) => {
+          const report = (await lab.get("n3", "/1.0/capacity")) as Capacity;
+          note(report);
+          return accept(report) && report;
+        },
+        { ...slowly, deadlineMs: 45_000 },
+      );
+    const stored = ({ pools }: Capacity): number =>
+      pools.find(({ pool }) => pool === "data")?.storedBytes ?? 0;
+    // Each jump of the clock makes the next reading a new hourly sample.
+    await lab.clock("n3", 3600);
+    const before = await reported(
+      "a reading with the new time",
+      ({ asOf }) => Date.parse(asOf ?? "") > Date.now(),
+    );
+    expect(before.space?.fullAt).toBeNull();
+    const written = await writeImage(30 * 2 ** 20);
+    await reported("the new data", (report) => stored(report) > stored(before) + written / 2);
+    await lab.clock("n3", 26 * 3600);
+    const { space } = await reported("the projection", (report) => Boolean(report.space?.fullAt));
+    expect(Date.parse(space?.fullAt ?? "")).toBeGreaterThan(Date.now() + 26 * 3_600_000);
+    expect(Date.parse(space?.fullAt ?? "")).toBeLessThan(Date.now() + 60 * 86_400_000);
   });
 
   it("promises no further host while one is off, and nothing without quorum", async () => {

@@ -28,8 +28,6 @@ export interface UsedClusterOptions {
   readonly fill?: number;
   /** The node on which the clients run (default: n1). */
   readonly client?: string;
-  /** Allows `lab.clock`. */
-  readonly clock?: boolean;
 }
 
 const hdd = (mib: number): UsedDisk => ({ mib, deviceClass: "hdd" });
@@ -74,8 +72,8 @@ export class UsedCluster {
   }
 
   static async up(purpose: string, options: UsedClusterOptions = {}): Promise<UsedCluster> {
-    const { disks = defaultDisks, fill = 0.6, client = "n1", clock = false } = options;
-    const used = new UsedCluster(await Lab.up(purpose, { nodes: Object.keys(disks).length, clock }), client);
+    const { disks = defaultDisks, fill = 0.6, client = "n1" } = options;
+    const used = new UsedCluster(await Lab.up(purpose, { nodes: Object.keys(disks).length }), client);
     try {
       await used.#addDisks(disks);
       await used.#createPools();
