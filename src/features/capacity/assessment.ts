@@ -51,7 +51,8 @@ export function assess(
   const now = new SpaceView(snapshot, evaluateNow(snapshot, live.downOsds), nameOf);
   const settled =
     reading.settled && new SpaceView(applyChanges(snapshot, reading.newPool), reading.settled, nameOf);
-  const usageDoubt = live.doubt ?? (hasUsage ? null : "no Ceph manager is reachable");
+  const usageDoubt =
+    live.doubt ?? doubtAboutQuorum(live.monitors) ?? (hasUsage ? null : "no Ceph manager is reachable");
   const view = reading.newPool.length > 0 && settled !== null ? settled : now;
   const doubt = usageDoubt ?? doubtAboutOsds(view, now, live);
 
@@ -110,6 +111,11 @@ export function assess(
     ...(reading.autoscaler === null ? [] : [autoscalerFinding(reading.autoscaler)]),
   ];
   return { report, findings };
+}
+
+/** The members notice silent hosts some seconds before a request to the monitors times out. */
+function doubtAboutQuorum({ total, inQuorum }: Monitors): string | null {
+  return inQuorum.length * 2 > total ? null : "too many hosts with a monitor do not answer";
 }
 
 /** Ceph notices a failed host later than the members do, and the forecast for a new pool cannot be updated here. */

@@ -81,6 +81,11 @@ describe("what the cluster survives", () => {
     ]);
   });
 
+  it("is unknown, like the writable space, as soon as most monitors are silent", async () => {
+    const { report } = await assessed(equal, {}, { monitors: { total: 3, inQuorum: ["n1"] } });
+    expect([report.survives.hosts, report.space?.writableBytes]).toEqual([null, null]);
+  });
+
   it("distinguishes lost data from blocked I/O", async () => {
     const { report } = await assessed({ n1: [100] }, { size: 1 });
     expect(report.survives.reasons).toEqual([
