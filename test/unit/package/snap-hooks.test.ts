@@ -188,7 +188,7 @@ describe("the hook check-health", () => {
     ["cluster", "cluster-silent"],
   ])("answers before snapd's limit of 30 seconds if `microceph %s` hangs", (command, code) => {
     // The clock jumps to the deadline when the command hangs.
-    program("bin/date", `if [ -e ${folder}/hangs ]; then echo 20; else echo 0; fi`);
+    program("bin/date", `if [ -e ${folder}/hangs ]; then echo 6; else echo 0; fi`);
     program("bin/microceph", `[ "$1" != ${command} ] || { touch ${folder}/hangs; exec sleep 30; }`);
     expect(hook("check-health").calls.at(-1)).toMatch(new RegExp(`set-health waiting .* --code=${code}$`));
   });
