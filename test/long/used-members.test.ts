@@ -86,11 +86,17 @@ labSuite("the members of a used cluster", () => {
     const command = "cluster failure-domain set osd --confirm-failure-domain-downgrade";
     expect(await run(`${command} --dry-run`)).toMatch(/data +\| loss of 1 disk/);
     expect((await used.cluster.defaultRule("n1")).domain).toBe("host");
+    const mapping = async (): Promise<string> => {
+      const [listing] = await used.commands({ prefix: "pg ls-by-pool", poolstr: "data" });
+      return JSON.stringify((listing as { pg_stats: { up: number[] }[] }).pg_stats.map(({ up }) => up));
+    };
+    const before = await mapping();
     await whileWriting(used, async () => {
       await run(command);
-      const isMoving = async (): Promise<boolean> =>
-        JSON.stringify(await used.commands({ prefix: "pg stat" })).includes("remapped");
-      await used.lab.waitFor("the data to start moving", isMoving, { ...minutes(2), everyMs: 1000 });
+      // Young groups move by recovery, so they may never be reported as remapped.
+      const hasMoved = async (): Promise<boolean> => (await mapping()) !== before;
+      await used.lab.waitFor("the groups to get other OSDs", hasMoved, { ...minutes(2), everyMs: 1000 });
     });
+    expect((await used.cluster.defaultRule("n1")).domain).toBe("osd");
   }, 600_000);
 });
