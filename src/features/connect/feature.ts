@@ -2,11 +2,12 @@ import type { Feature } from "../../node/feature.ts";
 import { clientConditions, listClients, monitorGuards } from "./client-monitors.ts";
 import { connectClient, disconnectClient } from "./connect-client.ts";
 import { connectEndpoints } from "./contract.ts";
+import { storageGuards } from "./storage-guards.ts";
 
 /** Outside clients: their storage, keys, setup scripts and monitor lists. */
 export const feature: Feature<typeof connectEndpoints> = {
   endpoints: connectEndpoints,
-  guards: monitorGuards,
+  guards: { ...monitorGuards, ...storageGuards },
   conditions: ({ cluster }) => (cluster === null ? [] : clientConditions(listClients(cluster))),
   handlers: {
     connectedClients: (_, { cluster }) => listClients(cluster),

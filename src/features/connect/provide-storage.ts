@@ -5,6 +5,7 @@ import { parseAnswer } from "../../ceph/command/schemas.ts";
 import { tolerate } from "../../ceph/command/words.ts";
 import { waitUntil } from "../../ceph/daemons/wait-until.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import { formatBytes } from "../../ids/byte-size.ts";
 import type { Json } from "../../ids/json.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
@@ -68,8 +69,11 @@ export async function provideStorage(
     if (existingPool === undefined) notes.push(`Created the pool ${pool}.`);
     if (record === undefined) await rbd.text("rbd", ["pool", "init", pool], call);
     if (image !== null && existingImage === undefined) {
-      await rbd.text("rbd", ["create", spec, "--size", `${request.size ?? defaultImageBytes}B`], call);
-      notes.push(`Created the image ${spec}.`);
+      const bytes = request.size ?? defaultImageBytes;
+      await rbd.text("rbd", ["create", spec, "--size", `${bytes}B`], call);
+      notes.push(
+        `Created the image ${spec} with ${formatBytes(bytes)}. It takes space only as it is written.`,
+      );
     }
     const info = image === null ? undefined : (existingImage ?? (await readImage(rbd, [spec], call)));
     if (image !== null && info === undefined) throw missingImage(spec);

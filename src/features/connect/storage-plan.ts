@@ -41,14 +41,18 @@ export function planStorage(
   }
   if (record !== undefined) checkUnchanged(request, record);
   const named = record ?? request;
+  const hintFor = (create: string): string =>
+    record === undefined
+      ? `Check the name, or run \`microceph ${create}\` first.`
+      : `It was removed after ${record.name} was connected. To start again with empty storage, run \`microceph connect remove ${record.name}\` first.`;
   if (named.fs != null && !existing.fileSystems.includes(named.fs)) {
     throw new MicrocephError("NOT_FOUND", `the file system ${named.fs} does not exist`, {
-      hint: `Check the name, or run \`microceph fs create ${named.fs}\` first.`,
+      hint: hintFor(`fs create ${named.fs}`),
     });
   }
   if (named.pool != null && !existing.pools.some(({ name }) => name === named.pool)) {
     throw new MicrocephError("NOT_FOUND", `the pool ${named.pool} does not exist`, {
-      hint: `Check the name, or run \`microceph pool create ${named.pool}\` first.`,
+      hint: hintFor(`pool create ${named.pool}`),
     });
   }
   const { fs, folder, mount, pool, image } = record ?? chooseStorage(request, existing);
