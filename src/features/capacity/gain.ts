@@ -1,6 +1,6 @@
 import { applyChanges, type Change } from "../../ceph/placement/changes.ts";
 import { CrushTree, replicatedSteps } from "../../ceph/placement/crush-tree.ts";
-import { obstaclesOf, summarize } from "../../ceph/placement/obstacles.ts";
+import { obstaclesOf, poolNamed, summarize } from "../../ceph/placement/obstacles.ts";
 import type { PlacementModel } from "../../ceph/placement/placement-model.ts";
 import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
 import { fewestPlaces, ourRules } from "../../ceph/plan/failure-domain.ts";
@@ -57,6 +57,7 @@ export async function planGain(
     hosts: after.hosts(),
     movedBytes: after.forecast.movedBytes,
     notes: [
+      ...unevenNotes(before, after),
       ...noGainNotes(before, after),
       ...(widened === null ? [] : [wideningNote(widened.forecast.movedBytes, obstacles)]),
       ...[...new Set(unused)].map((host) => `No pool would store data on a new disk in ${host}.`),
@@ -70,6 +71,16 @@ function wideningNote(movedBytes: number, obstacles: readonly string[]): string 
   return movedBytes > crushOptions.freeMoveBytes
     ? "This applies only after you allow the copies to move to three different hosts: add the disk, then run `microceph cluster failure-domain set auto --yes`."
     : "With disks in three hosts, the cluster moves each copy to a different host by itself.";
+}
+
+function unevenNotes(before: SpaceView, after: SpaceView): string[] {
+  const worse = after
+    .clientPools()
+    .filter(({ name, unmappable }) => unmappable > (poolNamed(before.forecast, name)?.unmappable ?? 0));
+  if (worse.length === 0) return [];
+  return [
+    `Do not add this disk alone. The hosts would differ so much in size that Ceph could not find a place for every copy of ${poolList(worse)}. Add disks of a similar size to the other hosts, too.`,
+  ];
 }
 
 function noGainNotes(before: SpaceView, after: SpaceView): string[] {

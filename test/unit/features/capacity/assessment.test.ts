@@ -201,6 +201,20 @@ describe("the writable space", () => {
   });
 });
 
+it("explains why a huge disk in one host would lower what the cluster survives", async () => {
+  const reading = readingOf(
+    await snapshotOf({ hosts: { n1: [10], n2: [10], n3: [10] }, pools: [{ name: "data", groups: 128 }] }),
+  );
+  const notesFor = async (sizeGib: number) =>
+    (
+      await planGain(model, { reading, live, isDomainAutomatic: true }, [
+        { kind: "add-osd", host: "n3", sizeBytes: sizeGib * gib },
+      ])
+    ).notes.join(" ");
+  expect(await notesFor(50_000)).toContain("Do not add this disk alone");
+  expect(await notesFor(100)).not.toContain("Do not add");
+});
+
 describe("a disk in a third host", () => {
   const planWith = async (sizeGib: number) => {
     const pools = [{ name: "data", rule: ourRules.osd, storedGib: 50 }];
