@@ -68,7 +68,7 @@ export const errorCodes = {
     exit: 3,
     meaning: "This node is not a member of a cluster yet.",
     remedy:
-      "Run `microceph mesh status` to see what this node is waiting for, or create a cluster with `microceph cluster bootstrap`.",
+      "Three new machines form a cluster within seconds, and `microceph waitready` waits for that. `microceph mesh status` shows what this node is waiting for. With one or two machines, run `microceph cluster bootstrap`.",
   },
   NOT_READY: {
     http: 503,

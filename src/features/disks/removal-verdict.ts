@@ -140,6 +140,9 @@ function unconfirmed(
   return new MicrocephError(
     "DOWNGRADE_UNCONFIRMED",
     `without ${name}, only ${counted(left, level)} would have OSDs, but replicas are spread over ${level}s (--prohibit-crush-scaledown keeps the rule, with fewer replicas)${instead}${note}`,
-    { data: { osds: [...osds], level } },
+    {
+      data: { osds: [...osds], level },
+      hint: `The safe way is to add a disk first, so that enough ${level}s keep one, or to use \`microceph disk replace\`. With --confirm-failure-domain-downgrade, replicas may share a ${level}, whose failure can then stop I/O or lose data.`,
+    },
   );
 }

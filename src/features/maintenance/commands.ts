@@ -63,6 +63,8 @@ async function run(
     (clean) => stepsText(clean, request.dry_run ?? false) + outlookText(clean.outlook),
   );
   const failed = report.steps.find(({ error }) => error !== "");
+  if (request.dry_run && report.done)
+    session.tell("This was a dry run. Nothing was changed.", (text) => `${text}\n`);
   if (!report.done && failed !== undefined) {
     throw new MicrocephError("MAINTENANCE_FAILED", `${report.node}: ${failed.error}`, {
       data: { node: report.node, step: failed.name },

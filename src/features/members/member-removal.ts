@@ -312,7 +312,7 @@ function tolerance(members: number, votes: number, away: readonly string[]): str
   const dies = Math.floor((votes - 1) / 2);
   const survives =
     dies === 0
-      ? "no loss of the node that is the only voter and monitor"
+      ? "only as long as the node with the single voter and monitor keeps running"
       : dies === 1
         ? "the loss of one node"
         : `the loss of ${dies} nodes`;

@@ -63,10 +63,10 @@ export const commands: CliCommand[] = [
       const request = { pools, size, confirmed };
       if (dryRun) {
         const plan = await client.planReplicas(request);
-        await print(plan, (shown) => `${planText(shown)}${outlookText(shown.outlook)}`);
+        await print(plan, (shown) => `${planText(shown, "would")}${outlookText(shown.outlook)}`);
         return refuse(plan.refused);
       }
-      await printResult(client.setReplicas(request), planText);
+      await printResult(client.setReplicas(request), (plan: ReplicasPlan) => planText(plan, "will"));
     }),
 
   command(
@@ -121,7 +121,10 @@ function poolTable(pools: readonly PoolRow[]): Table {
   };
 }
 
-function planText({ size, min_size, default: isDefault, pools, warnings }: ReplicasPlan): string {
+function planText(
+  { size, min_size, default: isDefault, pools, warnings }: ReplicasPlan,
+  verb: "would" | "will",
+): string {
   const table =
     pools.length === 0
       ? ""
@@ -133,7 +136,7 @@ function planText({ size, min_size, default: isDefault, pools, warnings }: Repli
           ]),
         );
   const news = isDefault
-    ? `New pools will keep ${size} copies and accept writes while at least ${min_size} are available.\n`
+    ? `New pools ${verb} keep ${counted(size, "copy", "copies")} and need ${min_size} to accept writes.\n`
     : "";
   return `${table}${news}${warningLines(warnings)}`;
 }

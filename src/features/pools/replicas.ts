@@ -92,6 +92,9 @@ export async function previewReplicas(
       ? [`the cluster has fewer than ${size} hosts, so the default for new pools is unchanged`]
       : []),
     ...rows.filter(({ to }) => to === 1).map(({ pool }) => `${pool} would have a single copy`),
+    ...rows
+      .filter(({ from, to }) => to === 2 && from > 2)
+      .map(({ pool }) => `while one disk or host is down, ${pool} would keep only one copy of new data`),
     ...weakened.map(({ name }) => `${name} would no longer survive the failure of a host`),
     ...(leavesLayout
       ? ["new pools would no longer keep two copies on each host; `microceph pool convert` restores that"]

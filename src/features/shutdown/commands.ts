@@ -7,7 +7,7 @@ export const commands: CliCommand[] = [
   command("cluster shutdown", "Stop the gateways and Ceph on all members in order, and power the hosts off")
     .option("--yes", "confirm the shutdown")
     .option("--dry-run", "show the members and clients that the shutdown would affect")
-    .option("--keep-power", "stop Ceph, but leave the hosts running")
+    .option("--keep-power", "stop Ceph, but leave the hosts running; unmount Ceph's file systems first")
     .option("--cancel", "start Ceph again on members that are still running")
     .option(
       "--continue",
