@@ -11,6 +11,8 @@ import {
   setNotice,
   stopFailingOsd,
 } from "../../ceph/daemons/osd-notice.ts";
+import { canHealWithout } from "../../ceph/placement/healing.ts";
+import { readSnapshot } from "../../ceph/placement/read-snapshot.ts";
 import {
   failureLimit,
   isDataUnavailable,
@@ -20,12 +22,11 @@ import {
 import { purgedOsds } from "../../control/osd-removal.ts";
 import type { OsdId } from "../../ids/ids.ts";
 import type { Upkeep } from "../../node/member/upkeep-task.ts";
+import { commandsOf } from "../../node/runtime-of.ts";
 
 const callTimeoutMs = 15_000;
 /** How long data must be unavailable before a failing OSD is started again. Peering after a host failure ends sooner. */
 const unavailableMs = 20_000;
-/** A failing OSD is stopped only if this many other OSDs are up, so that data can keep two replicas. */
-const minOtherOsds = 2;
 
 const osdMapSchema = z.object({
   osds: z.array(z.object({ osd: z.int(), uuid: z.string().max(64), up: z.int(), up_from: z.int() })),
@@ -39,6 +40,9 @@ export interface OsdWatchDeps {
   readonly daemons: DaemonDeps;
   /** Whether the cluster itself is removing, or has removed, the OSD with this uuid. */
   readonly isBeingRemoved: (uuid: string) => boolean;
+  /** Whether the last step of that removal has been decided. */
+  readonly isPurged: (uuid: string) => boolean;
+  readonly canHealWithout: (osd: OsdId, call: CallOptions) => Promise<boolean>;
   /** Called when an OSD was stopped or started, or its notice changed. */
   readonly onChange: () => void;
   /** Milliseconds since the epoch. */
@@ -57,17 +61,22 @@ export class OsdWatch {
 
   /** @returns whether every OSD is in order, so that no check is needed until Ceph's maps change */
   async check(ceph: CephCommands, call: CallOptions): Promise<boolean> {
-    const { daemons, isBeingRemoved } = this.#deps;
-    const locals = (await listLocalOsds(daemons)).filter(({ uuid }) => !isBeingRemoved(uuid));
+    const { daemons, isBeingRemoved, isPurged } = this.#deps;
+    const locals = (await listLocalOsds(daemons)).filter(({ uuid }) => !isPurged(uuid));
     if (locals.length === 0) return true;
     const { osds } = parseAnswer("osd dump", osdMapSchema, await ceph.run(["osd", "dump"], call));
     const held: OsdId[] = [];
     let isInOrder = true;
     for (const local of locals) {
       const mapped = osds.find(({ uuid }) => uuid === local.uuid);
+      if (isBeingRemoved(local.uuid)) {
+        // A removal can wait for long, and the data may need this OSD again in the meantime.
+        if (mapped !== undefined && (await isStoppedAsFailing(daemons, local.osd))) held.push(local.osd);
+        continue;
+      }
       if (mapped === undefined) await this.#reportUnmapped(local, osds);
       else if (await isStoppedAsFailing(daemons, local.osd)) held.push(local.osd);
-      else if (await this.#isFailing(local, mapped)) await this.#stopIfSpare(local.osd, osds, ceph, call);
+      else if (await this.#isFailing(local, mapped)) await this.#stopIfSpare(local.osd, ceph, call);
       else await this.#clearNotice(local);
       isInOrder &&= (await readNotice(daemons, local.osd)) === null;
     }
@@ -93,15 +102,10 @@ export class OsdWatch {
     return history.failures.length >= failureLimit;
   }
 
-  async #stopIfSpare(
-    osd: OsdId,
-    osds: readonly MappedOsd[],
-    ceph: CephCommands,
-    call: CallOptions,
-  ): Promise<void> {
-    const { daemons } = this.#deps;
+  async #stopIfSpare(osd: OsdId, ceph: CephCommands, call: CallOptions): Promise<void> {
+    const { daemons, canHealWithout } = this.#deps;
     const isSpare =
-      osds.filter((other) => other.up === 1 && other.osd !== osd).length >= minOtherOsds &&
+      (await canHealWithout(osd, call).catch(() => false)) &&
       !isDataUnavailable((await ceph.status(call)).pgs) &&
       (await ceph.okToStop([osd], call)) === true;
     if (!isSpare) {
@@ -161,8 +165,10 @@ export const watchOsds: Upkeep = (member) => {
   const { cephNode, now } = member.deps;
   const watch = new OsdWatch({
     daemons: cephNode.deps,
-    isBeingRemoved: (uuid) =>
-      member.document.view().removals[uuid] !== undefined || purgedOsds(member.journal.entries()).has(uuid),
+    isBeingRemoved: (uuid) => member.document.view().removals[uuid] !== undefined,
+    isPurged: (uuid) => purgedOsds(member.journal.entries()).has(uuid),
+    canHealWithout: async (osd, call) =>
+      canHealWithout(cephNode.placement, await readSnapshot(commandsOf(member), call), osd, call.signal),
     onChange: () => member.upkeep.publishFacts(),
     now,
   });

@@ -35,6 +35,8 @@ async function main(script: string): Promise<void> {
   const watch = new OsdWatch({
     daemons,
     isBeingRemoved: () => false,
+    isPurged: () => false,
+    canHealWithout: async () => true,
     onChange: () => undefined,
     now: Date.now,
   });

@@ -19,6 +19,7 @@ let world: {
   others: number;
   pgState: string;
   okToStop: boolean | null;
+  removing?: boolean;
 };
 
 const ceph = {
@@ -54,7 +55,9 @@ beforeEach(async () => {
   daemons = { ...node.deps, runner: { ...node.deps.runner, status } };
   watch = new OsdWatch({
     daemons,
-    isBeingRemoved: () => false,
+    isBeingRemoved: () => world.removing === true,
+    isPurged: () => false,
+    canHealWithout: async () => world.others >= 2,
     onChange: () => undefined,
     now: () => world.now,
   });
@@ -89,7 +92,7 @@ describe("an OSD that keeps crashing", () => {
     ["Ceph cannot spare it", { okToStop: false }],
     ["Ceph cannot tell", { okToStop: null }],
     ["data is unavailable already", { pgState: "down" }],
-    ["one replica would be left", { others: 1 }],
+    ["Ceph could not restore its replicas", { others: 1 }],
   ])("keeps running, and is reported, when %s", async (_, change) => {
     Object.assign(world, change);
     await crash(5);
@@ -97,15 +100,19 @@ describe("an OSD that keeps crashing", () => {
     expect(await reason()).toContain("restarted only because data depends on it");
   });
 
-  it("is started again once data has been unavailable for a while", async () => {
-    await crash(4);
-    world.pgState = "undersized+peered";
-    await check();
-    await check();
-    expect(node.units.has("osd.3")).toBe(false);
-    await check();
-    expect([node.units.has("osd.3"), await reason()]).toEqual([true, null]);
-  });
+  it.each([false, true])(
+    "is started again once data has been unavailable for a while (removal: %s)",
+    async (removing) => {
+      await crash(4);
+      world.removing = removing;
+      world.pgState = "undersized+peered";
+      await check();
+      await check();
+      expect(node.units.has("osd.3")).toBe(false);
+      await check();
+      expect([node.units.has("osd.3"), await reason()]).toEqual([true, null]);
+    },
+  );
 
   it("stays stopped once an operator has stopped it too", async () => {
     await crash(4);

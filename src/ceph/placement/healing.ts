@@ -1,0 +1,21 @@
+import { evaluateNow } from "./evaluate.ts";
+import { obstaclesOf, poolNamed } from "./obstacles.ts";
+import type { PlacementModel } from "./placement-model.ts";
+import type { PlacementSnapshot } from "./snapshot.ts";
+
+/** Whether Ceph can restore every replica of an OSD elsewhere, while the data survives one more failed disk. */
+export async function canHealWithout(
+  model: Pick<PlacementModel, "predict">,
+  snapshot: PlacementSnapshot,
+  osd: number,
+  signal?: AbortSignal,
+): Promise<boolean> {
+  const [now, meanwhile] = [evaluateNow(snapshot), evaluateNow(snapshot, [osd])];
+  // A failing OSD may be down at this moment, so the pools are found by its placement as well as by its data.
+  const settled = await model.predict(snapshot, [], signal);
+  const isOnOsd = (name: string): boolean =>
+    [now, settled].some((forecast) => poolNamed(forecast, name)?.mapping.some((set) => set.includes(osd)));
+  if (meanwhile.pools.some(({ name, keepsData }) => isOnOsd(name) && keepsData.osds < 1)) return false;
+  const healed = await model.predict(snapshot, [{ kind: "out-osds", osds: [osd] }], signal);
+  return obstaclesOf(settled, healed).length === 0;
+}
