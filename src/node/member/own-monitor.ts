@@ -1,4 +1,4 @@
-import { kinds, monitorBody, renumberBody } from "../../control/decisions.ts";
+import { kinds, monitorBody, monitorOutBody, renumberBody } from "../../control/decisions.ts";
 import { wholeMaps } from "../../control/renumber.ts";
 import type { Handle } from "../../ids/ids.ts";
 import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
@@ -30,11 +30,13 @@ export const dropMonitor: Upkeep = (member) => [
       const entries = member.journal.entries();
       const out = monitorOutBy(entries, member.handle);
       if (out === null) return;
-      // Removed where the monitors themselves gave it up; where all were lost it may be the last of what is left.
-      const isRebuilt = entries.some(
-        ({ kind, number }) => kind === kinds.rebuild && number.revision === out.revision,
+      // The store is kept unless a quorum removed the monitor, because it may be one of the last copies.
+      const keepsStore = entries.some(
+        ({ kind, number, body }) =>
+          number.revision === out.revision &&
+          (kind === kinds.rebuild || monitorOutBody.safeParse(body).data?.withoutQuorum !== undefined),
       );
-      if (!(await cephNode.dropMonitor(out, isRebuilt))) return;
+      if (!(await cephNode.dropMonitor(out, keepsStore))) return;
       log.info("the monitor of this node was removed");
       member.upkeep.publishFacts();
     },
