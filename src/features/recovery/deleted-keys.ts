@@ -82,7 +82,7 @@ async function catchUpWithLeader(member: MemberContext, signal: AbortSignal): Pr
   if (!ok || holder === null) return false;
   const unreached = { generation: Number.MAX_SAFE_INTEGER, revision: Number.MAX_SAFE_INTEGER };
   if (holder !== member.self) await member.journalSync.reach(holder, unreached, signal);
-  return member.journal.members().has(member.self) && leavingNow(member)(member.self) !== "dead";
+  return member.journal.members().has(member.self) && leavingNow(member)(member.self) === null;
 }
 
 /** Without `client.admin` no command works, so a monitor's host restores it with the monitors' own key. */
