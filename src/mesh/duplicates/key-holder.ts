@@ -33,6 +33,8 @@ export function duplicateAction(own: KeyHolder, other: KeyHolder): DuplicateActi
     }
     case "member":
       if (own.stage !== "starting" || !isActiveMember(other)) return "continue";
+      // Version 0.1 reports no run, and no state: it may be an unused clone of this member's template.
+      if (other.run === "" && !own.moved) return "continue";
       return other.stage === "running" || startsFirst(other, own) ? "block" : "continue";
     case "removed":
       return "continue";
