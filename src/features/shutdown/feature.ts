@@ -1,4 +1,5 @@
 import type { Feature } from "../../node/feature.ts";
+import { readFrom } from "../../node/member-job.ts";
 import { connectedClients } from "../config/connected-clients.ts";
 import { shutdownConditions } from "./conditions.ts";
 import { shutdownEndpoints } from "./contract.ts";
@@ -20,11 +21,17 @@ export const feature: Feature<typeof shutdownEndpoints> = {
   handlers: {
     planShutdown: async (_, { cluster, signal }) => {
       const { users } = await connectedClients(cluster, signal);
+      const reachable = reachableMembers(cluster);
+      const context = { deadlineMs: 5_000, signal };
+      // Members of earlier versions lack the route, and cannot be told to shut down either.
+      const answers = await Promise.allSettled(
+        reachable.map(({ id }) => readFrom(cluster, id, "/1.0/cluster/shutdown/stage", context)),
+      );
+      const namesThat = (status: "fulfilled" | "rejected"): string[] =>
+        reachable.flatMap(({ name }, index) => (answers[index]?.status === status ? [name] : []));
       return {
-        members: reachableMembers(cluster)
-          .map(({ name }) => name)
-          .sort(),
-        unreachable: unreachableNames(cluster).sort(),
+        members: namesThat("fulfilled").sort(),
+        unreachable: [...unreachableNames(cluster), ...namesThat("rejected")].sort(),
         clients: [...new Set(users.map(({ client, entity }) => `${client} (${entity})`))].sort(),
       };
     },

@@ -79,6 +79,14 @@ export const shutdownJob = defineJob({
     const problems = prepared.flatMap(({ problem }) => problem ?? []);
     const members = prepared.flatMap(({ member, problem }) => (problem === null ? [member] : []));
 
+    if (problems.length > 0) {
+      // The operator may not see this job's result, because this host powers off.
+      work.daemon.log.warn(
+        { problems },
+        "some members cannot take part in the shutdown and will keep running",
+      );
+    }
+
     work.report(20, "setting noout, so that Ceph moves no data while hosts are off");
     await setNoout(cluster, signal).catch((error: unknown) => {
       warnings.push(
