@@ -61,6 +61,8 @@ labSuite("zones and the failure domain of three hosts with a disk each", () => {
   it("leave a user's rule and pool alone while zones become racks and the rule follows", async () => {
     await cluster.ceph("n1", "osd", "crush", "rule", "create-replicated", "theirs", "default", "osd");
     await cluster.ceph("n1", "osd", "pool", "create", "users", "8", "8", "replicated", "theirs");
+    await cluster.run("n1", "disk", "add", "loop,1G,1");
+    const last = (await cluster.ceph("n1", "osd", "ls-tree", "n3")).trim();
     for (const [node, zone] of [
       ["n1", "a"],
       ["n2", "b"],
@@ -71,6 +73,9 @@ labSuite("zones and the failure domain of three hosts with a disk each", () => {
         `${node} is in zone ${zone}`,
       );
     }
+    // The rack rule is only planned at this moment. It must not be left with two racks.
+    const early = await cluster.cli("n3", "disk", "remove", last, "--confirm-failure-domain-downgrade");
+    expect(early.stderr).toMatch(/only 2 racks would have OSDs.*DOWNGRADE_UNCONFIRMED/);
     await domainIs("rack");
     expect((await places()).hosts).toEqual({ n1: "az.a", n2: "az.b", n3: "az.c" });
     await lab.waitFor(
@@ -84,7 +89,6 @@ labSuite("zones and the failure domain of three hosts with a disk each", () => {
   });
 
   it("keep the last OSD of a zone, confirmed or not", async () => {
-    await cluster.run("n1", "disk", "add", "loop,1G,1");
     const osd = (await cluster.ceph("n1", "osd", "ls-tree", "az.c")).trim();
     const { stderr } = await cluster.cli("n3", "disk", "remove", osd, "--confirm-failure-domain-downgrade");
     expect(stderr).toMatch(/only 2 racks would have OSDs.*DOWNGRADE_UNCONFIRMED/);

@@ -137,12 +137,14 @@ function unconfirmed(
 ): MicrocephError {
   const first = "microceph cluster failure-domain set host --confirm-failure-domain-downgrade";
   const instead = level === "rack" ? `; to spread replicas over hosts instead, first run: ${first}` : "";
+  const risk =
+    " With --confirm-failure-domain-downgrade, replicas may share a host, whose failure can then stop I/O or lose data.";
   return new MicrocephError(
     "DOWNGRADE_UNCONFIRMED",
     `without ${name}, only ${counted(left, level)} would have OSDs, but replicas are spread over ${level}s (--prohibit-crush-scaledown keeps the rule, with fewer replicas)${instead}${note}`,
     {
       data: { osds: [...osds], level },
-      hint: `The safe way is to add a disk first, so that enough ${level}s keep one, or to use \`microceph disk replace\`. With --confirm-failure-domain-downgrade, replicas may share a ${level}, whose failure can then stop I/O or lose data.`,
+      hint: `The safe way is to add a disk first, so that enough ${level}s keep one, or to use \`microceph disk replace\`.${level === "rack" ? "" : risk}`,
     },
   );
 }
