@@ -11,6 +11,7 @@ import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microc
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { allowedMoveBytes } from "../failure-domain/consent.ts";
+import { pendingMoves } from "../failure-domain/pending-moves.ts";
 import { lastSize } from "../failure-domain/planner.ts";
 import { judgeRemoval, type Leavers, type RemovalQuestion, type RemovalVerdict } from "./removal-verdict.ts";
 
@@ -90,13 +91,13 @@ async function leaderSteps(
   alsoLeaving: readonly number[],
   leavers: readonly number[],
   call: CallOptions,
-): Promise<Pick<RemovalQuestion, "dueStep" | "downgrade" | "shrinksOwnPools">> {
+): Promise<Pick<RemovalQuestion, "dueStep" | "dueMoves" | "downgrade" | "shrinksOwnPools">> {
   const state = await readCrush(commandsOf(cluster), call);
   if (state === "no manager") throw new MicrocephError("DEADLINE_EXCEEDED", "no Ceph manager is active");
-  if (state === "no OSDs") return { dueStep: null, downgrade: null, shrinksOwnPools: false };
+  if (state === "no OSDs") return { dueStep: null, dueMoves: [], downgrade: null, shrinksOwnPools: false };
   const { settings, removals } = cluster.document.view();
   const spec = parseDomainSpec(settings[crushSettings.spec]);
-  const facts = {
+  const current = {
     spec,
     defaultRule: state.defaultRule,
     pools: state.pools,
@@ -105,10 +106,22 @@ async function leaderSteps(
     stableMs: Number.POSITIVE_INFINITY,
   };
 
+  // Zones that were just set become racks within seconds, and the rule over racks then follows.
+  const pending = pendingMoves(cluster, state.tree.buckets);
+  const zoned = {
+    ...current,
+    osds: current.osds.map((osd) => {
+      const move = pending.find(({ bucket }) => bucket === osd.host);
+      return move === undefined ? osd : { ...osd, rack: move.rack };
+    }),
+  };
+  const leadsToRacks = planFailureDomain(zoned, { settleMs: 0 }).next?.to === "rack";
+  const [facts, moves] = leadsToRacks ? [zoned, pending] : [current, []];
+
   /** The leader widens the failure domain only if the data fits and may move. */
   const willBeMade = async (step: CrushStep): Promise<boolean> => {
     if (facts.givesWay && isNarrower(step.to, step.from)) return true;
-    const change = { moves: [], domain: step };
+    const change = { moves, domain: step };
     const { placement } = cluster.deps.cephNode;
     const { moved, obstacles } = await estimateCrushChange(
       placement,
@@ -137,6 +150,7 @@ async function leaderSteps(
   );
   return {
     dueStep,
+    dueMoves: dueStep === null ? [] : moves,
     downgrade: next?.to === "osd" && next.from !== "osd" ? next : null,
     shrinksOwnPools:
       state.chosenSize === undefined || state.chosenSize === lastSize(cluster.journal.entries()),

@@ -4,7 +4,7 @@ import type { Forecast, PoolForecast } from "../../ceph/placement/forecast.ts";
 import { overfullOsds, overfullText, summarize, unmappableText } from "../../ceph/placement/obstacles.ts";
 import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
 import { type CrushStep, domainOfRule, type FailureDomain } from "../../ceph/plan/failure-domain.ts";
-import { modelChanges } from "../../control/crush-estimate.ts";
+import { type CrushChange, modelChanges } from "../../control/crush-estimate.ts";
 import { isCephsOwn } from "../../control/crush-facts.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { counted } from "../../ids/counted.ts";
@@ -26,6 +26,8 @@ export interface RemovalQuestion {
   readonly alsoLeaving: readonly number[];
   /** A change of the failure domain that the leader is about to make. It counts as made. */
   readonly dueStep: CrushStep | null;
+  /** The hosts that move to their racks before that change. */
+  readonly dueMoves?: CrushChange["moves"];
   /** The change that the leader would make if a downgrade were confirmed; null if it would make none. */
   readonly downgrade: CrushStep | null;
   /** False once an operator has set the default size: the leader then leaves Ceph's own pools alone. */
@@ -54,7 +56,7 @@ export async function judgeRemoval(
   const downNote =
     down.length === 0 ? "" : `. Not counted, because down: ${down.map(({ id }) => `osd.${id}`).join(", ")}`;
   const changes: Change[] = [
-    ...modelChanges(snapshot, { moves: [], domain: question.dueStep }),
+    ...modelChanges(snapshot, { moves: question.dueMoves ?? [], domain: question.dueStep }),
     // An OSD that is down cannot take data, and may never come back.
     { kind: "out-osds", osds: down.map(({ id }) => id) },
     { kind: "remove-osds", osds: going },

@@ -6,11 +6,9 @@ import { summarize } from "../../ceph/placement/obstacles.ts";
 import { readReported } from "../../ceph/placement/read-reported.ts";
 import { crushSettings, type DomainSpec, parseDomainSpec } from "../../ceph/plan/crush-spec.ts";
 import { isNarrower, planFailureDomain, twoHostRule } from "../../ceph/plan/failure-domain.ts";
-import { planTopology } from "../../ceph/plan/topology.ts";
 import { type CrushChange, estimateCrushChange, type MovedData } from "../../control/crush-estimate.ts";
 import { leavingOsds, readCrush, stayingOsds } from "../../control/crush-facts.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { PeerId } from "../../ids/ids.ts";
 import { defineJob, type JobKind } from "../../node/define-job.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
@@ -26,6 +24,7 @@ import {
   type ZoneReply,
   zoneRequest,
 } from "./contract.ts";
+import { pendingMoves, zoneOf } from "./pending-moves.ts";
 
 /** Milliseconds for each command of a job, which asks Ceph what would move. */
 const callMs = 30_000;
@@ -164,12 +163,7 @@ async function zoneMoves(
 ): Promise<Estimate> {
   const tree = await cluster.deps.cephNode.commands?.osdTree(call);
   if (tree === undefined) return nothing;
-  const zones = new Map(namedMembers(cluster).map((member) => [member.handle, zoneOf(cluster, member.id)]));
-  zones.set(handle, zone);
-  const { moves } = planTopology(
-    { buckets: tree.buckets, zones, formerHosts: new Set(), stableMs: Number.POSITIVE_INFINITY },
-    0,
-  );
+  const moves = pendingMoves(cluster, tree.buckets, [[handle, zone]]);
   return moves.length === 0 ? nothing : estimate(cluster, { moves, domain: null }, call);
 }
 
@@ -188,8 +182,4 @@ async function estimate(
 /** Throws OSD_NEEDED. */
 function refuseObstacles(what: string, obstacles: readonly string[]): void {
   if (obstacles.length > 0) throw new MicrocephError("OSD_NEEDED", `${what}: ${summarize(obstacles)}`);
-}
-
-function zoneOf(cluster: MemberContext, peer: PeerId): string | null {
-  return cluster.document.view().labels[peer]?.zone ?? null;
 }

@@ -31,7 +31,7 @@ async function remove(osds: number[], layout: TestCluster, situation: Situation 
   commands.configGet = async (who, key) =>
     key === "osd_pool_default_size" ? situation.defaultSize : configGet(who, key);
   const cluster = {
-    journal: { entries: () => [] },
+    journal: { entries: () => [], members: () => new Map() },
     document: { view: () => ({ removals, settings: {} }) },
     deps: { now: Date.now, cephNode: { commands, placement: placementOf(() => snapshot) } },
   } as unknown as MemberContext;

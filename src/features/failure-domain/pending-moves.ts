@@ -1,0 +1,20 @@
+import { type Placement, planTopology, type TopologyFacts } from "../../ceph/plan/topology.ts";
+import type { PeerId } from "../../ids/ids.ts";
+import { namedMembers } from "../../node/member/cluster-report.ts";
+import type { MemberContext } from "../../node/member/member-context.ts";
+
+export function zoneOf(cluster: MemberContext, peer: PeerId): string | null {
+  return cluster.document.view().labels[peer]?.zone ?? null;
+}
+
+/** The hosts that the leader has yet to move to the racks of their zones. `changed` overrides the zones of some hosts. */
+export function pendingMoves(
+  cluster: MemberContext,
+  buckets: TopologyFacts["buckets"],
+  changed: readonly (readonly [string, string | null])[] = [],
+): readonly Placement[] {
+  const configured = namedMembers(cluster).map(({ id, handle }) => [handle, zoneOf(cluster, id)] as const);
+  const zones = new Map([...configured, ...changed]);
+  return planTopology({ buckets, zones, formerHosts: new Set(), stableMs: Number.POSITIVE_INFINITY }, 0)
+    .moves;
+}
