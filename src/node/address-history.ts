@@ -22,7 +22,7 @@ export type AddressHistory = z.infer<typeof addressHistory>;
 type Remembered = AddressHistory["addresses"][number];
 
 export interface AddressFacts {
-  /** The addresses that the kernel lists now. They exclude those of interfaces without carrier. */
+  /** The addresses that the kernel lists now. The list omits interfaces without carrier. */
   readonly live: readonly InterfaceFact[];
   /** CIDR, comma list. */
   readonly publicNetwork: string;
@@ -74,7 +74,7 @@ export function reviseAddresses(before: AddressHistory | null, facts: AddressFac
   return { history: { addresses, otherSubnets }, interfaces: [...interrupted, ...marked] };
 }
 
-/** The subnets to which Ceph may move without a request, that of the default route first. */
+/** The subnets to which Ceph may move without a request. The default route's subnet comes first. */
 export function newSubnets(interfaces: readonly InterfaceFact[]): string[] {
   const found = interfaces
     .filter(({ newLan }) => newLan)

@@ -2,7 +2,7 @@ import { readdirSync } from "node:fs";
 import { networkInterfaces } from "node:os";
 import { closest } from "../ids/closest.ts";
 
-/** All interfaces of this host, and those of them that have a carrier and an address. */
+/** This host's interfaces, with a separate list of the interfaces that have a carrier and an address. */
 export interface HostInterfaces {
   readonly all: readonly string[];
   readonly working: readonly string[];

@@ -51,7 +51,7 @@ async function examine(daemon: NodeContext, signal: AbortSignal): Promise<Examin
   const nameOf = (peer: string): string => members.find(({ id }) => id === peer)?.name ?? peer;
   await renewal;
   const capacity = watch?.assessment().findings ?? [];
-  // The capacity conditions are these findings without their remedies.
+  // Each capacity finding also exists as a condition, which lacks the remedy. Only the finding is reported.
   const conditions = daemon.conditions(mesh).filter(({ code }) => !capacity.some((one) => one.code === code));
   // The condition NODE_BLOCKED has the same text.
   const waitingFor = daemon.duplicates.stage === "blocked" ? null : mesh.self.waitingFor;
