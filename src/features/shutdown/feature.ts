@@ -1,9 +1,8 @@
 import type { Feature } from "../../node/feature.ts";
-import { readFrom } from "../../node/member-job.ts";
 import { connectedClients } from "../config/connected-clients.ts";
 import { shutdownConditions } from "./conditions.ts";
 import { shutdownEndpoints } from "./contract.ts";
-import { MemberShutdown } from "./member-shutdown.ts";
+import { MemberShutdown, stageOf } from "./member-shutdown.ts";
 import {
   cancelShutdownJob,
   reachableMembers,
@@ -22,11 +21,7 @@ export const feature: Feature<typeof shutdownEndpoints> = {
     planShutdown: async (_, { cluster, signal }) => {
       const { users } = await connectedClients(cluster, signal);
       const reachable = reachableMembers(cluster);
-      const context = { deadlineMs: 5_000, signal };
-      // Members of earlier versions lack the route, and cannot be told to shut down either.
-      const answers = await Promise.allSettled(
-        reachable.map(({ id }) => readFrom(cluster, id, "/1.0/cluster/shutdown/stage", context)),
-      );
+      const answers = await Promise.allSettled(reachable.map(({ id }) => stageOf(cluster, id, signal)));
       const namesThat = (status: "fulfilled" | "rejected"): string[] =>
         reachable.flatMap(({ name }, index) => (answers[index]?.status === status ? [name] : []));
       return {

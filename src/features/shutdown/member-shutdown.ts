@@ -33,6 +33,16 @@ interface Participation {
   stopping?: Promise<void>;
 }
 
+/** Asks a member how far it has come. Throws NOT_FOUND if it runs an earlier version, which lacks the route. */
+export async function stageOf(
+  cluster: MemberContext,
+  peer: PeerId,
+  signal: AbortSignal,
+): Promise<Stage | null> {
+  const reply = await readFrom(cluster, peer, "/1.0/cluster/shutdown/stage", { deadlineMs: 5_000, signal });
+  return shutdownStage.parse(reply).stage;
+}
+
 /** A member that takes no part, or that has failed, is not waited for. */
 async function isBehind(
   cluster: MemberContext,
@@ -42,11 +52,9 @@ async function isBehind(
 ): Promise<boolean> {
   if (presenceOf(cluster, peer) === "failed") return false;
   try {
-    const reply = await readFrom(cluster, peer, "/1.0/cluster/shutdown/stage", { deadlineMs: 5_000, signal });
-    const { stage } = shutdownStage.parse(reply);
+    const stage = await stageOf(cluster, peer, signal);
     return stage !== null && stages.indexOf(stage) < stages.indexOf(wanted);
   } catch (error) {
-    // Earlier versions lack the route.
     return !isMicrocephError(error, "NOT_FOUND");
   }
 }
