@@ -14,6 +14,7 @@ import { done } from "./done.ts";
 import type { DrainGuard } from "./drain-guard.ts";
 import { type ExecutorDeps, type ExecutorTools, withinLease } from "./executor-deps.ts";
 import type { PlannerDeps } from "./planner-deps.ts";
+import { purgedOsds } from "./purged-osds.ts";
 
 export interface RemovalPlannerDeps extends Pick<PlannerDeps, "ceph" | "entries" | "explain" | "later"> {
   /** By the OSD's uuid. */
@@ -69,7 +70,7 @@ export function removalPlanner(deps: RemovalPlannerDeps): Planner {
         weight,
         hold,
         drainedFrom: drained.get(uuid)?.weight ?? null,
-        isDecided: purges(deps.entries(), "open").has(uuid),
+        isDecided: purgedOsds(deps.entries(), "open").has(uuid),
         isSafe: asks ? await ceph.safeToDestroy(osdId(osd), call) : null,
         mayStop: asks && entry && mode === "fewer-copies" ? await othersServe(ceph, entry, call) : null,
         isUp: entry?.up ?? false,
@@ -135,16 +136,6 @@ export function drainedOsds(entries: readonly Entry[]): Map<string, { osd: numbe
     }
   }
   return drained;
-}
-
-/** OSDs that the journal has taken out of Ceph for good: what their hosts have of them is to be cleaned up. */
-export function purgedOsds(entries: readonly Entry[]): Set<string> {
-  return purges(entries, "done");
-}
-
-function purges(entries: readonly Entry[], state: Entry["state"]): Set<string> {
-  const found = entries.filter((entry) => entry.kind === kinds.osdPurge && entry.state === state);
-  return new Set(found.flatMap(({ body }) => namedOsd.safeParse(body).data?.uuid ?? []));
 }
 
 /**

@@ -8,7 +8,7 @@ import { type DeviceOwner, ownersElsewhere } from "../ceph/disks/device-owners.t
 import { systemDeps } from "../ceph/disks/disks.ts";
 import type { ProcessRunner } from "../ceph/runner/process-runner.ts";
 import { CephNode } from "../control/ceph-node.ts";
-import { purgedOsds } from "../control/osd-removal.ts";
+import { purgedOsds } from "../control/purged-osds.ts";
 import type { Handle } from "../ids/ids.ts";
 import type { InterfaceFact } from "../mesh/membership/cidr.ts";
 import { runProgram } from "../process/run-program.ts";

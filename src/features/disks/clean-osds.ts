@@ -1,5 +1,5 @@
 import { cleanOsd, purgedHere } from "../../ceph/daemons/osd-clean.ts";
-import { purgedOsds } from "../../control/osd-removal.ts";
+import { purgedOsds } from "../../control/purged-osds.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Upkeep } from "../../node/member/upkeep-task.ts";
 

@@ -12,7 +12,7 @@ import { searchableDevices } from "../../ceph/disks/device-kinds.ts";
 import { locateOwners } from "../../ceph/disks/device-owners.ts";
 import { type BlockDevice, listBlockDevices } from "../../ceph/disks/inventory.ts";
 import { allOurs, readTable } from "../../ceph/disks/partitions.ts";
-import { purgedOsds } from "../../control/osd-removal.ts";
+import { purgedOsds } from "../../control/purged-osds.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { OsdId } from "../../ids/ids.ts";
 import { defineJob } from "../../node/define-job.ts";

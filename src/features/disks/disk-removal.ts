@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands, OsdDumpEntry } from "../../ceph/command/commands.ts";
-import { purgedOsds } from "../../control/osd-removal.ts";
+import { purgedOsds } from "../../control/purged-osds.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { DecisionWait } from "../../node/decision-wait.ts";
 import { defineJob } from "../../node/define-job.ts";

@@ -10,7 +10,7 @@ import { encryptionSupport, notSupported } from "../../ceph/disks/luks.ts";
 import { readReported } from "../../ceph/placement/read-reported.ts";
 import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
 import type { AddRequestDraft } from "../../control/add-request.ts";
-import { purgedOsds } from "../../control/osd-removal.ts";
+import { purgedOsds } from "../../control/purged-osds.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
 import { type Call, shown } from "../../node/call.ts";

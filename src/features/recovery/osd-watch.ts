@@ -19,7 +19,7 @@ import {
   type OsdHistory,
   recordSample,
 } from "../../ceph/plan/osd-failures.ts";
-import { purgedOsds } from "../../control/osd-removal.ts";
+import { purgedOsds } from "../../control/purged-osds.ts";
 import type { OsdId } from "../../ids/ids.ts";
 import type { Upkeep } from "../../node/member/upkeep-task.ts";
 import { commandsOf } from "../../node/runtime-of.ts";

@@ -2,12 +2,8 @@ import { beforeEach, describe, expect, it } from "vitest";
 import type { CephCommands, OsdDumpEntry } from "../../../src/ceph/command/commands.ts";
 import type { DrainHold } from "../../../src/ceph/placement/drain.ts";
 import { kinds } from "../../../src/control/decisions.ts";
-import {
-  drainedOsds,
-  purgedOsds,
-  removalExecutors,
-  removalPlanner,
-} from "../../../src/control/osd-removal.ts";
+import { drainedOsds, removalExecutors, removalPlanner } from "../../../src/control/osd-removal.ts";
+import { purgedOsds } from "../../../src/control/purged-osds.ts";
 import { osdId, type PeerId } from "../../../src/ids/ids.ts";
 import type { Json } from "../../../src/ids/json.ts";
 import type { OsdRemoval } from "../../../src/state/document/cluster-document.ts";
