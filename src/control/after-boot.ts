@@ -5,7 +5,7 @@ import type { UnitStatus } from "../ceph/runner/runner.ts";
 import { messageOf } from "../errors/microceph-error.ts";
 import type { Handle } from "../ids/ids.ts";
 import type { CephNodeDeps } from "./ceph-node-deps.ts";
-import { evictFormerManager, type FormerMountsDeps } from "./manager-mounts.ts";
+import { evictFormerManager, type FormerMountsDeps } from "./services/manager-mounts.ts";
 
 /** Milliseconds in which a monitor listens; well within those after which its timers are put back. */
 const listensMs = 15_000;

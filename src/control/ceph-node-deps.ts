@@ -1,6 +1,6 @@
 import type { CephCommands } from "../ceph/command/commands.ts";
-import type { PlacedMemory } from "./placed-here.ts";
 import type { MovedDeps } from "./restart-moved.ts";
+import type { PlacedMemory } from "./services/placed-here.ts";
 
 export interface CephNodeDeps extends MovedDeps {
   /** What the node remembers of Ceph, so that it can start everything at boot from local disk alone. */

@@ -24,13 +24,13 @@ import type { DecisionNumber } from "../state/journal/types.ts";
 import { hurryAfterBoot } from "./after-boot.ts";
 import type { CephNodeDeps } from "./ceph-node-deps.ts";
 import { type CephAccess, cephAccess, plainMonitors } from "./decisions.ts";
+import { decisionNumber, isLater } from "./engine/numbers.ts";
 import { NodeGateway } from "./gateway.ts";
 import { NodeIngress } from "./ingress.ts";
-import type { DecidedNetworks } from "./networks.ts";
+import type { DecidedNetworks } from "./monitors/networks.ts";
 import { NodeNfs } from "./nfs.ts";
-import { decisionNumber, isLater } from "./numbers.ts";
 import { restartMoved } from "./restart-moved.ts";
-import { NodeStandby } from "./standby.ts";
+import { NodeStandby } from "./services/standby.ts";
 
 const clientKey = "ceph/client-options";
 export const accessKey = "ceph/access";

@@ -18,10 +18,10 @@ import { MicrocephError } from "../errors/microceph-error.ts";
 import type { Handle } from "../ids/ids.ts";
 import type { DecisionNumber } from "../state/journal/types.ts";
 import type { CertificatePair } from "./decisions.ts";
-import { assertPortFreeOn } from "./free-port-of.ts";
-import { settingsOf } from "./placed-daemons.ts";
-import { PlacedHere, type PlacedMemory } from "./placed-here.ts";
-import { ingressPorts } from "./placed-spec.ts";
+import { assertPortFreeOn } from "./services/free-port-of.ts";
+import { settingsOf } from "./services/placed-daemons.ts";
+import { PlacedHere, type PlacedMemory } from "./services/placed-here.ts";
+import { ingressPorts } from "./services/placed-spec.ts";
 
 /** The first gateway of a cluster makes its pools before it listens; on a slow machine that takes its time. */
 const servingMs = 120_000;

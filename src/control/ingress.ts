@@ -17,8 +17,8 @@ import { canonicalAddress } from "../ids/address.ts";
 import type { Handle } from "../ids/ids.ts";
 import type { DecisionNumber } from "../state/journal/types.ts";
 import { readCertificate } from "./certificates.ts";
-import { settingsOf } from "./placed-daemons.ts";
-import { PlacedHere, type PlacedMemory } from "./placed-here.ts";
+import { settingsOf } from "./services/placed-daemons.ts";
+import { PlacedHere, type PlacedMemory } from "./services/placed-here.ts";
 
 export interface IngressDeps extends DaemonDeps {
   readonly memory: PlacedMemory;

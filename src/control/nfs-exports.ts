@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { type NfsExport, nfsExport } from "../ceph/daemons/nfs-config.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import type { Json } from "../ids/json.ts";
-import { isNfsFronted } from "./placed-spec.ts";
+import { isNfsFronted } from "./services/placed-spec.ts";
 
 const prefix = "nfs-export.";
 

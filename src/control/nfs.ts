@@ -19,10 +19,10 @@ import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import type { Handle } from "../ids/ids.ts";
 import { nfsUser } from "../ids/nfs.ts";
 import type { DecisionNumber } from "../state/journal/types.ts";
-import { assertPortFreeOn } from "./free-port-of.ts";
-import { endSessions, untilServed } from "./nfs-sessions.ts";
-import { settingsOf } from "./placed-daemons.ts";
-import { PlacedHere, type PlacedMemory } from "./placed-here.ts";
+import { endSessions, untilServed } from "./services/cephfs-sessions.ts";
+import { assertPortFreeOn } from "./services/free-port-of.ts";
+import { settingsOf } from "./services/placed-daemons.ts";
+import { PlacedHere, type PlacedMemory } from "./services/placed-here.ts";
 
 /** Milliseconds that metadata servers get to serve what it exports; after a boot the whole cluster may be starting. */
 const servedMs = { placed: 180_000, booted: 600_000 };

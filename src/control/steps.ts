@@ -28,9 +28,7 @@ import { listLocalOsds } from "../ceph/daemons/osd.ts";
 import { controlOsd, letRun } from "../ceph/daemons/osd-control.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import type { OsdId } from "../ids/ids.ts";
-import type { Step, Undo } from "./agent.ts";
 import type { CephNode } from "./ceph-node.ts";
-import { continueAloneStep, continueAloneUndo } from "./continue-alone.ts";
 import {
   bootstrapBody,
   bootstrapPayload,
@@ -42,11 +40,13 @@ import {
   monitorPayload,
   osdPurgeBody,
 } from "./decisions.ts";
-import { firstSettings } from "./first-settings.ts";
-import { networksStep } from "./networks.ts";
-import { contributeMaps, type GatherMaps, rebuildStep, rebuildUndo } from "./rebuild.ts";
-import { rekeyStep } from "./rekey.ts";
-import { renumberStep, renumberUndo } from "./renumber.ts";
+import type { Step, Undo } from "./engine/agent.ts";
+import { continueAloneStep, continueAloneUndo } from "./monitors/continue-alone.ts";
+import { firstSettings } from "./monitors/first-settings.ts";
+import { networksStep } from "./monitors/networks.ts";
+import { contributeMaps, type GatherMaps, rebuildStep, rebuildUndo } from "./monitors/rebuild.ts";
+import { rekeyStep } from "./monitors/rekey.ts";
+import { renumberStep, renumberUndo } from "./monitors/renumber.ts";
 
 /** The decision for which the store of this node's monitor was created. */
 const storeDecisionKey = "ceph/mon-store-decision";

@@ -9,7 +9,7 @@ import type {
 } from "../ceph/command/commands.ts";
 import { type OlderKeyHealth, olderKeyChecks, olderKeyHealth } from "../ceph/command/key-health.ts";
 import { type SharedHosts, sharedHosts } from "../ceph/plan/shared-hosts.ts";
-import { liveOsds, poolDefault } from "../control/crush-facts.ts";
+import { liveOsds, poolDefault } from "../control/crush/crush-facts.ts";
 import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import type { CephHealth, Recovery } from "../features/status/contract.ts";
 import type { OsdId } from "../ids/ids.ts";

@@ -1,4 +1,4 @@
-import { foundKind } from "../../src/control/origin.ts";
+import { foundKind } from "../../src/control/monitors/origin.ts";
 import { type PeerId, peerId } from "../../src/ids/ids.ts";
 
 export const adoptedFsid = "00000000-1111-4222-8333-444444444444";

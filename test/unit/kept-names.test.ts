@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { expect, it } from "vitest";
 import { kinds } from "../../src/control/decisions.ts";
-import { foundKind } from "../../src/control/origin.ts";
+import { foundKind } from "../../src/control/monitors/origin.ts";
 import { features } from "../../src/features/features.ts";
 import type { PeerId } from "../../src/ids/ids.ts";
 import { recoveredKind } from "../../src/node/member/cluster-facts.ts";

@@ -1,4 +1,4 @@
-import { isGuest } from "../../control/origin.ts";
+import { isGuest } from "../../control/monitors/origin.ts";
 import type { Feature } from "../../node/feature.ts";
 import { olderMembers } from "../../node/member/older-members.ts";
 import { checkFresh } from "../members/bootstrap.ts";

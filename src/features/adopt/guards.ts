@@ -1,9 +1,9 @@
 import { tolerate } from "../../ceph/command/words.ts";
 import { storeFsid } from "../../ceph/daemons/mon.ts";
 import { monitorOn } from "../../ceph/plan/named-monitors.ts";
-import { decidedMonitors } from "../../control/ceph-planner.ts";
-import { isGuest } from "../../control/origin.ts";
-import { placedDaemons } from "../../control/placed-daemons.ts";
+import { decidedMonitors } from "../../control/monitors/ceph-planner.ts";
+import { isGuest } from "../../control/monitors/origin.ts";
+import { placedDaemons } from "../../control/services/placed-daemons.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Call } from "../../node/call.ts";

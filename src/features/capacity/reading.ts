@@ -5,7 +5,7 @@ import type { PlacementModel } from "../../ceph/placement/placement-model.ts";
 import { readSnapshot } from "../../ceph/placement/read-snapshot.ts";
 import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
 import { minSizeFor } from "../../ceph/plan/pool-profile.ts";
-import { isCephsOwn, poolDefault } from "../../control/crush-facts.ts";
+import { isCephsOwn, poolDefault } from "../../control/crush/crush-facts.ts";
 import { readStalledAutoscaler, type StalledAutoscaler } from "./autoscaler.ts";
 import { readRaises } from "./full-ratio.ts";
 import { activeRaise, type Raise } from "./full-ratio-plan.ts";

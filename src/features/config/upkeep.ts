@@ -1,6 +1,6 @@
 import { rotateLogs } from "../../ceph/daemons/rotate-logs.ts";
-import { limitHunting } from "../../control/first-settings.ts";
-import { isGuest } from "../../control/origin.ts";
+import { limitHunting } from "../../control/monitors/first-settings.ts";
+import { isGuest } from "../../control/monitors/origin.ts";
 import type { Upkeep } from "../../node/member/upkeep-task.ts";
 import { clientOptionsOf } from "./client-options.ts";
 

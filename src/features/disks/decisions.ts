@@ -1,7 +1,7 @@
-import { DrainGuard } from "../../control/drain-guard.ts";
-import { removalExecutors, removalPlanner } from "../../control/osd-removal.ts";
 import type { Decisions } from "../../node/member/member-context.ts";
 import { ownerOf } from "../../node/member/planned-members.ts";
+import { DrainGuard } from "./drain-guard.ts";
+import { removalExecutors, removalPlanner } from "./osd-removal.ts";
 
 /** OSDs that are to go are drained and purged. */
 export const diskDecisions: Decisions = (member, holder) => ({

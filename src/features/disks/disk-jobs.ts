@@ -7,8 +7,6 @@ import { statDisk, surveyDisks, systemDeps, wipeDisk } from "../../ceph/disks/di
 import { systemRoots } from "../../ceph/disks/inventory.ts";
 import { patternTest } from "../../ceph/disks/match/pattern-test.ts";
 import { readTable } from "../../ceph/disks/partitions.ts";
-import { addDisks } from "../../control/add-disks.ts";
-import { type AddRequestDraft, addRequest } from "../../control/add-request.ts";
 import { renewKey } from "../../control/renew-key.ts";
 import { type OsdId, osdId } from "../../ids/ids.ts";
 import { untilCephAnswers } from "../../node/ceph-wait.ts";
@@ -16,6 +14,8 @@ import { defineJob, type JobKind, type MemberWork } from "../../node/define-job.
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { commandsOf, commandsOnceKnown } from "../../node/runtime-of.ts";
 import { runProgram } from "../../process/run-program.ts";
+import { addDisks } from "./add-disks.ts";
+import { type AddRequestDraft, addRequest } from "./add-request.ts";
 
 /** Milliseconds that a job waits at most for what Ceph says of its OSDs. */
 const lookMs = 1_000;

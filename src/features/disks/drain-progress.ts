@@ -3,12 +3,12 @@ import { drainHold, isOn, recoveryBlocker } from "../../ceph/placement/drain.ts"
 import type { Placement } from "../../ceph/placement/placement-model.ts";
 import { isReported } from "../../ceph/placement/read-reported.ts";
 import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
-import { leavingOsds } from "../../control/crush-facts.ts";
-import { predictionIntervalMs } from "../../control/drain-guard.ts";
+import { leavingOsds } from "../../control/crush/crush-facts.ts";
 import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { formatBytes } from "../../ids/byte-size.ts";
 import { counted } from "../../ids/counted.ts";
 import type { OsdRemoval } from "../../state/document/cluster-document.ts";
+import { predictionIntervalMs } from "./drain-guard.ts";
 
 const callMs = 5_000;
 /** The leader needs a few seconds to start a drain, and Ceph to report it. No cause is blamed before that. */

@@ -4,8 +4,8 @@ import type { Forecast, PoolForecast } from "../../ceph/placement/forecast.ts";
 import { overfullOsds, overfullText, summarize, unmappableText } from "../../ceph/placement/obstacles.ts";
 import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
 import { type CrushStep, domainOfRule, type FailureDomain } from "../../ceph/plan/failure-domain.ts";
-import { type CrushChange, modelChanges } from "../../control/crush-estimate.ts";
-import { isCephsOwn } from "../../control/crush-facts.ts";
+import { type CrushChange, modelChanges } from "../../control/crush/crush-estimate.ts";
+import { isCephsOwn } from "../../control/crush/crush-facts.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { counted } from "../../ids/counted.ts";
 

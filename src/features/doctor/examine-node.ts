@@ -1,7 +1,7 @@
 import { readFile, statfs } from "node:fs/promises";
 import { answersAt } from "../../ceph/daemons/listens.ts";
 import { hostOf } from "../../ceph/plan/moves.ts";
-import { osdPlaces } from "../../control/failed-hosts.ts";
+import { osdPlaces } from "../../control/services/failed-hosts.ts";
 import { subnetContains, subnetOf } from "../../mesh/membership/cidr.ts";
 import { addressIn } from "../../node/interface-facts.ts";
 import { isAlive } from "../../node/member/cluster-report.ts";

@@ -1,5 +1,5 @@
 import { allowedBytes, crushSettings } from "../../ceph/plan/crush-spec.ts";
-import type { MovedData } from "../../control/crush-estimate.ts";
+import type { MovedData } from "../../control/crush/crush-estimate.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { crushOptions } from "./planner.ts";

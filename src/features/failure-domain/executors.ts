@@ -3,8 +3,7 @@ import { isRefusal } from "../../ceph/command/words.ts";
 import { domainOfRule, ourRules } from "../../ceph/plan/failure-domain.ts";
 import { minSizeFor } from "../../ceph/plan/pool-profile.ts";
 import { isOurRack, ourRoot, type Placement } from "../../ceph/plan/topology.ts";
-import type { Executor, Outcome } from "../../control/controller.ts";
-import { isCephsOwn, liveOsds, poolDefault } from "../../control/crush-facts.ts";
+import { isCephsOwn, liveOsds, poolDefault } from "../../control/crush/crush-facts.ts";
 import {
   chooseTriesBody,
   failureDomainBody,
@@ -12,8 +11,9 @@ import {
   poolProfileBody,
   topologyBody,
 } from "../../control/decisions.ts";
-import { done } from "../../control/done.ts";
-import { type ExecutorDeps, withinLease } from "../../control/executor-deps.ts";
+import type { Executor, Outcome } from "../../control/engine/controller.ts";
+import { done } from "../../control/engine/done.ts";
+import { type ExecutorDeps, withinLease } from "../../control/engine/executor-deps.ts";
 import { type RecheckDeps, whyOutdated } from "./recheck.ts";
 
 export type CrushExecutorDeps = RecheckDeps & Pick<ExecutorDeps, "callMs">;

@@ -1,4 +1,4 @@
-import { unlessGuest } from "../../control/origin.ts";
+import { unlessGuest } from "../../control/monitors/origin.ts";
 import type { Feature } from "../../node/feature.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import { resolveNode } from "../../node/resolve-node.ts";

@@ -6,11 +6,11 @@ import { isNarrower, planFailureDomain, twoHostRule } from "../../ceph/plan/fail
 import { fullSize, minSizeFor, planPoolProfile } from "../../ceph/plan/pool-profile.ts";
 import { planTopology } from "../../ceph/plan/topology.ts";
 import { fitsTwoHosts } from "../../ceph/plan/two-hosts.ts";
-import type { Planner, Proposal } from "../../control/controller.ts";
-import type { CrushChange } from "../../control/crush-estimate.ts";
-import { type CrushState, isCephsOwn, readCrush, stayingOsds } from "../../control/crush-facts.ts";
+import type { CrushChange } from "../../control/crush/crush-estimate.ts";
+import { type CrushState, isCephsOwn, readCrush, stayingOsds } from "../../control/crush/crush-facts.ts";
 import { kinds, poolProfileBody } from "../../control/decisions.ts";
-import type { PlannerDeps } from "../../control/planner-deps.ts";
+import type { Planner, Proposal } from "../../control/engine/controller.ts";
+import type { PlannerDeps } from "../../control/engine/planner-deps.ts";
 import type { Json } from "../../ids/json.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import { type LayoutDeps, layoutProposals } from "../pools/layout-decisions.ts";

@@ -5,9 +5,9 @@ import {
   ourRules,
   planFailureDomain,
 } from "../../ceph/plan/failure-domain.ts";
-import { readCrush, stayingOsds } from "../../control/crush-facts.ts";
-import type { ExecutorTools } from "../../control/executor-deps.ts";
-import type { PlannerDeps } from "../../control/planner-deps.ts";
+import { readCrush, stayingOsds } from "../../control/crush/crush-facts.ts";
+import type { ExecutorTools } from "../../control/engine/executor-deps.ts";
+import type { PlannerDeps } from "../../control/engine/planner-deps.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 
 export type RecheckDeps = Pick<ExecutorTools, "ceph"> & Pick<PlannerDeps, "removals" | "estimate">;

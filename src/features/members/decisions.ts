@@ -1,6 +1,6 @@
 import { kinds } from "../../control/decisions.ts";
-import { unlessGuest } from "../../control/origin.ts";
-import { rekeyExecutor } from "../../control/rekey.ts";
+import { unlessGuest } from "../../control/monitors/origin.ts";
+import { rekeyExecutor } from "../../control/monitors/rekey.ts";
 import type { Decisions } from "../../node/member/member-context.ts";
 import { removeKind } from "../../state/journal/members.ts";
 import { departuresOf } from "./departures.ts";

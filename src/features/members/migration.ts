@@ -1,8 +1,8 @@
 import { z } from "zod";
 import type { Shape } from "../../api/contract/shape.ts";
-import { decidedMonitors } from "../../control/ceph-planner.ts";
-import { countedSpec } from "../../control/counted-spec.ts";
-import { placedDaemons } from "../../control/placed-daemons.ts";
+import { decidedMonitors } from "../../control/monitors/ceph-planner.ts";
+import { countedSpec } from "../../control/services/counted-spec.ts";
+import { placedDaemons } from "../../control/services/placed-daemons.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import { defineJob } from "../../node/define-job.ts";

@@ -1,6 +1,6 @@
-import type { Planner, Proposal } from "../../control/controller.ts";
 import { kinds, lanes } from "../../control/decisions.ts";
-import { rekeyedFor, renewSetting, revokePrefix } from "../../control/rekey.ts";
+import type { Planner, Proposal } from "../../control/engine/controller.ts";
+import { rekeyedFor, renewSetting, revokePrefix } from "../../control/monitors/rekey.ts";
 import { isPeerId } from "../../ids/ids.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import { expelledBy } from "../../node/member/expulsions.ts";

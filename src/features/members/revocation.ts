@@ -1,6 +1,6 @@
 import { kernelEntity, kernelUses } from "../../ceph/config/kernel-keyring.ts";
-import { placedDaemons } from "../../control/placed-daemons.ts";
-import { rekeyedFor, revokePrefix } from "../../control/rekey.ts";
+import { rekeyedFor, revokePrefix } from "../../control/monitors/rekey.ts";
+import { placedDaemons } from "../../control/services/placed-daemons.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { NodeWork } from "../../node/define-job.ts";

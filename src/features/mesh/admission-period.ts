@@ -1,4 +1,4 @@
-import type { Planner } from "../../control/controller.ts";
+import type { Planner } from "../../control/engine/controller.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { correctedAdmissionEnd } from "../../state/document/admission-policy.ts";
 

@@ -7,7 +7,7 @@ import { answersAt } from "../../ceph/daemons/listens.ts";
 import { readyMarker } from "../../ceph/daemons/osd.ts";
 import { identifyStore } from "../../ceph/disks/store-identity.ts";
 import { hostOf } from "../../ceph/plan/moves.ts";
-import { isGuest } from "../../control/origin.ts";
+import { isGuest } from "../../control/monitors/origin.ts";
 import { readFileIfPresent } from "../../files/atomic-file.ts";
 import { exists } from "../../files/exists.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";

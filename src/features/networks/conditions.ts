@@ -1,5 +1,5 @@
 import { hostOf } from "../../ceph/plan/moves.ts";
-import { placedMonitors } from "../../control/ceph-planner.ts";
+import { placedMonitors } from "../../control/monitors/ceph-planner.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import { addressIn } from "../../node/interface-facts.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";

@@ -1,6 +1,6 @@
 import { kinds } from "../../control/decisions.ts";
-import { networksExecutor } from "../../control/networks.ts";
-import { unlessGuest } from "../../control/origin.ts";
+import { networksExecutor } from "../../control/monitors/networks.ts";
+import { unlessGuest } from "../../control/monitors/origin.ts";
 import type { Feature } from "../../node/feature.ts";
 import { checkNetworksChange, networksJob, showNetworks } from "./ceph-networks.ts";
 import { networkConditions } from "./conditions.ts";

@@ -1,6 +1,6 @@
 import { kinds } from "../../control/decisions.ts";
-import { changedNetworks } from "../../control/networks.ts";
-import { accessAfter, catchUp, renumberingOf, wholeMaps } from "../../control/renumber.ts";
+import { changedNetworks } from "../../control/monitors/networks.ts";
+import { accessAfter, catchUp, renumberingOf, wholeMaps } from "../../control/monitors/renumber.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { Upkeep } from "../../node/member/upkeep-task.ts";
 

@@ -1,8 +1,8 @@
 import type { z } from "zod";
 import { monitorAddresses, speakV2Only } from "../../ceph/config/monitor-address.ts";
 import { movedMonitors } from "../../ceph/plan/moves.ts";
-import { placedMonitors } from "../../control/ceph-planner.ts";
 import type { renumberBody } from "../../control/decisions.ts";
+import { placedMonitors } from "../../control/monitors/ceph-planner.ts";
 import { addressIn } from "../../node/interface-facts.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { plannedMembers } from "../../node/member/planned-members.ts";

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { Planner, Proposal } from "../../control/controller.ts";
 import { kinds, lanes, networksBody } from "../../control/decisions.ts";
+import type { Planner, Proposal } from "../../control/engine/controller.ts";
 import { jsonIn } from "../../ids/json.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";

@@ -1,4 +1,4 @@
-import type { Spec } from "../../control/placed-spec.ts";
+import type { Spec } from "../../control/services/placed-spec.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 

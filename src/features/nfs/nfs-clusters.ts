@@ -1,4 +1,4 @@
-import { type NfsCluster, nfsClusterOn, type Spec } from "../../control/placed-spec.ts";
+import { type NfsCluster, nfsClusterOn, type Spec } from "../../control/services/placed-spec.ts";
 import type { PeerId } from "../../ids/ids.ts";
 
 /** The NFS cluster of each member that is named in the spec. */

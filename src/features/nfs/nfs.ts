@@ -12,7 +12,7 @@ import {
   refuseHiddenClients,
   shownExports,
 } from "../../control/nfs-exports.ts";
-import { ingressPorts, isNfsFronted } from "../../control/placed-spec.ts";
+import { ingressPorts, isNfsFronted } from "../../control/services/placed-spec.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";

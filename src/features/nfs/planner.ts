@@ -1,8 +1,8 @@
 import { listens } from "../../ceph/daemons/listens.ts";
 import { nfsRanks } from "../../ceph/plan/nfs-ranks.ts";
-import { nfsIdentities, type PlacedDaemon } from "../../control/placed-daemons.ts";
-import { isNfsFronted, type Spec, specFor } from "../../control/placed-spec.ts";
-import type { PlannedMember, PlannerDeps } from "../../control/planner-deps.ts";
+import type { PlannedMember, PlannerDeps } from "../../control/engine/planner-deps.ts";
+import { nfsIdentities, type PlacedDaemon } from "../../control/services/placed-daemons.ts";
+import { isNfsFronted, type Spec, specFor } from "../../control/services/placed-spec.ts";
 import type { Handle } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { NfsIdentity } from "../../ids/nfs.ts";

@@ -1,4 +1,4 @@
-import { bootstrapOf, isDeferred } from "../../control/origin.ts";
+import { bootstrapOf, isDeferred } from "../../control/monitors/origin.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { canonicalAddress } from "../../ids/address.ts";
 import { untilFirstMonitor } from "../../node/ceph-wait.ts";

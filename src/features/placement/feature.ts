@@ -1,4 +1,4 @@
-import { deferredText, isDeferred } from "../../control/origin.ts";
+import { deferredText, isDeferred } from "../../control/monitors/origin.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Call } from "../../node/call.ts";
 import type { Feature } from "../../node/feature.ts";

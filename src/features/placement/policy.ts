@@ -1,9 +1,9 @@
 import { z } from "zod";
 import { quorumSize } from "../../ceph/plan/quorum.ts";
-import { decidedMonitors } from "../../control/ceph-planner.ts";
-import { countedSpec } from "../../control/counted-spec.ts";
-import { bootstrapOf } from "../../control/origin.ts";
-import { placedDaemons } from "../../control/placed-daemons.ts";
+import { decidedMonitors } from "../../control/monitors/ceph-planner.ts";
+import { bootstrapOf } from "../../control/monitors/origin.ts";
+import { countedSpec } from "../../control/services/counted-spec.ts";
+import { placedDaemons } from "../../control/services/placed-daemons.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
 import { defineJob } from "../../node/define-job.ts";

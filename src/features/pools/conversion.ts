@@ -12,7 +12,11 @@ import {
   targetOf,
   twoHostTarget,
 } from "../../ceph/plan/two-hosts.ts";
-import { enterTwoHostDefaults, leaveTwoHostDefaults, readLayoutFacts } from "../../control/pool-layout.ts";
+import {
+  enterTwoHostDefaults,
+  leaveTwoHostDefaults,
+  readLayoutFacts,
+} from "../../control/crush/pool-layout.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { counted } from "../../ids/counted.ts";
 import { defineJob } from "../../node/define-job.ts";

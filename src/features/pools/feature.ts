@@ -1,6 +1,6 @@
-import { stayingOsds } from "../../control/crush-facts.ts";
+import { stayingOsds } from "../../control/crush/crush-facts.ts";
+import { layoutPools } from "../../control/crush/pool-layout.ts";
 import { kinds } from "../../control/decisions.ts";
-import { layoutPools } from "../../control/pool-layout.ts";
 import type { Feature } from "../../node/feature.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { refusalOf } from "../../node/refusal.ts";

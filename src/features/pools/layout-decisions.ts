@@ -13,18 +13,18 @@ import {
   targetOf,
   twoHostTarget,
 } from "../../ceph/plan/two-hosts.ts";
-import type { Executor, Proposal } from "../../control/controller.ts";
-import { type CrushState, isCephsOwn, stayingOsds } from "../../control/crush-facts.ts";
-import { kinds, poolLayoutBody } from "../../control/decisions.ts";
-import { done } from "../../control/done.ts";
-import type { PlannerDeps } from "../../control/planner-deps.ts";
+import { type CrushState, isCephsOwn, stayingOsds } from "../../control/crush/crush-facts.ts";
 import {
   enterTwoHostDefaults,
   type LayoutContext,
   leaveTwoHostDefaults,
   mayEnterTwoHosts,
   readLayoutFacts,
-} from "../../control/pool-layout.ts";
+} from "../../control/crush/pool-layout.ts";
+import { kinds, poolLayoutBody } from "../../control/decisions.ts";
+import type { Executor, Proposal } from "../../control/engine/controller.ts";
+import { done } from "../../control/engine/done.ts";
+import type { PlannerDeps } from "../../control/engine/planner-deps.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { forecastChanges } from "./pool-forecast.ts";
 import { applyTarget, targetChanges } from "./pool-target.ts";

@@ -8,7 +8,7 @@ import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
 import { ourRules } from "../../ceph/plan/failure-domain.ts";
 import { fullSize } from "../../ceph/plan/pool-profile.ts";
 import { type PoolTarget, planLayout, targetForSize, twoHostTarget } from "../../ceph/plan/two-hosts.ts";
-import { isLayoutChanging, readLayoutFacts, ruleChanges } from "../../control/pool-layout.ts";
+import { isLayoutChanging, readLayoutFacts, ruleChanges } from "../../control/crush/pool-layout.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { outlookOf } from "../../node/outlook.ts";

@@ -5,7 +5,7 @@ import { obstaclesOf, summarize } from "../../ceph/placement/obstacles.ts";
 import type { Placement } from "../../ceph/placement/placement-model.ts";
 import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
 import { pgRoom } from "../../ceph/plan/placement-groups.ts";
-import { poolDefault } from "../../control/crush-facts.ts";
+import { poolDefault } from "../../control/crush/crush-facts.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { tooFewGroupsText } from "../../node/pool-places.ts";
 

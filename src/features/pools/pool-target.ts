@@ -8,7 +8,7 @@ import {
   type LayoutContext,
   layoutPools,
   ruleChanges,
-} from "../../control/pool-layout.ts";
+} from "../../control/crush/pool-layout.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 
 /** The monitors apply a configuration option some moments after it was set. */

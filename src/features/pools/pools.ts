@@ -1,7 +1,7 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
-import { isCephsOwn } from "../../control/crush-facts.ts";
-import { specFor } from "../../control/placed-spec.ts";
+import { isCephsOwn } from "../../control/crush/crush-facts.ts";
+import { specFor } from "../../control/services/placed-spec.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { defineJob } from "../../node/define-job.ts";
 import type { JobTools } from "../../node/jobs.ts";

@@ -3,7 +3,7 @@ import { CrushTree } from "../../ceph/placement/crush-tree.ts";
 import { poolNamed, unmappableText } from "../../ceph/placement/obstacles.ts";
 import { fullSize } from "../../ceph/plan/pool-profile.ts";
 import { layoutSetting, targetForSize, twoHostTarget } from "../../ceph/plan/two-hosts.ts";
-import { leaveTwoHostDefaults, readLayoutFacts } from "../../control/pool-layout.ts";
+import { leaveTwoHostDefaults, readLayoutFacts } from "../../control/crush/pool-layout.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { defineJob } from "../../node/define-job.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";

@@ -1,6 +1,6 @@
 import { kinds } from "../../control/decisions.ts";
-import { unlessGuest } from "../../control/origin.ts";
-import { rebuildExecutor } from "../../control/rebuild.ts";
+import { unlessGuest } from "../../control/monitors/origin.ts";
+import { rebuildExecutor } from "../../control/monitors/rebuild.ts";
 import type { Feature } from "../../node/feature.ts";
 import { monitorReportOf } from "../../node/member/monitor-report.ts";
 import { restartBlocklisted } from "./blocklisted.ts";

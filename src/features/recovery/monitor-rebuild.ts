@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { monitorAddresses, speakV2Only } from "../../ceph/config/monitor-address.ts";
-import type { Planner } from "../../control/controller.ts";
 import { kinds, lanes, type RebuildBody, rebuildBody } from "../../control/decisions.ts";
+import type { Planner } from "../../control/engine/controller.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { jsonIn } from "../../ids/json.ts";

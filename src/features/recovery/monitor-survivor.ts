@@ -1,10 +1,10 @@
 import { findBrokenPair, type MonitorReport } from "../../ceph/plan/quorum-survivor.ts";
-import { decidedMonitors } from "../../control/ceph-planner.ts";
-import type { Planner } from "../../control/controller.ts";
 import { kinds, lanes } from "../../control/decisions.ts";
-import type { PlannedMember, PlannerDeps } from "../../control/planner-deps.ts";
-import { recordedEpoch } from "../../control/recorded-epoch.ts";
-import { wholeMaps } from "../../control/renumber.ts";
+import type { Planner } from "../../control/engine/controller.ts";
+import type { PlannedMember, PlannerDeps } from "../../control/engine/planner-deps.ts";
+import { decidedMonitors } from "../../control/monitors/ceph-planner.ts";
+import { recordedEpoch } from "../../control/monitors/recorded-epoch.ts";
+import { wholeMaps } from "../../control/monitors/renumber.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Entry } from "../../state/journal/types.ts";
 

@@ -6,7 +6,7 @@ import { adminConnection, CephProgram } from "../../ceph/command/rbd.ts";
 import { whileLoading } from "../../ceph/command/while-refused.ts";
 import { isRefusal, tolerate } from "../../ceph/command/words.ts";
 import { waitUntil } from "../../ceph/daemons/wait-until.ts";
-import { placedDaemons } from "../../control/placed-daemons.ts";
+import { placedDaemons } from "../../control/services/placed-daemons.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Handler } from "../../node/feature.ts";

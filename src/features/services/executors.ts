@@ -2,13 +2,13 @@ import { keyedCapabilities, nfsCapabilities } from "../../ceph/config/keyring.ts
 import { entityOf } from "../../ceph/daemons/keyed-daemon.ts";
 import { nfsPool } from "../../ceph/daemons/nfs-config.ts";
 import { readCertificate } from "../../control/certificates.ts";
-import type { Executor } from "../../control/controller.ts";
 import { type CertificatePair, daemonBody, daemonOutBody, kinds } from "../../control/decisions.ts";
-import { because, done } from "../../control/done.ts";
-import type { Executors } from "../../control/executor-deps.ts";
-import { failOver } from "../../control/fail-over.ts";
+import type { Executor } from "../../control/engine/controller.ts";
+import { because, done } from "../../control/engine/done.ts";
+import type { Executors } from "../../control/engine/executor-deps.ts";
 import { ensureGatewayPools, ensureNfsPool } from "../../control/gateway-pools.ts";
-import { isStillWanted, whileWanted } from "../../control/still-wanted.ts";
+import { failOver } from "../../control/services/fail-over.ts";
+import { isStillWanted, whileWanted } from "../../control/services/still-wanted.ts";
 import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { nfsUser } from "../../ids/nfs.ts";
 

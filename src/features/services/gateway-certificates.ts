@@ -1,5 +1,5 @@
 import { X509Certificate } from "node:crypto";
-import type { Spec } from "../../control/placed-spec.ts";
+import type { Spec } from "../../control/services/placed-spec.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 

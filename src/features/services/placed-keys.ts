@@ -1,7 +1,7 @@
 import { entityOf } from "../../ceph/daemons/keyed-daemon.ts";
 import type { KeyedMember } from "../../ceph/plan/key-renewal.ts";
 import { type RollingType, rollingOrder } from "../../ceph/plan/rolling.ts";
-import { placedDaemons } from "../../control/placed-daemons.ts";
+import { placedDaemons } from "../../control/services/placed-daemons.ts";
 import { type NfsIdentity, nfsUser } from "../../ids/nfs.ts";
 import { namedMembers, osdsOf } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";

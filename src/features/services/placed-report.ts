@@ -1,7 +1,7 @@
 import { z } from "zod";
 import type { Shape } from "../../api/contract/shape.ts";
 import { daemonBody, kinds } from "../../control/decisions.ts";
-import { type PlacedDaemon, placedDaemons, settingsOf } from "../../control/placed-daemons.ts";
+import { type PlacedDaemon, placedDaemons, settingsOf } from "../../control/services/placed-daemons.ts";
 import {
   defaultTlsPort,
   nfsClusterOn,
@@ -9,7 +9,7 @@ import {
   type Spec,
   specFor,
   specOn,
-} from "../../control/placed-spec.ts";
+} from "../../control/services/placed-spec.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { hostPort } from "../../ids/host-port.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";

@@ -2,9 +2,14 @@ import type { Shape } from "../../api/contract/shape.ts";
 import { isUnanswered } from "../../ceph/command/words.ts";
 import { keepCertificate, readCertificate } from "../../control/certificates.ts";
 import type { CertificatePair } from "../../control/decisions.ts";
-import { parseCertificate } from "../../control/given-certificate.ts";
 import { exportsOf, refuseHiddenClients } from "../../control/nfs-exports.ts";
-import { defaultTlsPort, ingressPorts, type PlacedService, type Spec } from "../../control/placed-spec.ts";
+import { parseCertificate } from "../../control/services/given-certificate.ts";
+import {
+  defaultTlsPort,
+  ingressPorts,
+  type PlacedService,
+  type Spec,
+} from "../../control/services/placed-spec.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { canonicalAddress } from "../../ids/address.ts";
 import type { PeerId } from "../../ids/ids.ts";

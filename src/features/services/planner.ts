@@ -1,13 +1,19 @@
 import { type GatewayPlan, planGateways } from "../../ceph/plan/gateways.ts";
 import { minSizeFor } from "../../ceph/plan/pool-profile.ts";
 import { twoHostTarget } from "../../ceph/plan/two-hosts.ts";
-import type { Planner, Proposal } from "../../control/controller.ts";
-import { liveOsds, poolDefault } from "../../control/crush-facts.ts";
+import { liveOsds, poolDefault } from "../../control/crush/crush-facts.ts";
+import { defaultRuleName, isLayoutChanging } from "../../control/crush/pool-layout.ts";
 import { daemonBody, kinds } from "../../control/decisions.ts";
-import { type PlacedDaemon, placedDaemons, settingsOf } from "../../control/placed-daemons.ts";
-import { ingressPorts, type PlacedService, type Spec, specFor, specOn } from "../../control/placed-spec.ts";
-import type { PlannedMember, PlannerDeps } from "../../control/planner-deps.ts";
-import { defaultRuleName, isLayoutChanging } from "../../control/pool-layout.ts";
+import type { Planner, Proposal } from "../../control/engine/controller.ts";
+import type { PlannedMember, PlannerDeps } from "../../control/engine/planner-deps.ts";
+import { type PlacedDaemon, placedDaemons, settingsOf } from "../../control/services/placed-daemons.ts";
+import {
+  ingressPorts,
+  type PlacedService,
+  type Spec,
+  specFor,
+  specOn,
+} from "../../control/services/placed-spec.ts";
 import type { Handle } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { DecisionNumber, Entry } from "../../state/journal/types.ts";

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import type { Shape } from "../../api/contract/shape.ts";
-import type { PlacedService } from "../../control/placed-spec.ts";
+import type { PlacedService } from "../../control/services/placed-spec.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import { type NamedMember, namedMembers } from "../../node/member/cluster-report.ts";

@@ -1,4 +1,4 @@
-import { daemonOffBy } from "../../control/placed-daemons.ts";
+import { daemonOffBy } from "../../control/services/placed-daemons.ts";
 import type { Upkeep, UpkeepTask } from "../../node/member/upkeep-task.ts";
 
 /** Daemons that were removed from this node end, and its ingress stands before the gateways that are placed now. */

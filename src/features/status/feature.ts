@@ -1,5 +1,5 @@
-import { deferredText, isDeferred } from "../../control/origin.ts";
-import { nfsClusterOn } from "../../control/placed-spec.ts";
+import { deferredText, isDeferred } from "../../control/monitors/origin.ts";
+import { nfsClusterOn } from "../../control/services/placed-spec.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Feature } from "../../node/feature.ts";
 import { configuredDisks } from "../../node/member/cluster-report.ts";

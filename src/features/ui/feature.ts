@@ -1,5 +1,5 @@
 import type { Shape } from "../../api/contract/shape.ts";
-import { parseCertificate } from "../../control/given-certificate.ts";
+import { parseCertificate } from "../../control/services/given-certificate.ts";
 import { hostPort } from "../../ids/host-port.ts";
 import type { Feature } from "../../node/feature.ts";
 import type { NodeContext } from "../../node/node-context.ts";

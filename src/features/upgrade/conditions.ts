@@ -1,6 +1,6 @@
 import { cephKeyKind } from "../../ceph/config/keyring.ts";
 import { newerKind } from "../../ceph/plan/key-renewal.ts";
-import { placedDaemons } from "../../control/placed-daemons.ts";
+import { placedDaemons } from "../../control/services/placed-daemons.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { chosenOlderKeys } from "../config/older-keys.ts";
 import { placedKeys } from "../services/placed-keys.ts";

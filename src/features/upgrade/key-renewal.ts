@@ -10,7 +10,7 @@ import {
   olderClients,
 } from "../../ceph/plan/key-renewal.ts";
 import { shortList } from "../../ceph/plan/key-users.ts";
-import { nobody, renewSetting } from "../../control/rekey.ts";
+import { nobody, renewSetting } from "../../control/monitors/rekey.ts";
 import { renewEntity } from "../../control/renew-key.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { isPeerId } from "../../ids/ids.ts";

@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { z } from "zod";
 import { keyHolders } from "../../ceph/command/ciphers.ts";
 import { isBootstrapKey, sharedKeys } from "../../ceph/plan/key-renewal.ts";
-import { nobody, renewSetting } from "../../control/rekey.ts";
+import { nobody, renewSetting } from "../../control/monitors/rekey.ts";
 import { renewBootstrapKeys } from "../../control/renew-key.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { peerId } from "../../ids/ids.ts";

@@ -1,6 +1,6 @@
 import type { CephCommands } from "../../ceph/command/commands.ts";
 import type { RunningDaemon } from "../../ceph/plan/rolling.ts";
-import { failOver } from "../../control/fail-over.ts";
+import { failOver } from "../../control/services/fail-over.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { MemberWork } from "../../node/define-job.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";

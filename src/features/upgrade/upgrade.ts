@@ -13,8 +13,8 @@ import {
   shortVersion,
   withoutNewerKeys,
 } from "../../ceph/plan/rolling.ts";
-import { managers } from "../../control/fail-over.ts";
-import { daemonOffBy } from "../../control/placed-daemons.ts";
+import { managers } from "../../control/services/fail-over.ts";
+import { daemonOffBy } from "../../control/services/placed-daemons.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Handle } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";

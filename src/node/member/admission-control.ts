@@ -1,5 +1,5 @@
 import type { Logger } from "pino";
-import type { DecisionWriter } from "../../control/controller.ts";
+import type { DecisionWriter } from "../../control/engine/controller.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { EntryId, Handle, PeerId } from "../../ids/ids.ts";
 import type { MemberCertificate } from "../../mesh/identity/certificate.ts";

@@ -1,5 +1,5 @@
 import { cephAccess } from "../../control/decisions.ts";
-import { lastRekey } from "../../control/rekey.ts";
+import { lastRekey } from "../../control/monitors/rekey.ts";
 import { fsidOf, networksOf } from "./cluster-facts.ts";
 import { methods } from "./member-rpc.ts";
 import type { Upkeep } from "./upkeep-task.ts";

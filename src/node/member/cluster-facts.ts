@@ -1,9 +1,9 @@
 import { z } from "zod";
 import type { QuorumMember } from "../../ceph/plan/quorum.ts";
 import { bootstrapBody, kinds, voterBody } from "../../control/decisions.ts";
-import { changedNetworks } from "../../control/networks.ts";
-import { bootstrapOf, foundKind, originOf } from "../../control/origin.ts";
-import { renumberingOf } from "../../control/renumber.ts";
+import { changedNetworks } from "../../control/monitors/networks.ts";
+import { bootstrapOf, foundKind, originOf } from "../../control/monitors/origin.ts";
+import { renumberingOf } from "../../control/monitors/renumber.ts";
 import { type EntryId, type Fsid, isPeerId, type PeerId } from "../../ids/ids.ts";
 import { fieldsOf } from "../../ids/json.ts";
 import { type KeyStep, keyStepSchema, maxSuccession } from "../../mesh/identity/succession.ts";

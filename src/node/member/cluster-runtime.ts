@@ -2,9 +2,9 @@ import type { ForwardReply, ForwardRequest, RequestContext } from "../../api/han
 import { askAdminSocket } from "../../ceph/command/admin-socket.ts";
 import type { Front } from "../../ceph/daemons/ingress-config.ts";
 import type { NfsExport } from "../../ceph/daemons/nfs-config.ts";
-import { Agent } from "../../control/agent.ts";
-import { decidedMonitors } from "../../control/ceph-planner.ts";
 import type { CephAccess } from "../../control/decisions.ts";
+import { Agent } from "../../control/engine/agent.ts";
+import { decidedMonitors } from "../../control/monitors/ceph-planner.ts";
 import { shownExports } from "../../control/nfs-exports.ts";
 import { cephSteps, cephUndo } from "../../control/steps.ts";
 import type { Handle, PeerId } from "../../ids/ids.ts";

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import type { Leaving } from "../../ceph/plan/quorum.ts";
-import type { Executor, Planner } from "../../control/controller.ts";
-import { done } from "../../control/done.ts";
+import type { Executor, Planner } from "../../control/engine/controller.ts";
+import { done } from "../../control/engine/done.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";

@@ -1,8 +1,8 @@
 import type { Backend, Front } from "../../ceph/daemons/ingress-config.ts";
 import { nfsRanks } from "../../ceph/plan/nfs-ranks.ts";
 import { type Panel, panelPorts } from "../../ceph/plan/panels.ts";
-import { placedDaemons } from "../../control/placed-daemons.ts";
-import { specFor } from "../../control/placed-spec.ts";
+import { placedDaemons } from "../../control/services/placed-daemons.ts";
+import { specFor } from "../../control/services/placed-spec.ts";
 import type { MemberContext } from "./member-context.ts";
 
 /** What stands behind the common address: gateways that are placed, and managers that have something to show. */

@@ -1,8 +1,8 @@
 import { randomUUID } from "node:crypto";
 import { z } from "zod";
-import type { Planner, Proposal } from "../../control/controller.ts";
 import { bootstrapBody, bootstrapPayload, kinds, lanes } from "../../control/decisions.ts";
-import { bootstrapOf, cephOrigin, foundKind, originOf } from "../../control/origin.ts";
+import type { Planner, Proposal } from "../../control/engine/controller.ts";
+import { bootstrapOf, cephOrigin, foundKind, originOf } from "../../control/monitors/origin.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { fieldsOf } from "../../ids/json.ts";

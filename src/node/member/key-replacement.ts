@@ -1,5 +1,5 @@
-import type { Executor, Planner } from "../../control/controller.ts";
-import { done } from "../../control/done.ts";
+import type { Executor, Planner } from "../../control/engine/controller.ts";
+import { done } from "../../control/engine/done.ts";
 import type { EntryId } from "../../ids/ids.ts";
 import type { KeyPair } from "../../mesh/identity/cluster-key.ts";
 import { succeed } from "../../mesh/identity/succession.ts";

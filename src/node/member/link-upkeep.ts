@@ -2,7 +2,7 @@ import { type AdminRequest, askAdminSocket } from "../../ceph/command/admin-sock
 import { areTorn, electWithout, hurryMaps } from "../../ceph/daemons/elect-without.ts";
 import { listLocalOsds } from "../../ceph/daemons/osd.ts";
 import { resetStuckConnections } from "../../ceph/daemons/stuck-connections.ts";
-import { decidedMonitors } from "../../control/ceph-planner.ts";
+import { decidedMonitors } from "../../control/monitors/ceph-planner.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";

@@ -4,7 +4,7 @@ import { endMgrStart } from "../../ceph/daemons/mgr.ts";
 import { listLocalOsds } from "../../ceph/daemons/osd.ts";
 import { OsdReports } from "../../ceph/daemons/osd-reports.ts";
 import { kinds } from "../../control/decisions.ts";
-import { wholeMaps } from "../../control/renumber.ts";
+import { wholeMaps } from "../../control/monitors/renumber.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
 import { giveMemoryBack } from "../../process/give-memory-back.ts";
 import { sharedLook } from "../../process/shared-look.ts";

@@ -1,6 +1,6 @@
 import { quorumSize } from "../../ceph/plan/quorum.ts";
-import { decidedMonitors } from "../../control/ceph-planner.ts";
 import { kinds, monitorBody } from "../../control/decisions.ts";
+import { decidedMonitors } from "../../control/monitors/ceph-planner.ts";
 import type { Entry } from "../../state/journal/types.ts";
 
 export interface MonitorWatchDeps {

@@ -1,4 +1,4 @@
-import { isDeferred, originOf } from "../../control/origin.ts";
+import { isDeferred, originOf } from "../../control/monitors/origin.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { MemberContext } from "./member-context.ts";
 

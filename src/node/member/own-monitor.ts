@@ -1,5 +1,5 @@
 import { kinds, monitorBody, monitorOutBody, renumberBody } from "../../control/decisions.ts";
-import { wholeMaps } from "../../control/renumber.ts";
+import { wholeMaps } from "../../control/monitors/renumber.ts";
 import type { Handle } from "../../ids/ids.ts";
 import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
 import type { Upkeep } from "./upkeep-task.ts";

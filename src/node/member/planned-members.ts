@@ -1,4 +1,4 @@
-import type { PlannedMember, PlannerDeps } from "../../control/planner-deps.ts";
+import type { PlannedMember, PlannerDeps } from "../../control/engine/planner-deps.ts";
 import type { Handle, PeerId } from "../../ids/ids.ts";
 import { lostForGood } from "./cluster-facts.ts";
 import { electorateOf } from "./electorate.ts";

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import type { Planner } from "../../control/controller.ts";
+import type { Planner } from "../../control/engine/controller.ts";
 import { counted } from "../../ids/counted.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";

@@ -1,4 +1,4 @@
-import { revokePrefix } from "../../control/rekey.ts";
+import { revokePrefix } from "../../control/monitors/rekey.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { OsdRemoval } from "../../state/document/cluster-document.ts";
 import { isAlive, osdHosts, osdsOf } from "./cluster-report.ts";

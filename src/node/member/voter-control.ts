@@ -1,11 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { makeCephKey } from "../../ceph/config/keyring.ts";
 import { installedKeyKind } from "../../ceph/daemons/key-kind.ts";
-import type { Order } from "../../control/agent.ts";
-import { cephPlanners, placedMonitors } from "../../control/ceph-planner.ts";
-import { Controller, type Proposal } from "../../control/controller.ts";
-import { estimateCrushChange } from "../../control/crush-estimate.ts";
-import { leavingOsds } from "../../control/crush-facts.ts";
+import { estimateCrushChange } from "../../control/crush/crush-estimate.ts";
+import { leavingOsds } from "../../control/crush/crush-facts.ts";
 import {
   bootstrapPayload,
   type CephAccess,
@@ -14,9 +11,12 @@ import {
   laneWithout,
   plainMonitors,
 } from "../../control/decisions.ts";
-import type { CephSecrets, ExecutorDeps } from "../../control/executor-deps.ts";
-import { cephExecutors } from "../../control/executors.ts";
-import { isGuest, originOf } from "../../control/origin.ts";
+import type { Order } from "../../control/engine/agent.ts";
+import { Controller, type Proposal } from "../../control/engine/controller.ts";
+import type { CephSecrets, ExecutorDeps } from "../../control/engine/executor-deps.ts";
+import { cephPlanners, placedMonitors } from "../../control/monitors/ceph-planner.ts";
+import { cephExecutors } from "../../control/monitors/executors.ts";
+import { isGuest, originOf } from "../../control/monitors/origin.ts";
 import { keyMaker } from "../../control/renew-key.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { EntryId, Handle, PeerId } from "../../ids/ids.ts";

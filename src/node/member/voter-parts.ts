@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import type { Controller } from "../../control/controller.ts";
+import type { Controller } from "../../control/engine/controller.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { Handle, PeerId } from "../../ids/ids.ts";
 import { type ClusterKey, signWithClusterKey } from "../../mesh/identity/cluster-key.ts";

@@ -1,7 +1,7 @@
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import type { Step } from "../../control/agent.ts";
 import { type CephAccess, kinds, laneOf, lanes, voterPayload } from "../../control/decisions.ts";
+import type { Step } from "../../control/engine/agent.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { EntryId, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";

@@ -6,7 +6,7 @@ import { readSnapshot } from "../../../src/ceph/placement/read-snapshot.ts";
 import type { PlacementSnapshot } from "../../../src/ceph/placement/snapshot.ts";
 import { osdOrNull } from "../../../src/ceph/placement/snapshot-schemas.ts";
 import { twoHostTarget } from "../../../src/ceph/plan/two-hosts.ts";
-import { twoHostRuleSource } from "../../../src/control/pool-layout.ts";
+import { twoHostRuleSource } from "../../../src/control/crush/pool-layout.ts";
 import type { Json } from "../../../src/ids/json.ts";
 import { model } from "../../support/placement.ts";
 import type { Random } from "../../support/virtual-time.ts";

@@ -1,4 +1,4 @@
-import { Agent, type Step } from "../../../src/control/agent.ts";
+import { Agent, type Step } from "../../../src/control/engine/agent.ts";
 import type { EntryId } from "../../../src/ids/ids.ts";
 import type { Json } from "../../../src/ids/json.ts";
 import { AgentFence, type FenceStore } from "../../../src/state/journal/agent-fence.ts";

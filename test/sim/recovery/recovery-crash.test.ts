@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { kinds } from "../../../src/control/decisions.ts";
-import { foundKind } from "../../../src/control/origin.ts";
+import { foundKind } from "../../../src/control/monitors/origin.ts";
 import type { Json } from "../../../src/ids/json.ts";
 import { signWithClusterKey } from "../../../src/mesh/identity/cluster-key.ts";
 import { clusterKeySecret } from "../../../src/node/member/genesis.ts";

@@ -1,5 +1,5 @@
-import type { Planner } from "../../../src/control/controller.ts";
-import type { PlannerDeps } from "../../../src/control/planner-deps.ts";
+import type { Planner } from "../../../src/control/engine/controller.ts";
+import type { PlannerDeps } from "../../../src/control/engine/planner-deps.ts";
 import { features } from "../../../src/features/features.ts";
 import type { HolderContext, MemberContext } from "../../../src/node/member/member-context.ts";
 

@@ -9,7 +9,7 @@ import { hashShare, stableMod } from "../../../../src/ceph/placement/group-hash.
 import { obstaclesOf } from "../../../../src/ceph/placement/obstacles.ts";
 import { PlacementModel } from "../../../../src/ceph/placement/placement-model.ts";
 import type { GroupFacts, PlacementSnapshot } from "../../../../src/ceph/placement/snapshot.ts";
-import { ruleChanges } from "../../../../src/control/pool-layout.ts";
+import { ruleChanges } from "../../../../src/control/crush/pool-layout.ts";
 import { runProgram } from "../../../../src/process/run-program.ts";
 import { gib, model, snapshotOf } from "../../../support/placement.ts";
 

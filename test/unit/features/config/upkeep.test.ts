@@ -1,7 +1,7 @@
 import { pino } from "pino";
 import { expect, it } from "vitest";
 import type { CephCommands } from "../../../../src/ceph/command/commands.ts";
-import { foundKind } from "../../../../src/control/origin.ts";
+import { foundKind } from "../../../../src/control/monitors/origin.ts";
 import { feature } from "../../../../src/features/config/feature.ts";
 import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import type { CephCommands, CrushBucket } from "../../../../src/ceph/command/commands.ts";
-import { estimateCrushChange } from "../../../../src/control/crush-estimate.ts";
-import { leavingOsds } from "../../../../src/control/crush-facts.ts";
+import { estimateCrushChange } from "../../../../src/control/crush/crush-estimate.ts";
+import { leavingOsds } from "../../../../src/control/crush/crush-facts.ts";
 import { kinds } from "../../../../src/control/decisions.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { crushExecutors } from "../../../../src/features/failure-domain/executors.ts";

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { expect, it } from "vitest";
 import { kinds } from "../../../../src/control/decisions.ts";
-import { nobody, renewSetting, revokePrefix } from "../../../../src/control/rekey.ts";
+import { nobody, renewSetting, revokePrefix } from "../../../../src/control/monitors/rekey.ts";
 import { revocationPlanner } from "../../../../src/features/members/revocation-planner.ts";
 import { entryId, isPeerId, type PeerId } from "../../../../src/ids/ids.ts";
 import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";

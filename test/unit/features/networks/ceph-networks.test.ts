@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { kinds } from "../../../../src/control/decisions.ts";
-import { changedNetworks } from "../../../../src/control/networks.ts";
-import { foundKind } from "../../../../src/control/origin.ts";
+import { changedNetworks } from "../../../../src/control/monitors/networks.ts";
+import { foundKind } from "../../../../src/control/monitors/origin.ts";
 import { checkNetworksChange, showNetworks } from "../../../../src/features/networks/ceph-networks.ts";
 import { networksPlanner, requestNetworks } from "../../../../src/features/networks/planner.ts";
 import { entryId, type PeerId, peerId } from "../../../../src/ids/ids.ts";

@@ -2,8 +2,8 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { refusedError } from "../../../../src/ceph/command/words.ts";
 import { daemonBody } from "../../../../src/control/decisions.ts";
 import { exportKey, shownExports } from "../../../../src/control/nfs-exports.ts";
-import { type Spec, specFor, specOn } from "../../../../src/control/placed-spec.ts";
-import { isStillWanted } from "../../../../src/control/still-wanted.ts";
+import { type Spec, specFor, specOn } from "../../../../src/control/services/placed-spec.ts";
+import { isStillWanted } from "../../../../src/control/services/still-wanted.ts";
 import {
   configureNfsGateways,
   createExport,

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { applyChanges } from "../../../../src/ceph/placement/changes.ts";
-import { isLayoutChanging } from "../../../../src/control/pool-layout.ts";
+import { isLayoutChanging } from "../../../../src/control/crush/pool-layout.ts";
 import type { ConversionPlan } from "../../../../src/features/pools/contract.ts";
 import {
   checkConversion,

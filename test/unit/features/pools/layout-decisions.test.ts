@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
 import { twoHostTarget } from "../../../../src/ceph/plan/two-hosts.ts";
-import { type CrushState, readCrush } from "../../../../src/control/crush-facts.ts";
+import { type CrushState, readCrush } from "../../../../src/control/crush/crush-facts.ts";
+import { enterTwoHostDefaults } from "../../../../src/control/crush/pool-layout.ts";
 import { kinds } from "../../../../src/control/decisions.ts";
-import { enterTwoHostDefaults } from "../../../../src/control/pool-layout.ts";
 import { layoutProposals } from "../../../../src/features/pools/layout-decisions.ts";
 import { applyTarget, layoutContextOf } from "../../../../src/features/pools/pool-target.ts";
 import type { Json } from "../../../../src/ids/json.ts";

@@ -5,9 +5,9 @@ import {
   type MonitorStore,
   obstacleToContinuing,
 } from "../../../../src/ceph/plan/quorum-survivor.ts";
-import type { Planner, Proposal } from "../../../../src/control/controller.ts";
 import { kinds, laneOf, lanes } from "../../../../src/control/decisions.ts";
-import type { PlannedMember } from "../../../../src/control/planner-deps.ts";
+import type { Planner, Proposal } from "../../../../src/control/engine/controller.ts";
+import type { PlannedMember } from "../../../../src/control/engine/planner-deps.ts";
 import { monitorSurvivorPlanner } from "../../../../src/features/recovery/monitor-survivor.ts";
 import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";

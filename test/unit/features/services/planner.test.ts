@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { kinds } from "../../../../src/control/decisions.ts";
-import type { PlannerDeps } from "../../../../src/control/planner-deps.ts";
+import type { PlannerDeps } from "../../../../src/control/engine/planner-deps.ts";
 import { servicePlanner } from "../../../../src/features/services/planner.ts";
 import { addressIn } from "../../../../src/node/interface-facts.ts";
 

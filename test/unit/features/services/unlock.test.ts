@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it, vi } from "vitest";
-import { parseCertificate } from "../../../../src/control/given-certificate.ts";
+import { parseCertificate } from "../../../../src/control/services/given-certificate.ts";
 import { pairOf } from "../../../../src/features/services/certificate-options.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "unlock-"));

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { kinds } from "../../../../src/control/decisions.ts";
-import { foundKind } from "../../../../src/control/origin.ts";
+import { foundKind } from "../../../../src/control/monitors/origin.ts";
 import { entryId, type PeerId, peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import {

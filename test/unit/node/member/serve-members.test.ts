@@ -2,7 +2,7 @@ import { globSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { Agent } from "../../../../src/control/agent.ts";
+import { Agent } from "../../../../src/control/engine/agent.ts";
 import { type EntryId, entryId, type PeerId, peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { RpcHandler } from "../../../../src/mesh/host/rpc.ts";

@@ -1,0 +1,67 @@
+import type { Change } from "../../ceph/placement/changes.ts";
+import { replicatedSteps } from "../../ceph/placement/crush-tree.ts";
+import type { Forecast } from "../../ceph/placement/forecast.ts";
+import { obstaclesOf, poolNamed } from "../../ceph/placement/obstacles.ts";
+import type { Placement } from "../../ceph/placement/placement-model.ts";
+import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
+import { type CrushStep, ourRules } from "../../ceph/plan/failure-domain.ts";
+import type { Placement as HostPlace } from "../../ceph/plan/topology.ts";
+
+/** Changes of the CRUSH map that are made together. */
+export interface CrushChange {
+  readonly moves: readonly HostPlace[];
+  /** The failure domain that some of our pools change to; null if no rule changes. */
+  readonly domain: Pick<CrushStep, "to" | "pools"> | null;
+}
+
+export interface MovedData {
+  readonly copies: number;
+  readonly bytes: number;
+  readonly pools: readonly { readonly name: string; readonly copies: number; readonly bytes: number }[];
+}
+
+export interface CrushEstimate {
+  readonly moved: MovedData;
+  /** Why the change must not be made (`obstaclesOf`). */
+  readonly obstacles: readonly string[];
+}
+
+/** The change in the terms of the placement model. Pools that were deleted in the meantime are left out. */
+export function modelChanges({ pools }: PlacementSnapshot, { moves, domain }: CrushChange): Change[] {
+  const changes = moves.map(({ bucket, rack }): Change => ({ kind: "move-host", host: bucket, rack }));
+  if (domain === null) return changes;
+  const rule = ourRules[domain.to];
+  return [
+    ...changes,
+    { kind: "add-rule", name: rule, steps: replicatedSteps(domain.to) },
+    ...pools
+      .filter(({ name }) => domain.pools.includes(name))
+      .map(({ name }): Change => ({ kind: "set-pool", pool: name, rule })),
+  ];
+}
+
+/** What a change would move, and what speaks against it, once the `leaving` OSDs are gone. Changes nothing. */
+export async function estimateCrushChange(
+  placement: Pick<Placement, "predict">,
+  snapshot: PlacementSnapshot,
+  change: CrushChange,
+  leaving: readonly number[],
+  signal?: AbortSignal,
+): Promise<CrushEstimate & { readonly forecast: Forecast }> {
+  const removal: Change = { kind: "remove-osds", osds: leaving };
+  const before = await placement.predict(snapshot, [removal], signal);
+  const forecast = await placement.predict(snapshot, [removal, ...modelChanges(snapshot, change)], signal);
+  // A pool whose mapping stays the same may be moving data for another reason.
+  const pools = forecast.pools
+    .filter(
+      ({ name, mapping }) => JSON.stringify(mapping) !== JSON.stringify(poolNamed(before, name)?.mapping),
+    )
+    .filter(({ movedCopies }) => movedCopies > 0)
+    .map(({ name, movedCopies, movedBytes }) => ({ name, copies: movedCopies, bytes: movedBytes }));
+  const sum = (key: "copies" | "bytes"): number => pools.reduce((total, pool) => total + pool[key], 0);
+  return {
+    moved: { copies: sum("copies"), bytes: sum("bytes"), pools },
+    obstacles: obstaclesOf(before, forecast),
+    forecast,
+  };
+}

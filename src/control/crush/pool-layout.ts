@@ -1,0 +1,168 @@
+import { z } from "zod";
+import type { CallOptions, CephCommands, CrushRule, Pool } from "../../ceph/command/commands.ts";
+import { parseAnswer } from "../../ceph/command/schemas.ts";
+import type { Change } from "../../ceph/placement/changes.ts";
+import { replicatedSteps } from "../../ceph/placement/crush-tree.ts";
+import type { Rule } from "../../ceph/placement/snapshot.ts";
+import { crushSettings, parseDomainSpec } from "../../ceph/plan/crush-spec.ts";
+import { domainOfRule, fewestPlaces, ourRules } from "../../ceph/plan/failure-domain.ts";
+import { ourRoot } from "../../ceph/plan/topology.ts";
+import {
+  fitsTwoHosts,
+  type LayoutFacts,
+  type LayoutPool,
+  layoutSetting,
+  planLayout,
+  twoHostTarget,
+} from "../../ceph/plan/two-hosts.ts";
+import type { PlannerDeps } from "../engine/planner-deps.ts";
+import { isCephsOwn, poolDefault, stayingOsds } from "./crush-facts.ts";
+
+/** What the leader's planners and any member know about the cluster, apart from Ceph. */
+export interface LayoutContext extends Pick<PlannerDeps, "setting" | "removals"> {
+  readonly members: () => { readonly length: number };
+}
+
+/**
+ * CRUSH keeps the first four OSDs that it finds. It may choose a third host, so a pool still has four replicas if a host
+ * with one disk joins. The extra tries find the second disk of a host whose disks differ greatly in size. The search
+ * for hosts gets more tries only where it needs them (`triesNeeded`), because clients spend all of them on the third host.
+ */
+const twoHostSteps = [
+  { op: "take", bucket: ourRoot, deviceClass: null },
+  { op: "choose_firstn", num: 3, type: "host" },
+  { op: "set_choose_tries", num: 1000 },
+  { op: "choose_firstn", num: 2, type: "osd" },
+  { op: "emit" },
+] as const satisfies Rule["steps"];
+
+/** The same steps in CRUSH syntax. */
+export const twoHostRuleSource: readonly string[] = twoHostSteps.map((step) => {
+  if (step.op === "choose_firstn") return `choose firstn ${step.num} type ${step.type}`;
+  if (step.op === "set_choose_tries") return `${step.op} ${step.num}`;
+  return step.op === "take" ? `take ${step.bucket}` : step.op;
+});
+
+const reporterLevel = "mon_osd_reporter_subtree_level";
+
+/** What `ensureRule` does, as changes for the placement model. */
+export function ruleChanges(name: string): Change[] {
+  if (name === twoHostTarget.rule) return [{ kind: "add-rule", name, steps: twoHostSteps }];
+  const domain = domainOfRule(name);
+  return domain === null ? [] : [{ kind: "add-rule", name, steps: replicatedSteps(domain) }];
+}
+
+/** Creates one of the rules that MicroCeph manages, unless it exists. Returns its ID. */
+export function ensureRule(ceph: CephCommands, name: string, call: CallOptions): Promise<number> {
+  const domain = domainOfRule(name);
+  if (domain !== null) return ceph.createReplicatedRule(name, domain, call);
+  return ceph.createRuleFromSteps(name, twoHostRuleSource, call);
+}
+
+/** Makes new pools keep two replicas on each host, including pools that Ceph or the operator creates. Idempotent. */
+export async function enterTwoHostDefaults(ceph: CephCommands, call: CallOptions): Promise<void> {
+  const rule = await ensureRule(ceph, twoHostTarget.rule, call);
+  // By default, two other hosts must report an OSD as failed. Here only one other host has OSDs.
+  const levels = await Promise.all(["mon", "global"].map((who) => ceph.configGet(who, reporterLevel, call)));
+  if (levels.every((level) => level === undefined)) await ceph.configSet("mon", reporterLevel, "osd", call);
+  await ceph.configSet("global", "osd_pool_default_crush_rule", String(rule), call);
+  await ceph.configSet("global", "osd_pool_default_size", String(twoHostTarget.size), call);
+}
+
+/**
+ * Undoes `enterTwoHostDefaults`, if the two-host rule is the default. The failure domain then grows from `osd` as it does
+ * in any other cluster. The rule changes last, so an interrupted call can be repeated.
+ */
+export async function leaveTwoHostDefaults(ceph: CephCommands, call: CallOptions): Promise<void> {
+  if ((await defaultRuleName(ceph, call)) !== twoHostTarget.rule) return;
+  if ((await ceph.configGet("mon", reporterLevel, call)) === "osd") {
+    await ceph.configRemove("mon", reporterLevel, call);
+  }
+  if ((await ceph.configGet("global", "osd_pool_default_size", call)) === String(twoHostTarget.size)) {
+    await ceph.configRemove("global", "osd_pool_default_size", call);
+  }
+  const rule = await ensureRule(ceph, ourRules.osd, call);
+  await ceph.configSet("global", "osd_pool_default_crush_rule", String(rule), call);
+}
+
+/** The rule of new pools; null if Ceph chooses it. */
+export async function defaultRuleName(ceph: CephCommands, call: CallOptions): Promise<string | null> {
+  const [id, rules] = await Promise.all([
+    poolDefault(ceph, "osd_pool_default_crush_rule", call),
+    ceph.crushRules(call),
+  ]);
+  return rules.find((rule) => rule.id === id)?.name ?? null;
+}
+
+const upmapped = z.array(z.object({ pgid: z.string().regex(/^\d{1,10}\.[0-9a-f]{1,8}$/) })).max(1_000_000);
+const upmapsSchema = z.object({ pg_upmap: upmapped, pg_upmap_items: upmapped });
+
+/**
+ * Removes a pool's exceptions to CRUSH. The balancer made them for the previous rule, and Ceph keeps them even if they
+ * put three of four replicas on one host. The balancer makes new ones.
+ */
+export async function dropUpmaps(ceph: CephCommands, poolId: number, call: CallOptions): Promise<void> {
+  const map = parseAnswer("osd dump", upmapsSchema, await ceph.run(["osd", "dump"], call));
+  const entries = { "rm-pg-upmap": map.pg_upmap, "rm-pg-upmap-items": map.pg_upmap_items };
+  for (const [verb, groups] of Object.entries(entries)) {
+    for (const { pgid } of groups.filter((group) => group.pgid.startsWith(`${poolId}.`))) {
+      await ceph.run(["osd", verb, pgid], call);
+    }
+  }
+}
+
+export function layoutPools(pools: readonly Pool[], rules: readonly CrushRule[]): LayoutPool[] {
+  return pools
+    .filter(({ erasure }) => !erasure)
+    .map(({ name, size, crushRule, applications }) => ({
+      name,
+      size,
+      rule: rules.find(({ id }) => id === crushRule)?.name ?? String(crushRule),
+      internal: isCephsOwn(name, applications),
+    }));
+}
+
+export function mayEnterTwoHosts({ setting, removals }: LayoutContext): boolean {
+  return (
+    setting(layoutSetting) !== "manual" &&
+    parseDomainSpec(setting(crushSettings.spec)).level !== "osd" &&
+    Object.keys(removals()).length === 0
+  );
+}
+
+/** Only the leader's planner knows whether the layout is provisional. */
+export async function readLayoutFacts(
+  ceph: CephCommands,
+  context: LayoutContext,
+  call: CallOptions,
+): Promise<LayoutFacts> {
+  const [tree, pools, rules, defaultRule, defaultSize] = await Promise.all([
+    ceph.osdTree(call),
+    ceph.pools(call),
+    ceph.crushRules(call),
+    defaultRuleName(ceph, call),
+    poolDefault(ceph, "osd_pool_default_size", call),
+  ]);
+  return {
+    members: context.members().length,
+    osds: stayingOsds(tree.osds, context.removals()),
+    pools: layoutPools(pools, rules),
+    defaultRule,
+    defaultSize,
+    mayEnter: mayEnterTwoHosts(context),
+    isProvisional: false,
+  };
+}
+
+/** True in the few seconds before the leader changes the layout of new pools. Creating a pool should wait for that. */
+export async function isLayoutChanging(
+  ceph: CephCommands,
+  context: LayoutContext,
+  call: CallOptions,
+): Promise<boolean> {
+  if (context.members().length < fewestPlaces) return false;
+  const { osds } = await ceph.osdTree(call);
+  const size = await poolDefault(ceph, "osd_pool_default_size", call);
+  if (!fitsTwoHosts(osds) && size !== twoHostTarget.size) return false;
+  return planLayout(await readLayoutFacts(ceph, context, call))?.defaults === true;
+}

@@ -1,0 +1,385 @@
+import type { z } from "zod";
+import type { MonMap, QuorumStatus } from "../../ceph/command/commands.ts";
+import { monitorAddresses, speakV2Only } from "../../ceph/config/monitor-address.ts";
+import { movedMonitors, type PlacedMonitor, planRebuild, planRenumbering } from "../../ceph/plan/moves.ts";
+import { planNamedMonitors } from "../../ceph/plan/named-monitors.ts";
+import {
+  monitorsSilent,
+  planQuorum,
+  type QuorumMember,
+  type QuorumStep,
+  quorumSize,
+} from "../../ceph/plan/quorum.ts";
+import { desiredQuorum } from "../../ceph/plan/quorum-specs.ts";
+import { removedByHand } from "../../ceph/plan/removed-monitors.ts";
+import { planDaemons, surplusDaemons } from "../../ceph/plan/service-daemons.ts";
+import { counted } from "../../ids/counted.ts";
+import type { Handle, PeerId } from "../../ids/ids.ts";
+import type { Entry } from "../../state/journal/types.ts";
+import {
+  bootstrapBody,
+  kinds,
+  lanes,
+  laneWithout,
+  monitorOutBody,
+  renumberBody,
+  takeOverBody,
+} from "../decisions.ts";
+import type { Planner, Proposal } from "../engine/controller.ts";
+import type { PlannedMember, PlannerDeps } from "../engine/planner-deps.ts";
+import { countedSpec } from "../services/counted-spec.ts";
+import { failedHostsPlanner } from "../services/failed-hosts.ts";
+import { placedDaemons } from "../services/placed-daemons.ts";
+import { isDeferred, isGuest, unlessGuest } from "./origin.ts";
+import { quorumOrNull } from "./quorum-or-null.ts";
+import { recordedEpoch } from "./recorded-epoch.ts";
+import { wholeMaps } from "./renumber.ts";
+
+const callMs = 20_000;
+/** What is placed at once: a manager, without which Ceph tells little of itself. */
+const firstDaemons = { mgr: 1, mds: 0 };
+/** Milliseconds that all others are put off for monitors, and once those are decided, for the first OSDs. */
+const growingMs = 30_000;
+const grownMs = 5_000;
+/** Of Ceph nothing is known, or asked. */
+const noMonitors = { monitors: null, monitorsInQuorum: [], monitorsLost: [] };
+/** A monitor is given beside changes of the votes alone. */
+const besideWhich: ReadonlySet<string> = new Set([lanes.seats, lanes.monitors, lanes.rebuild]);
+/** Monitors that have moved are not waited for as long; and how soon it is looked at again, in milliseconds. */
+const movedCallMs = 8_000;
+const moveLookMs = 10_000;
+
+/** The planners of Ceph and its quorum: facts from Ceph and the members in, proposals out. */
+export function cephPlanners(
+  options: { readonly daemonLimit: number },
+  deps: PlannerDeps,
+): Record<string, Planner> {
+  const moves = moveWatch(deps);
+  /** While a cluster grows: until when standby daemons are delayed. */
+  let growing: { readonly until: number; readonly monitors: boolean } | null = null;
+  /** The latest admission, and since when it is known. */
+  let newest: { readonly revision: number; readonly at: number } | null = null;
+
+  /**
+   * While a cluster gets its monitors, and OSDs beside them, standby daemons would take their time. Not for long:
+   * they may never come.
+   */
+  function isGrowing(members: readonly PlannedMember[]): boolean {
+    const alive = members.filter((member) => member.alive).length;
+    const target = quorumSize(members.length);
+    const isComplete = decidedMonitors(deps.entries()).size >= target;
+    if (alive < target) growing = null;
+    else if (!isComplete)
+      growing = growing?.monitors ? growing : { until: deps.now() + growingMs, monitors: true };
+    else if (growing?.monitors) growing = { until: deps.now() + grownMs, monitors: false };
+    return growing !== null && isBefore(growing.until);
+  }
+
+  /** Whether a member came so lately that it may be getting its first OSDs. */
+  function hasNewcomer(members: readonly PlannedMember[]): boolean {
+    const revision = Math.max(0, ...members.map(({ admitted }) => admitted));
+    if (newest === null) newest = { revision, at: Number.NEGATIVE_INFINITY };
+    else if (revision > newest.revision) newest = { revision, at: deps.now() };
+    return isBefore(newest.at + grownMs);
+  }
+
+  /** Whether that time is still to come; then it plans again. */
+  function isBefore(time: number): boolean {
+    const leftMs = time - deps.now();
+    if (leftMs > 0) deps.later(leftMs);
+    return leftMs > 0;
+  }
+
+  /** How many managers and metadata servers may run now: standby daemons wait while there is more to do. */
+  function limitNow(members: readonly PlannedMember[], placed: readonly { readonly type: string }[]) {
+    if (isGuest(deps.entries())) return { mgr: 0, mds: 0 };
+    if (isGrowing(members)) return firstDaemons;
+    if (!hasNewcomer(members)) return { mgr: options.daemonLimit, mds: options.daemonLimit };
+    const count = (type: string): number => placed.filter((one) => one.type === type).length;
+    return { mgr: Math.max(firstDaemons.mgr, count("mgr")), mds: count("mds") };
+  }
+
+  const seats: Planner = async (signal) => {
+    // What follows from the new monitors' map is planned once they have their new key.
+    if (deps.entries().some(({ kind, state }) => kind === kinds.rebuild && state === "open")) return [];
+    const members = deps.members();
+    const moved = moves.look(members);
+    const voters = await deps.voters();
+    const { self } = deps;
+    const desired = desiredFor(members, voters);
+    // Voters do not wait for Ceph, and Ceph is not asked while there is nothing to ask it about.
+    const votesOnly = isDeferred(deps.entries()) || isGuest(deps.entries());
+    let plan = planQuorum({ self, members: desired.members, voters, votesOnly, ...noMonitors });
+    let monmap: MonMap | null = null;
+    const ceph = votesOnly ? null : deps.ceph();
+    const isAtRest = !moved && isSettled(deps, desired.members, voters, plan.target);
+    if (plan.next === null && ceph !== null && !isAtRest) {
+      const quorum = moved
+        ? await quorumOrNull(ceph, { deadlineMs: movedCallMs, signal })
+        : await ceph.quorumStatus({ deadlineMs: callMs, signal }).catch((error: unknown) => {
+            // The reasons of the last plan would describe a cluster that has changed since.
+            deps.explain("seats", [...desired.reasons, ...plan.reasons]);
+            throw error;
+          });
+      if (quorum === null) return moves.renumbering(members);
+      monmap = quorum.monMap;
+      // A monitor that was restored from a snapshot may answer alone. To follow it would remove the real ones.
+      if (monmap.epoch < recordedEpoch(deps.entries())) {
+        deps.explain("seats", [
+          `a monitor answers with an outdated map (epoch ${monmap.epoch}), so none is changed`,
+        ]);
+        return [];
+      }
+      const seen = monitorsIn(quorum);
+      const monitorsLost = [...seen.monitorsLost, ...moves.lost(monmap.monitors, members)];
+      plan = planQuorum({ self, members: desired.members, voters, ...seen, monitorsLost });
+    }
+    // They were not asked.
+    const reasons = plan.reasons.map((reason) =>
+      isAtRest && reason === monitorsSilent
+        ? `the cluster has the ${counted(plan.target, "voter")} and ${counted(plan.target, "monitor")} that it needs`
+        : reason,
+    );
+    const next = plan.next ?? (monmap && removedByHand(decidedMonitors(deps.entries()), monmap, members));
+    deps.explain("seats", [...desired.reasons, ...reasons, ...(next === null ? [] : [next.reason])]);
+    if (plan.handOver) deps.handOver();
+    if (next === null) return [];
+    const { peer, handle, reason } = next;
+    if (next.kind === "voter") {
+      return [{ kind: kinds.voter, body: { peer, handle }, agent: peer, reason, lane: lanes.votes }];
+    }
+    if (next.kind === "voter-out") {
+      return [{ kind: kinds.voterOut, body: { peer, handle }, agent: null, reason, lane: lanes.votes }];
+    }
+    return monmap === null ? [] : monitorProposals(next, monmap, members);
+  };
+
+  /** Monitors, while votes are given. The planner `seats` does all the rest. */
+  const monitorsBeside: Planner = async (signal) => {
+    const entries = deps.entries();
+    const lane = laneWithout(deps.isAway);
+    if (entries.some((entry) => entry.state === "open" && besideWhich.has(lane(entry)))) return [];
+    const ceph = deps.ceph();
+    const members = deps.members();
+    const decided = decidedMonitors(entries);
+    if (ceph === null || decided.size >= quorumSize(members.length)) return [];
+    const { self } = deps;
+    const voters = await deps.voters();
+    const desired = desiredFor(members, voters).members;
+    if (planQuorum({ self, members: desired, voters, ...noMonitors }).next?.kind !== "voter") return [];
+    const status = await ceph.quorumStatus({ deadlineMs: callMs, signal });
+    const { beside } = planQuorum({ self, members: desired, voters, ...monitorsIn(status) });
+    return beside === null ? [] : monitorProposals(beside, status.monMap, members);
+  };
+
+  /** Of an adopted Ceph, whose monitors do not go with the votes. */
+  const namedMonitors: Planner = async (signal) => {
+    const entries = deps.entries();
+    const ceph = isGuest(entries) ? deps.ceph() : null;
+    if (ceph === null) return [];
+    const members = deps.members();
+    const spec = countedSpec("mon", deps.services());
+    const ours = decidedMonitors(entries);
+    if (!members.some(({ peer, handle }) => (ours.has(handle) ? spec.off : spec.targets).includes(peer)))
+      return [];
+    const { quorum, monMap } = await ceph.quorumStatus({ deadlineMs: callMs, signal });
+    const step = planNamedMonitors({ members, spec, ours, quorum, monitors: monMap.monitors });
+    return step === null ? [] : monitorProposals(step, monMap, members);
+  };
+
+  function monitorsIn({ quorum, monMap }: QuorumStatus) {
+    const monitors = monMap.monitors.map(({ name }) => name as Handle);
+    const monitorsInQuorum = quorum as readonly Handle[];
+    return { monitors, monitorsInQuorum, monitorsLost: deps.monitorsLost(monitors) };
+  }
+
+  /** With what people have said of monitors by name. */
+  function desiredFor(members: readonly PlannedMember[], voters: readonly PeerId[]) {
+    const monitors = decidedMonitors(deps.entries());
+    return desiredQuorum(members, voters, monitors, countedSpec("mon", deps.services()));
+  }
+
+  function monitorProposals(step: QuorumStep, monmap: MonMap, members: readonly PlannedMember[]): Proposal[] {
+    const { peer, handle, reason } = step;
+    if (step.kind === "monitor-out") {
+      const body = { peer, handle, monmapEpoch: monmap.epoch };
+      return [{ kind: kinds.monitorOut, body, agent: null, reason, lane: lanes.monitors }];
+    }
+    const address = members.find((member) => member.peer === peer)?.address ?? null;
+    if (address === null) {
+      deps.explain("seats", [`${handle} has no address in the public network`]);
+      return [];
+    }
+    const body = { handle, address, monmapEpoch: monmap.epoch };
+    return [{ kind: kinds.monitor, body, agent: peer, reason, lane: lanes.monitors }];
+  }
+
+  const daemons: Planner = async (signal) => {
+    const ceph = deps.ceph();
+    if (!ceph) return [];
+    const members = deps
+      .members()
+      .filter(({ leaving }) => leaving === null)
+      .map((member) => ({
+        ...member,
+        lost: member.servicesLost,
+        away: member.seats === "away",
+        preferred: member.seats === "preferred",
+      }));
+    const placed = placedDaemons(deps.entries()).flatMap(({ type, handle, number, open }) =>
+      (type === "mgr" || type === "mds") &&
+      members.some((one) => one.handle === handle && one.admitted < number.revision)
+        ? [{ type, handle, open }]
+        : [],
+    );
+    const most = { mgr: options.daemonLimit, mds: options.daemonLimit };
+    const limit = limitNow(members, placed);
+    const services = deps.services();
+    const specs = { mgr: countedSpec("mgr", services), mds: countedSpec("mds", services) };
+    const facts = { members, placed, limit, specs };
+    // What is put off is not too much.
+    const surplus = surplusDaemons({ ...facts, limit: most, monitors: [] }).map(
+      ({ type, handle, reason }): Proposal => ({
+        ...{ kind: kinds.daemonOut, body: { type, handle }, agent: null, reason, lane: `${type}.${handle}` },
+      }),
+    );
+    if (planDaemons({ ...facts, monitors: [] }).length === 0) return surplus;
+    const monmap = await ceph.monMap({ deadlineMs: callMs, signal });
+    const monitors = monmap.monitors.map((monitor) => monitor.name as Handle);
+    return planDaemons({ ...facts, monitors }).map(
+      ({ type, peer, handle, reason }): Proposal => ({
+        kind: kinds.daemon,
+        body: { type, handle },
+        agent: peer,
+        reason,
+        lane: `${type}.${handle}`,
+      }),
+    );
+  };
+
+  return {
+    seats,
+    monitorsBeside: unlessGuest(deps, monitorsBeside),
+    namedMonitors,
+    daemons,
+    failedHosts: unlessGuest(deps, failedHostsPlanner(deps)),
+  };
+}
+
+/** Keeps in mind since when the members' addresses are what they are, and plans what follows from a change. */
+function moveWatch(deps: PlannerDeps) {
+  let seen = "";
+  let since = deps.now();
+  const stableMs = (): number => deps.now() - since;
+
+  return {
+    /** Whether a monitor's host has none of the addresses at which the monitor is known, or is declared lost. */
+    look(members: readonly PlannedMember[]): boolean {
+      const known = placedMonitors(deps.entries());
+      const hosts = members.filter(({ handle }) => known.some(({ name }) => name === handle));
+      const now = JSON.stringify(hosts.map(({ handle, alive, addresses }) => [handle, alive, addresses]));
+      if (now !== seen) since = deps.now();
+      seen = now;
+      const lost = deps.lostForGood();
+      const bereft = hosts.some(({ peer, alive }) => !alive && lost.has(peer));
+      const moved = bereft || movedMonitors(known, members).length > 0;
+      if (moved) deps.later(moveLookMs);
+      return moved;
+    },
+    /** Monitors that have moved, while the others have a quorum: each is made anew where its host is. */
+    lost(monitors: readonly PlacedMonitor[], members: readonly PlannedMember[]): Handle[] {
+      if (stableMs() < moveLookMs) return [];
+      const placeable = members.filter(({ address }) => address !== null);
+      return movedMonitors(monitors, placeable).map(({ name }) => name);
+    },
+    renumbering(members: readonly PlannedMember[]): Proposal[] {
+      const { addressIn } = deps;
+      const { publicNetwork, clusterNetwork, own } = deps.networks();
+      const monitors = placedMonitors(deps.entries());
+      const networks = [...(publicNetwork === null ? [] : [publicNetwork]), ...own];
+      const facts = { monitors, hosts: members, networks, addressIn, stableMs: stableMs() };
+      const rebuild = planRebuild({ ...facts, lost: deps.lostForGood() });
+      const { next, reasons } = rebuild.next ? rebuild : planRenumbering(facts);
+      deps.explain("seats", [...new Set([...rebuild.reasons, ...reasons])]);
+      if (next === null) return [];
+      const isAt = (network: string): boolean =>
+        next.places.every(({ peer }) => {
+          const host = members.find((member) => member.peer === peer);
+          return host === undefined || addressIn(host.addresses, network) !== null;
+        });
+      const body: Omit<z.input<typeof renumberBody>, "bereft" | "wish"> = {
+        publicNetwork: next.publicNetwork,
+        clusterNetwork: clusterNetwork !== null && isAt(clusterNetwork) ? clusterNetwork : null,
+        monitors: next.places.map(({ name, peer, address }) => ({
+          name,
+          peer,
+          addresses:
+            address === null
+              ? [...(monitors.find((monitor) => monitor.name === name)?.addresses ?? [])]
+              : monitorAddresses(address, speakV2Only(monitors)),
+        })),
+      };
+      const reason = reasons.join("; ");
+      const decision = { kind: kinds.renumber, agent: null, reason };
+      if (rebuild.next === null) return [{ ...decision, body, lane: lanes.seats }];
+      // Changes of the monitors that are open wait for them to answer, and they wait for this.
+      return [{ ...decision, body: { ...body, bereft: true }, lane: lanes.rebuild }];
+    },
+  };
+}
+
+/** Whether the journal's monitors and the voters are those wanted, so that Ceph need not be asked. */
+function isSettled(
+  deps: Pick<PlannerDeps, "entries" | "monitorsLost" | "mappedMonitors">,
+  members: readonly QuorumMember[],
+  voters: readonly PeerId[],
+  target: number,
+): boolean {
+  const monitors = decidedMonitors(deps.entries());
+  if (deps.monitorsLost([...monitors]).length > 0) return false;
+  const mapped = deps.mappedMonitors?.();
+  if (mapped && members.some(({ handle }) => mapped.includes(handle) !== monitors.has(handle))) return false;
+  const leaves = members.some(
+    ({ leaving, seats, handle, peer }) =>
+      (leaving !== null || seats === "away") && (monitors.has(handle) || voters.includes(peer)),
+  );
+  return !leaves && monitors.size === target && voters.length === target;
+}
+
+const placedBody = bootstrapBody.pick({ handle: true, address: true, v2Only: true });
+const namedBody = monitorOutBody.pick({ handle: true });
+
+/**
+ * Monitors that the journal has decided and seen in quorum, and not taken out since, with their addresses. When they do
+ * not answer, this is what counts: the map that a node has seen last may lack some, and those may be a majority.
+ */
+export function placedMonitors(entries: readonly Entry[]): (PlacedMonitor & { readonly name: Handle })[] {
+  const monitors = new Map<Handle, PlacedMonitor["addresses"]>();
+  let v2Only = false;
+  for (const { kind, state, body } of entries) {
+    if (state !== "done") continue;
+    if (wholeMaps.includes(kind)) {
+      monitors.clear();
+      for (const { name, addresses } of renumberBody.parse(body).monitors) monitors.set(name, addresses);
+    } else if (kind === kinds.takeOver) {
+      const taken = takeOverBody.parse(body).monitors;
+      v2Only = speakV2Only(taken);
+      monitors.clear();
+      for (const { name, addresses } of taken) monitors.set(name, addresses);
+    } else if (kind === kinds.bootstrap || kind === kinds.monitor) {
+      const placed = placedBody.safeParse(body).data;
+      if (placed === undefined) continue;
+      if (kind === kinds.bootstrap) v2Only = placed.v2Only === true;
+      monitors.set(placed.handle, monitorAddresses(placed.address, v2Only));
+    } else if (kind === kinds.monitorOut) {
+      const out = namedBody.safeParse(body).data;
+      if (out !== undefined) monitors.delete(out.handle);
+    }
+  }
+  return [...monitors].map(([name, addresses]) => ({ name, addresses }));
+}
+
+/** Their names alone. */
+export function decidedMonitors(entries: readonly Entry[]): Set<Handle> {
+  return new Set(placedMonitors(entries).map(({ name }) => name));
+}

@@ -1,0 +1,57 @@
+import type { Entry } from "../../state/journal/types.ts";
+import type { CephNode } from "../ceph-node.ts";
+import { kinds, networksBody, renumberPayload } from "../decisions.ts";
+import type { Step } from "../engine/agent.ts";
+import type { Executor } from "../engine/controller.ts";
+import { because, done } from "../engine/done.ts";
+import type { ExecutorDeps } from "../engine/executor-deps.ts";
+import { handOver } from "../engine/hand-over.ts";
+import { wholeMaps } from "./renumber.ts";
+
+/** The networks that Ceph's daemons are told, and the decision that says so. */
+export interface DecidedNetworks {
+  readonly id: string;
+  readonly publicNetwork: string;
+  readonly clusterNetwork: string | null;
+}
+
+/** The last change of networks that is done; null when the monitors were given others since, or before the first. */
+export function changedNetworks(entries: readonly Entry[]): DecidedNetworks | null {
+  const last = entries.findLast(
+    ({ kind, state }) => state === "done" && (kind === kinds.networks || wholeMaps.includes(kind)),
+  );
+  const body = last?.kind === kinds.networks ? networksBody.safeParse(last.body).data : undefined;
+  if (last === undefined || body === undefined) return null;
+  return { id: last.id, publicNetwork: body.publicNetwork, clusterNetwork: body.clusterNetwork };
+}
+
+/** Every member that is there writes its ceph.conf anew; who is away does so when it hears of it. */
+export function networksExecutor(
+  deps: Pick<ExecutorDeps, "access" | "alive" | "order" | "handed" | "restamp" | "current">,
+): Executor {
+  return async (entry, signal) => {
+    const { publicNetwork, clusterNetwork } = networksBody.parse(entry.body);
+    const access = { ...(await deps.access(signal)), publicNetwork, clusterNetwork };
+    const payload = { access };
+    await deps.handed(entry.id);
+    const given = await Promise.allSettled(
+      [...deps.alive().values()].map((peer) => handOver(deps, entry, peer, payload, signal)),
+    );
+    const failed = given.find((each) => each.status === "rejected");
+    if (failed?.status === "rejected") throw failed.reason;
+    const text =
+      clusterNetwork === null ? publicNetwork : `${publicNetwork}, and ${clusterNetwork} between OSDs`;
+    return done(because(`Ceph uses the network ${text}`, entry));
+  };
+}
+
+export function networksStep(node: CephNode): Step {
+  return async ({ entry, body, payload }, { confirm }) => {
+    const { publicNetwork, clusterNetwork } = networksBody.parse(body);
+    const { access } = renumberPayload.parse(payload);
+    await confirm();
+    if (node.access === null) await node.configure(access);
+    await node.followNetworks({ id: entry, publicNetwork, clusterNetwork });
+    return null;
+  };
+}

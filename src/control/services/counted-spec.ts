@@ -1,0 +1,15 @@
+import { z } from "zod";
+import type { CountedDaemon, CountedSpec } from "../../ceph/plan/service-daemons.ts";
+import { isPeerId, type PeerId } from "../../ids/ids.ts";
+import type { Json } from "../../ids/json.ts";
+
+const peers = z.array(z.custom<PeerId>(isPeerId)).max(1000);
+const schema = z.object({ targets: peers, off: peers });
+
+/** Where monitors, managers or metadata servers are wanted, and where not, as the document has it; nothing is said: nowhere. */
+export function countedSpec(
+  type: CountedDaemon | "mon",
+  services: Readonly<Record<string, Json>>,
+): CountedSpec {
+  return schema.safeParse(services[type]).data ?? { targets: [], off: [] };
+}

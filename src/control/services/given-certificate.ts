@@ -1,0 +1,174 @@
+import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
+import { createSecureContext } from "node:tls";
+import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import type { CertificatePair } from "../decisions.ts";
+import { derKind, type PemBlock, pemBlocks, pemText } from "./pem.ts";
+
+/** Characters of a chain, or of a key, that gateways are handed (`certificatePair`). */
+const longest = 65_536;
+/** Certificates of one file that are looked at: more are a list of authorities. */
+const mostCertificates = 1000;
+
+/**
+ * A certificate and the key that it is of, as gateways take them: the chain in its order, each block written as
+ * `openssl` writes it. Given as PEM or DER however it was saved, or as base64 of that, as MicroCeph has them. Throws
+ * USAGE for what is none, has run out, does not belong together or would keep a gateway from starting.
+ */
+export function parseCertificate(
+  given: { readonly certificate: string; readonly key: string },
+  now: number,
+): CertificatePair {
+  const key = keyIn(given.key);
+  const certificates = certificatesIn(given.certificate);
+  const own = certificates.filter((one) => one.checkPrivateKey(key.object));
+  // One that was renewed with the same key may stand beside the one before it.
+  const leaf = own.find(({ validTo }) => Date.parse(validTo) > now) ?? own[0];
+  if (leaf === undefined) throw usage("the private key does not match the certificate");
+  if (Date.parse(leaf.validTo) <= now) throw usage(`the certificate expired on ${leaf.validTo}`);
+  const chain = chainOf(leaf, certificates);
+  for (const one of chain) {
+    assertUsable(one);
+    assertStrongHash(one);
+  }
+  assertKindOfKey(leaf);
+  const pair = { certificate: chain.map(String).join(""), key: key.text };
+  if (pair.certificate.length > longest) throw usage("the certificate chain is longer than 64 KiB");
+  assertUsable(leaf, pair);
+  return pair;
+}
+
+/** The certificate, and of the others those that vouch for it: each after the one that it has signed. */
+function chainOf(leaf: X509Certificate, others: readonly X509Certificate[]): X509Certificate[] {
+  const chain = [leaf];
+  const left = new Map(others.map((one) => [one.fingerprint256, one]));
+  left.delete(leaf.fingerprint256);
+  // Those that are added are looked at in their turn.
+  for (const signed of chain) {
+    for (const [print, one] of left) {
+      if (!signed.checkIssued(one) || !signed.verify(one.publicKey)) continue;
+      chain.push(one);
+      left.delete(print);
+    }
+  }
+  return chain;
+}
+
+/** The gateways' TLS library refuses to start with what it holds to be too weak, wherever in the chain it is. */
+function assertUsable(certificate: X509Certificate, pair?: CertificatePair): void {
+  try {
+    const told =
+      pair === undefined ? { cert: String(certificate) } : { cert: pair.certificate, key: pair.key };
+    createSecureContext(told);
+  } catch (error) {
+    const bits = certificate.publicKey.asymmetricKeyDetails?.modulusLength;
+    const code = error instanceof Error && "code" in error ? String(error.code) : "";
+    const cause = code.endsWith("KEY_TOO_SMALL")
+      ? `its key${bits === undefined ? "" : ` of ${bits} bits`} is too weak; use a certificate with a key of 2048 bits or more`
+      : messageOf(error);
+    throw usage(`gateways cannot use the certificate of ${nameOf(certificate)}: ${cause}`, error);
+  }
+}
+
+/** Debian's OpenSSL 3.0 refuses these ("ca md too weak"), and so do clients. Nobody checks a root's own signature. */
+function assertStrongHash(certificate: X509Certificate): void {
+  const hash = /md5|sha1/i.exec(certificate.signatureAlgorithm ?? "")?.[0];
+  if (hash === undefined || certificate.subject === certificate.issuer) return;
+  throw usage(
+    `the certificate of ${nameOf(certificate)} is signed with ${hash.toUpperCase()}, which is too weak: have it signed with SHA-256, or leave it out of the chain`,
+  );
+}
+
+/** A gateway starts with DSA or another curve, and then fails every handshake (RFC 8446, section 4.2.3; RFC 8734). */
+function assertKindOfKey({ publicKey }: X509Certificate): void {
+  const curve = publicKey.asymmetricKeyDetails?.namedCurve;
+  const isKnown =
+    curve === undefined || /^(?:prime256v1|secp(?:384|521)r1|brainpoolP(?:256|384|512)r1)$/.test(curve);
+  if (isKnown && publicKey.asymmetricKeyType !== "dsa") return;
+  throw usage(
+    `TLS clients do not accept a ${curve ?? "DSA"} key: use a certificate with an RSA or P-256 key`,
+  );
+}
+
+function certificatesIn(given: string): X509Certificate[] {
+  const what = "certificate";
+  const found = pemBlocks(given, what);
+  if (!Array.isArray(found)) {
+    const kind = derKind(found);
+    if (kind !== undefined) throw usage(`the ${what} cannot be read: ${kind}`);
+    return [read(() => new X509Certificate(found), what)];
+  }
+  const blocks = found.filter(({ label }) => /^(?:X509 |TRUSTED )?CERTIFICATE$/.test(label));
+  if (blocks.length === 0) throw usage(`the ${what} cannot be read: ${contentsOf(found)}`);
+  if (blocks.length > mostCertificates)
+    throw usage(`the file contains too many certificates (${blocks.length})`);
+  return blocks.map((block, n) =>
+    read(
+      () => new X509Certificate(pemText({ ...block, label: block.label.replace("X509 ", "") })),
+      blocks.length === 1 ? what : `${what} number ${n + 1} of the file`,
+    ),
+  );
+}
+
+function keyIn(given: string): { readonly text: string; readonly object: KeyObject } {
+  const what = "private key";
+  const found = pemBlocks(given, what);
+  if (!Array.isArray(found)) {
+    const kind = derKind(found);
+    if (kind !== undefined) throw usage(`the ${what} cannot be read: ${kind}`);
+    const object = derKey(found);
+    return { text: String(object.export({ format: "pem", type: "pkcs8" })), object };
+  }
+  const block = found.find(({ label }) => label.endsWith("PRIVATE KEY"));
+  if (block === undefined) throw usage(`the ${what} cannot be read: ${contentsOf(found)}`);
+  if (block.label.startsWith("ENCRYPTED") || /ENCRYPTED/.test(block.headers)) throw locked();
+  if (block.label.startsWith("OPENSSH"))
+    throw usage(`the ${what} cannot be read: it is an SSH key, not a TLS key`);
+  const text = pemText(block);
+  return { text, object: read(() => createPrivateKey(text), what) };
+}
+
+function derKey(der: Buffer): KeyObject {
+  for (const type of ["pkcs8", "pkcs1", "sec1"] as const) {
+    try {
+      return createPrivateKey({ key: der, format: "der", type });
+    } catch (error) {
+      if (error instanceof Error && "code" in error && error.code === "ERR_MISSING_PASSPHRASE")
+        throw locked();
+    }
+  }
+  throw usage("the private key cannot be read");
+}
+
+const locked = (): MicrocephError =>
+  usage(
+    "the private key is protected by a passphrase, which a gateway cannot prompt for: " +
+      "remove the passphrase (`openssl pkey -in KEY -out new.key`) and use the new file",
+  );
+
+/** What a file holds instead of what was looked for. */
+function contentsOf(blocks: readonly PemBlock[]): string {
+  const labels = new Set(blocks.map(({ label }) => label));
+  if (labels.has("PKCS7")) {
+    return `it is in PKCS#7 format; convert it to PEM (\`openssl pkcs7 -print_certs -in FILE -out new.crt\`) and use the new file`;
+  }
+  if (labels.has("CERTIFICATE REQUEST") || labels.has("NEW CERTIFICATE REQUEST")) {
+    return "the file is a certificate signing request; use the certificate that your certificate authority issued for it";
+  }
+  return `the file contains only: ${[...labels].join(", ").slice(0, 100)}`;
+}
+
+function nameOf({ subject, fingerprint256 }: X509Certificate): string {
+  return subject?.split("\n").at(-1)?.slice(0, 100) ?? fingerprint256;
+}
+
+function read<T>(parse: () => T, what: string): T {
+  try {
+    return parse();
+  } catch (error) {
+    throw usage(`the ${what} cannot be read`, error);
+  }
+}
+
+function usage(text: string, cause?: unknown): MicrocephError {
+  return new MicrocephError("USAGE", text, cause === undefined ? {} : { cause });
+}

@@ -1,0 +1,65 @@
+import { Buffer } from "node:buffer";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import { isPkcs12 } from "../../files/pkcs12.ts";
+import { savedText } from "../../files/saved-text.ts";
+
+export interface PemBlock {
+  readonly label: string;
+  /** Lines before the body, as `Proc-Type: 4,ENCRYPTED`. */
+  readonly headers: string;
+  /** Base64 without white space. */
+  readonly body: string;
+}
+
+/**
+ * The blocks of PEM, however they were saved or put into one line; or, where there are none, the bytes. What is not PEM
+ * itself is base64 of what a file has. Throws USAGE for neither, and for a block that is cut off.
+ */
+export function pemBlocks(given: string, what: string): PemBlock[] | Buffer {
+  const begins = (text: string): boolean => text.includes("-----BEGIN");
+  const bytes = begins(given) ? null : Buffer.from(given, "base64");
+  const text = bytes === null ? given : savedText(bytes);
+  if (begins(text)) return blocksOf(text, what);
+  // DER begins with a sequence.
+  if (bytes?.[0] === 0x30 && bytes.length > 16) return bytes;
+  throw new MicrocephError(
+    "USAGE",
+    `the ${what} is neither PEM nor base64-encoded PEM; a file path must begin with / or ./`,
+  );
+}
+
+function blocksOf(text: string, what: string): PemBlock[] {
+  const lines = text.replace(/\\r|\\n/g, "\n").replaceAll("\\/", "/");
+  return [...lines.matchAll(/-----BEGIN ([A-Z0-9 ]+)-----([\s\S]*?)(?=-----BEGIN |$)/g)].map(
+    ([, label = "", rest = ""], n) => {
+      const end = rest.indexOf(`-----END ${label}-----`);
+      if (end < 0) {
+        throw new MicrocephError(
+          "USAGE",
+          `the ${what} is truncated: block ${n + 1} of the file (${label.slice(0, 40)}) has no END line`,
+        );
+      }
+      const content = rest.slice(0, end);
+      const headers = /^\s*(?:[A-Za-z0-9-]+:[^\n]*\n)+/.exec(content)?.[0] ?? "";
+      return { label, headers, body: content.slice(headers.length).replace(/\s+/g, "") };
+    },
+  );
+}
+
+/** A block as `openssl` writes it. */
+export function pemText({ label, body }: PemBlock): string {
+  const lines = body.match(/.{1,64}/g) ?? [];
+  return [`-----BEGIN ${label}-----`, ...lines, `-----END ${label}-----`, ""].join("\n");
+}
+
+/** What a binary file is that holds neither a certificate nor a key by itself, and what to do; undefined: nothing known. */
+export function derKind(der: Buffer): string | undefined {
+  if (isPkcs12(der)) {
+    return `it is in PKCS#12 format; convert it to PEM (\`openssl pkcs12 -in FILE -nodes -out new.pem\`) and use the new file as both certificate and key`;
+  }
+  // The object identifier of signed data (RFC 2315).
+  if (der.toString("hex", 0, 24).includes("06092a864886f70d010702")) {
+    return `it is in PKCS#7 format; convert it to PEM (\`openssl pkcs7 -inform der -print_certs -in FILE -out new.crt\`) and use the new file`;
+  }
+  return undefined;
+}

@@ -1,0 +1,33 @@
+import { expect, it } from "vitest";
+import type { CephCommands } from "../../../../src/ceph/command/commands.ts";
+import { firstSettings } from "../../../../src/control/monitors/first-settings.ts";
+
+async function configAfter(before: Readonly<Record<string, string>>): Promise<Record<string, string>> {
+  const config = { ...before };
+  const ceph: Pick<CephCommands, "createReplicatedRule" | "configGet" | "configSet"> = {
+    createReplicatedRule: async () => 1,
+    configGet: async (who, option) => config[`${who} ${option}`],
+    configSet: async (who, option, value) => {
+      config[`${who} ${option}`] = value;
+    },
+  };
+  await firstSettings(ceph as CephCommands, new AbortController().signal);
+  return config;
+}
+
+it("has clients, and no monitor, try a silent peer every second", async () => {
+  const backoffs = Object.entries(await configAfter({})).filter(([key]) => key.endsWith("ms_max_backoff"));
+  expect(backoffs).toEqual([["client ms_max_backoff", "1"]]);
+});
+
+it("ends a round of hunting before a monitor that was found in it counts as silent", async () => {
+  const config = await configAfter({});
+  // Ceph's defaults: rounds of 3 s that grow tenfold.
+  const longestRound = 3 * Number(config["global mon_client_hunt_interval_max_multiple"] ?? 10);
+  expect(longestRound).toBeLessThan(Number(config["global mon_client_ping_timeout"]));
+});
+
+it("keeps what is set already, and sets the rest", async () => {
+  const users = { "global objecter_timeout": "30", "global osd_pool_default_crush_rule": "7" };
+  expect(await configAfter(users)).toEqual({ ...(await configAfter({})), ...users });
+});
