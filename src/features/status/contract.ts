@@ -50,6 +50,13 @@ export const condition = z.object({
   code: z.string(),
   severity: z.enum(["error", "warning", "info"]),
   text,
+  subject: z
+    .object({
+      node: z.string().optional().describe("name of a member"),
+      service: z.string().optional().describe("kind of service or daemon"),
+    })
+    .optional()
+    .describe("what the condition is about"),
 });
 export type Condition = Shape<typeof condition>;
 export const health = z.object({ conditions: z.array(condition) });

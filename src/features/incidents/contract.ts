@@ -1,0 +1,49 @@
+import { z } from "zod";
+import type { Endpoint } from "../../api/contract/endpoint.ts";
+import { type Shape, text } from "../../api/contract/shape.ts";
+
+const dataEffect = z.object({
+  state: z
+    .enum(["safe", "reduced", "blocked", "damaged", "unknown"])
+    .describe(
+      "safe: all copies exist; reduced: available with fewer copies; blocked: some reads or writes wait; damaged: some copies are wrong or missing",
+    ),
+  text,
+});
+export type DataEffect = Shape<typeof dataEffect>;
+
+const action = z.object({
+  text: text.describe("what the user should do, in whole sentences"),
+  command: text.nullable().describe("the shell command that does it; words in capitals are placeholders"),
+});
+export type Action = Shape<typeof action>;
+
+/** One root cause, with everything that follows from it. The texts may change while it lasts, but the ID does not. */
+export const incident = z.object({
+  id: z.string().describe("stable while the cause lasts, and the same on every member, such as osd:3"),
+  code: z.string().describe("the kind of cause, such as DISK_FAILED; it can change as more becomes known"),
+  severity: z.enum(["error", "warning", "info"]),
+  title: text.describe("the cause, with names, in one sentence"),
+  evidence: z.array(text).describe("what was observed, such as a daemon's last error"),
+  data: dataEffect.nullable().describe("the state of the stored data; null if the cause cannot affect it"),
+  services: z.array(text).describe("the effect on each affected service"),
+  automatic: text.nullable().describe("what the cluster will do by itself, and when"),
+  action,
+  nodes: z.array(z.string()).describe("names of the members on which the cause lies"),
+  planned: z.boolean().describe("true if an operator asked for this state, as in maintenance"),
+  local: z.boolean().describe("true if only the member that reports the incident can observe it"),
+  symptoms: z.array(z.string()).describe("codes of the health checks and conditions that it explains"),
+  absorbs: z
+    .array(z.string())
+    .describe("IDs of incidents that are not listed separately while this one lasts"),
+});
+export type Incident = Shape<typeof incident>;
+
+export const incidentList = z.array(incident).describe("one for each root cause, the most severe first");
+
+export const incidentEndpoints = {
+  incidents: {
+    summary: "What is wrong, whether data is safe, and what to do; one entry for each root cause",
+    reply: incidentList,
+  },
+} as const satisfies Record<string, Endpoint>;

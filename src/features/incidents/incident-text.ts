@@ -1,0 +1,17 @@
+import type { Incident } from "./contract.ts";
+
+/** The sentences below an incident's title, in the order in which every view shows them, without the action. */
+export function incidentSentences({ evidence, data, services, automatic }: Incident): string[] {
+  return [
+    ...evidence,
+    ...(data === null ? [] : [data.text]),
+    ...services,
+    ...(automatic === null ? [] : [automatic]),
+  ];
+}
+
+/** Everything below an incident's title as plain lines, for a message. */
+export function incidentBody(incident: Incident): string {
+  const { text, command } = incident.action;
+  return [...incidentSentences(incident), text, ...(command === null ? [] : [`  ${command}`])].join("\n");
+}

@@ -1,0 +1,6 @@
+import type { Routes } from "../../api/route.ts";
+import type { incidentEndpoints } from "./contract.ts";
+
+export const routes: Routes<typeof incidentEndpoints> = {
+  incidents: { method: "GET", path: "/1.0/incidents" },
+};
