@@ -23,10 +23,11 @@ sh "$here/lab/tree.sh" $with >/dev/null &
 tree=$!
 sh "$here/setup.sh" --quiet --without-packages || stop "The setup failed"
 wait $tree || stop "There are no programs of Ceph to test with"
-# Older releases are needed late in the run, and made beside it.
-if [ -n "$with" ] && [ "$(id -u)" = 0 ]; then
-  sh "$here/lab/first-release.sh" >/dev/null || echo "The tests do not begin with what the first release stored."
-  nice -n 10 sh "$here/lab/tree.sh" 18 16 >/dev/null &
+if [ -n "$with" ]; then
+  # If these builds are missing, the upgrade tests fail, and the other tests still run.
+  sh "$here/lab/released.sh" || true
+  # Older releases of Ceph are needed late in the run, so their trees are built in the background.
+  if [ "$(id -u)" = 0 ]; then nice -n 10 sh "$here/lab/tree.sh" 18 16 >/dev/null & fi
 fi
 if [ "$(id -u)" != 0 ]; then
   # Without a machine of one's own the lab's tests are skipped and say why.

@@ -1,10 +1,7 @@
 // Older releases of Ceph, each on three hosts of its own: the way of every day, a host lost and back, and the next
 // release put in its place with everything that was stored before. Real Ceph.
 import { createHash } from "node:crypto";
-import { existsSync } from "node:fs";
-import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
 import { run } from "../../scripts/lab/run.ts";
 import type { CephRelease } from "../../scripts/lab/trees.ts";
 import type { Job } from "../../src/api/contract/jobs.ts";
@@ -13,6 +10,7 @@ import type { UpgradeReply } from "../../src/features/upgrade/contract.ts";
 import { LabCluster, minutes } from "./support/cluster.ts";
 import { Lab } from "./support/lab.ts";
 import { labSuite } from "./support/lab-suite.ts";
+import { useVersion } from "./support/released.ts";
 
 const trio = ["n1", "n2", "n3"];
 const text = "what must not be lost";
@@ -41,10 +39,6 @@ while not os.path.exists("/run/unmount"): time.sleep(0.2)
 fs.stat("/note")
 fs.unmount()
 `;
-
-/** The daemon as it was first released (scripts/lab/first-release.sh); missing where the checkout has no history. */
-const first = join(checkout, "dist/first-release/bin/microcephd");
-const hasFirst = existsSync(first);
 
 const ways: readonly { from: CephRelease; to: CephRelease; release: string }[] = [
   { from: "16", to: "18", release: "reef" },
@@ -80,14 +74,14 @@ labSuite("a cluster on an older release of Ceph", () => {
       // Made beside the tests before this one; when it is there already that takes no time.
       const tree = new URL("../../scripts/lab/tree.sh", import.meta.url).pathname;
       await run("sh", [tree, from, to], { deadlineMs: 590_000 });
-      if (from === "16" && hasFirst) process.env.MICROCEPH_LAB_DAEMON = first;
+      if (from === "16") useVersion("b3edead");
       lab = await Lab.up(`ceph-${from}`, { nodes: 3, ceph: from });
       cluster = new LabCluster(lab);
       await cluster.holding(trio, text);
     });
     afterAll(async () => {
       await lab?.down();
-      delete process.env.MICROCEPH_LAB_DAEMON;
+      useVersion("current");
     });
 
     it("keeps objects, S3 and files, also while a host is lost", async () => {
@@ -129,10 +123,10 @@ labSuite("a cluster on an older release of Ceph", () => {
       await cluster.healthy("n1");
     });
 
-    if (from === "16" && hasFirst) {
+    if (from === "16") {
       it("goes on under this version of the product, host by host, with all that the first one stored", async () => {
         for (const node of trio) {
-          delete process.env.MICROCEPH_LAB_DAEMON;
+          useVersion("current");
           await lab.kill(node, "daemon");
           await lab.start(node);
           // Members of both versions decide and carry out together.
@@ -140,7 +134,7 @@ labSuite("a cluster on an older release of Ceph", () => {
           const other = node === "n3" ? "n1" : "n3";
           await cluster.run(node, "enable", "rgw", "--target", other);
           await cluster.formed(trio);
-          if (node !== "n3") process.env.MICROCEPH_LAB_DAEMON = first;
+          if (node !== "n3") useVersion("b3edead");
           await cluster.run("n3", "disable", "rgw", "--target", other);
           await isKept();
         }

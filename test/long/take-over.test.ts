@@ -1,4 +1,4 @@
-// The first release (scripts/lab/first-release.sh) is killed in the middle of its work; this one finishes it. Real Ceph.
+// The first release (scripts/lab/released.sh) is killed in the middle of its work; this one finishes it. Real Ceph.
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { checkout } from "../../scripts/lab/layout.ts";
@@ -6,15 +6,14 @@ import { run } from "../../scripts/lab/run.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
-
-const first = join(checkout, "dist/first-release/bin");
+import { releasedBinary, useVersion } from "../lab/support/released.ts";
 
 labSuite("a host of the first release", () => {
   let lab: Lab;
   let cluster: LabCluster;
   /** The first release's CLI: a program that was written against its API. */
   const old = (line: string): Promise<string> =>
-    lab.run("n1", [join(first, "microceph"), ...line.split(" ")], minutes(3));
+    lab.run("n1", [releasedBinary("b3edead", "microceph"), ...line.split(" ")], minutes(3));
   const soon = <T>(look: () => Promise<T>) => expect.poll(look, { timeout: 120_000, interval: 50 });
   const gateway = async (): Promise<string[]> =>
     (await cluster.journal("n1"))
@@ -23,7 +22,7 @@ labSuite("a host of the first release", () => {
 
   beforeAll(async () => {
     await run("sh", [join(checkout, "scripts/lab/tree.sh"), "16"], { deadlineMs: 400_000 });
-    process.env.MICROCEPH_LAB_DAEMON = join(first, "microcephd");
+    useVersion("b3edead");
     lab = await Lab.up("take-over", { nodes: 1, ceph: "16" });
     cluster = new LabCluster(lab);
     await old("cluster bootstrap");
@@ -31,7 +30,7 @@ labSuite("a host of the first release", () => {
   });
   afterAll(async () => {
     await lab?.down();
-    delete process.env.MICROCEPH_LAB_DAEMON;
+    useVersion("current");
   });
 
   it("has its open decision and its jobs finished by this one, each once", async () => {
@@ -48,7 +47,7 @@ labSuite("a host of the first release", () => {
 
     await lab.kill("n1", "daemon");
     process.kill(monitor, "SIGCONT");
-    delete process.env.MICROCEPH_LAB_DAEMON;
+    useVersion("current");
     await lab.start("n1");
     await soon(running).toEqual([]);
     expect((await jobs()).filter(({ state }) => state !== "success")).toEqual([]);

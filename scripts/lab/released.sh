@@ -1,0 +1,21 @@
+#!/bin/sh
+# Builds every released version of the product from this repository's history, with the installed npm packages. The
+# upgrade tests start from these builds, which are in dist/released/COMMIT.
+# Exit codes: 0 all are built, 1 a build failed, 3 the history is missing.
+set -eu
+root=$(cd "$(dirname "$0")/../.." && pwd)
+
+# test/lab/support/released.ts has the same list.
+for commit in b3edead5a23e17f42c4c3bf42128a3cee15a6e9a d72783f752b88eeae5936cf7a8ebae6d2bc3e242; do
+  directory=$root/dist/released/$(printf %.7s "$commit")
+  if [ -f "$directory/dist/.built" ]; then continue; fi
+  if ! git -C "$root" cat-file -e "$commit^{commit}" 2>/dev/null; then
+    echo "Error: the released commit $commit is not in this checkout's history. Run: git fetch --unshallow [MISSING_PROGRAM]" >&2
+    exit 3
+  fi
+  rm -rf "$directory"
+  mkdir -p "$directory"
+  git -C "$root" archive "$commit" | tar -x -C "$directory"
+  ln -s "$root/node_modules" "$directory/node_modules"
+  sh "$directory/scripts/run.sh" "$directory/scripts/build.ts" --quiet
+done

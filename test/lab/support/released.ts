@@ -1,0 +1,24 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { checkout } from "../../../scripts/lab/layout.ts";
+
+/** The released commits, oldest first. scripts/lab/released.sh builds the same list. */
+export const releasedCommits = ["b3edead", "d72783f"] as const;
+export type ReleasedCommit = (typeof releasedCommits)[number];
+
+/** Returns the path of a released binary. Throws if it is not built, so that an upgrade test cannot be left out. */
+export function releasedBinary(commit: ReleasedCommit, name: "microceph" | "microcephd"): string {
+  const directory = join(checkout, "dist/released", commit);
+  if (!existsSync(join(directory, "dist/.built"))) {
+    throw new Error(
+      `The release ${commit} is not built. Run: sh scripts/lab/released.sh (in a shallow clone, first: git fetch --unshallow)`,
+    );
+  }
+  return join(directory, "bin", name);
+}
+
+/** Selects the version of the daemons that the lab starts from now on, and of the CLI that tests run. */
+export function useVersion(version: ReleasedCommit | "current"): void {
+  if (version === "current") delete process.env.MICROCEPH_LAB_DAEMON;
+  else process.env.MICROCEPH_LAB_DAEMON = releasedBinary(version, "microcephd");
+}
