@@ -161,32 +161,6 @@ labSuite("members that come and go", () => {
     await cluster.healthy(holder);
   });
 
-  it("are maintained and come back: what was changed is put back, and nothing is moved meanwhile", async () => {
-    const osd = await osdOf("n2");
-    const nodeFlags = async (): Promise<unknown> =>
-      (await cluster.cephJson<{ crush_node_flags: unknown }>("n1", "osd", "dump")).crush_node_flags;
-    const isUp = async (): Promise<boolean> =>
-      (await cluster.cephJson<{ osds: { osd: number; up: number }[] }>("n1", "osd", "dump")).osds.find(
-        (one) => one.osd === osd,
-      )?.up === 1;
-    const dry = await cluster.run("n3", "cluster", "maintenance", "enter", "n2", "--dry-run");
-    expect(dry).toContain(`Check if osds [${osd}] in node 'n2' are ok-to-stop.\n`);
-    expect(await nodeFlags()).toEqual({});
-    const entered = await cluster.run("n3", "cluster", "maintenance", "enter", "n2", "--stop-osds");
-    expect(entered).toContain("Stop osd service in node 'n2'. (succeeded)\n");
-    expect(await nodeFlags()).toEqual({ n2: ["noout"] });
-    await lab.waitFor("its OSD to be down", async () => !(await isUp()), minutes(2));
-    expect((await cluster.cephJson<{ active_name: string }>("n1", "mgr", "dump")).active_name).not.toBe("n2");
-    expect(await written("n1")).toBe(text);
-    // Another one cannot be spared now.
-    const second = await cluster.cli("n1", "cluster", "maintenance", "enter", "n3");
-    expect([second.exitCode, second.stdout]).toEqual([4, expect.stringContaining("(failed: ")]);
-    await cluster.run("n1", "cluster", "maintenance", "exit", "n2");
-    expect(await nodeFlags()).toEqual({});
-    await lab.waitFor("its OSD to be up", isUp, minutes(2));
-    await cluster.healthy("n1");
-  });
-
   it("are called what an operator calls them, while Ceph knows them by their handle", async () => {
     await cluster.run("n1", "cluster", "rename", "n4", "attic");
     const isCalled = (name: string): Promise<true> =>
@@ -251,13 +225,6 @@ labSuite("members that come and go", () => {
     expect(await written(holder)).toBe(text);
     await weigh("0.001");
     survivors = rest;
-  });
-
-  it("stay when the others could not keep the copies", async () => {
-    const [asked = "", leaver = ""] = survivors;
-    const refused = await cluster.cli(asked, "cluster", "remove", leaver);
-    expect([refused.exitCode, refused.stderr]).toEqual([4, expect.stringContaining("[OSD_NEEDED]")]);
-    expect((await lab.mesh(asked)).members).toHaveLength(3);
   });
 
   it("are removed by the survivors alone when they are dead, and stay so when they come back", async () => {

@@ -1,0 +1,24 @@
+// Runs the gates in shared/ on one cluster. Each file is named after a feature, and `-t FEATURE` selects its tests.
+import { readdirSync } from "node:fs";
+import { basename, join } from "node:path";
+import { afterAll, beforeAll, describe } from "vitest";
+import { labSuite } from "./support/lab-suite.ts";
+import { SharedCluster } from "./support/shared-cluster.ts";
+
+const directory = join(import.meta.dirname, "shared");
+const gates = await Promise.all(
+  readdirSync(directory)
+    .sort()
+    .map(async (file) => {
+      const { gate }: { gate: (shared: SharedCluster) => void } = await import(join(directory, file));
+      return { feature: basename(file, ".ts"), gate };
+    }),
+);
+
+labSuite("on a shared cluster", () => {
+  const shared = new SharedCluster();
+  beforeAll(() => shared.up());
+  afterAll(() => shared.down());
+
+  for (const { feature, gate } of gates) describe(feature, () => gate(shared));
+});
