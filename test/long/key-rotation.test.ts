@@ -1,73 +1,152 @@
-// A voter is sold. Its monitor's store has every key of Ceph, and it has made a join token. Real etcd and Ceph.
+// One of three members is stolen. Its monitor's store has every key of Ceph, and it has created a join token.
+// The two members that remain can never hold three replicas, so the data stays degraded.
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Job } from "../../src/api/contract/jobs.ts";
+import type { PageLinks } from "../../src/features/ui/contract.ts";
+import { browserOn, visit } from "../lab/support/browser.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 
-const four = ["n1", "n2", "n3", "n4"];
+const three = ["n1", "n2", "n3"];
 const text = "what must not be lost";
 
-labSuite("what a removed voter knew", () => {
+labSuite("the revocation of a stolen member", () => {
   let lab: Lab;
   let cluster: LabCluster;
-  let [leaver, asked, token] = ["", "", ""];
+  let [stolen, asked, other, token, session] = ["", "", "", "", ""];
   let known: readonly string[] = [];
 
   const keys = async () =>
     (await cluster.cephJson<{ auth_dump: { entity: string; key: string }[] }>(asked, "auth", "ls")).auth_dump;
   const unchanged = async (): Promise<string[]> =>
     (await keys()).flatMap(({ entity, key }) => (known.includes(key) ? [entity] : []));
+  const osdPids = (): number[] =>
+    [asked, other].flatMap((node) =>
+      [...cluster.daemons(node)].flatMap(([name, pid]) => (name.startsWith("osd.") ? [pid] : [])),
+    );
+  const eventually = <T>(check: () => Promise<T>) => expect.poll(check, { timeout: 90_000, interval: 1_000 });
+  const link = async (): Promise<string> =>
+    (JSON.parse(await cluster.run(asked, "ui", "--format", "json")) as PageLinks).links[0] ?? "";
+  const postToPage = async (node: string, path: string, body: object, bearer = ""): Promise<string> => {
+    const headers = ["-H", "content-type: application/json", "-H", `authorization: Bearer ${bearer}`];
+    const url = `https://${(await lab.node(node)).ip}:7445${path}`;
+    return (await lab.exec(asked, ["curl", "-sk", ...headers, "-d", JSON.stringify(body), url])).stdout;
+  };
+  const callPage = (node: string, bearer: string): Promise<string> =>
+    postToPage(node, "/call", { name: "jobs", input: {} }, bearer);
 
   beforeAll(async () => {
-    lab = await Lab.up("key-rotation", { nodes: 4 });
+    lab = await Lab.up("key-rotation", { nodes: 3 });
     cluster = new LabCluster(lab);
-    await cluster.holding(four, text);
-    leaver = (await cluster.holder("n1")).name;
-    asked = four.find((name) => name !== leaver) ?? "";
-    await cluster.run(asked, "mesh", "admission", "approve");
-    token = (await cluster.run(leaver, "cluster", "add", "later")).trim();
+    await cluster.holding(three, text);
+    stolen = (await cluster.holder("n1")).name;
+    [asked = "", other = ""] = three.filter((name) => name !== stolen);
+    await cluster.run(asked, "fs", "create", "home");
+    await cluster.run(asked, "nfs", "export", "create", "/shared", "--fs", "home");
+    await cluster.run(other, "enable", "nfs", "--cluster-id", "share", "--v4-min-version", "0");
+    await cluster.run(other, "enable", "rgw");
+    await cluster.run(stolen, "client", "kernel-key", "rbd");
     await cluster.ceph(asked, "auth", "get-or-create", "client.vm");
+    token = (await cluster.run(stolen, "cluster", "add", "later")).trim();
     known = (await keys()).map(({ key }) => key);
-    await cluster.run(asked, "cluster", "remove", leaver, "--revoke");
-    await cluster.removed(leaver);
   });
   afterAll(async () => {
     await lab?.down();
   });
 
-  it("does not let it join again", async () => {
-    await cluster.run(leaver, "cluster", "reset");
-    expect((await cluster.cli(leaver, "cluster", "join", token)).stderr).toContain("[TOKEN_REFUSED]");
+  it("starts from a page whose logout button ends the session on another member", async () => {
+    const folder = await mkdtemp(join(tmpdir(), "microceph-logout-"));
+    const browser = await browserOn(lab, asked, folder);
+    try {
+      const page = await visit(browser, await link());
+      const logOut = page.getByRole("button", { name: "Log out" });
+      await logOut.waitFor();
+      const copied = String(await page.evaluate("localStorage.getItem('session')"));
+      await eventually(() => callPage(other, copied)).toContain('"type":"sync"');
+      await logOut.click();
+      await eventually(() => callPage(other, copied)).toContain("LOGIN_NEEDED");
+    } finally {
+      await browser.close();
+      await rm(folder, { recursive: true, force: true });
+    }
   });
 
-  it("is replaced by rotate-keys, though the daemon is killed halfway", async () => {
-    const osds = async (): Promise<number> =>
-      (await unchanged()).filter((one) => one.startsWith("osd.")).length;
-    expect(await osds()).toBe(3);
-    const interrupted = cluster.cli(asked, "cluster", "rotate-keys").catch(() => undefined);
-    await lab.waitFor("the first OSD to have another key", async () => (await osds()) < 3, minutes(3));
+  it("replaces every key of the cluster in one command, although microcephd is killed halfway", async () => {
+    const login = await postToPage(asked, "/login", { code: (await link()).split("#login=")[1] });
+    session = (JSON.parse(login) as { metadata: { session: string } }).metadata.session;
+    await eventually(() => callPage(other, session)).toContain('"type":"sync"');
+    const pids = osdPids();
+    await lab.kill(stolen, "all");
+    const presence = async () =>
+      (await lab.mesh(asked)).members.find(({ name }) => name === stolen)?.presence;
+    await eventually(presence).toBe("failed");
+
+    const removal = cluster.cli(asked, "cluster", "remove", stolen, "--dead", "--revoke").catch(String);
+    const jobOf = async (kind: string, note: (seen: unknown) => void): Promise<Job | undefined> => {
+      const jobs = (await lab.get(asked, "/1.0/jobs")) as Job[];
+      note(jobs.map(({ kind, state, step, error }) => [kind, state, step, error]));
+      return jobs.find((job) => job.kind === kind);
+    };
+    await lab.waitFor(
+      "the rotation to reach an OSD",
+      async (note) => /osd\.|mds\./.test((await jobOf("cluster.rotate-keys", note))?.step ?? ""),
+      minutes(3),
+    );
     await lab.kill(asked, "daemon");
+    expect(JSON.stringify(await lab.cephStatus(other))).toContain("REVOCATION_INCOMPLETE");
     await lab.start(asked);
     const job = await lab.waitFor(
-      "the rotation to end",
+      "the removal to end",
       async (note) => {
-        const jobs = (await lab.get(asked, "/1.0/jobs")) as Job[];
-        const found = jobs.find(({ kind }) => kind === "cluster.rotate-keys");
-        note(found);
+        const found = await jobOf("cluster.remove", note);
         return found?.state !== "running" && found;
       },
       minutes(4),
     );
-    await interrupted;
-    expect(job).toMatchObject({ error: null, state: "success", result: { left: ["client.vm"] } });
-    await cluster.healthy(asked);
+    await removal;
+    expect(job).toMatchObject({ error: null, result: { left: [], client_keys: ["client.vm"] } });
     expect(await unchanged()).toEqual(["client.vm"]);
-    expect(await cluster.object(asked, "data", "kept")).toBe(text);
+    expect((await keys()).filter(({ entity }) => entity.endsWith(stolen))).toEqual([]);
+    expect(osdPids()).toEqual(pids);
+    const jobs = (await lab.get(asked, "/1.0/jobs")) as Job[];
+    expect(jobs.filter(({ kind }) => kind === "cluster.rotate-keys")).toHaveLength(1);
+    await eventually(async () => JSON.stringify(await lab.cephStatus(other))).not.toContain("REVOCATION_");
   });
 
-  it("is not needed to join by a new token", async () => {
-    await cluster.run(leaver, "cluster", "join", (await cluster.run(asked, "cluster", "add", leaver)).trim());
-    await cluster.formed(four);
+  it("leaves OSDs that log in with their new keys, and gateways that serve", async () => {
+    // The monitors restarted last. An OSD that still held its former key would not learn of this pool.
+    await cluster.ceph(asked, "osd", "pool", "create", "later", "4");
+    await cluster.put(asked, "later", "new", text);
+    expect(await cluster.object(other, "data", "kept")).toBe(text);
+    const { ip } = await lab.node(other);
+    expect(await lab.run(asked, ["curl", "-sf", `http://${ip}/`])).toContain("ListAllMyBucketsResult");
+    await lab.run(asked, ["nfs-ls", `nfs://${ip}/shared?version=4`], minutes(2));
+  });
+
+  it("ends the sessions of the page and automatic admission", async () => {
+    for (const node of [asked, other]) expect(await callPage(node, session), node).toContain("LOGIN_NEEDED");
+    expect((await lab.mesh(other)).cluster?.admission.mode).toBe("approve");
+  });
+
+  it("lets the machine join again only with a new token", async () => {
+    await lab.start(stolen);
+    await cluster.removed(stolen);
+    await cluster.run(stolen, "cluster", "reset", "--keep-disks");
+    expect((await cluster.cli(stolen, "cluster", "join", token)).stderr).toContain("[TOKEN_REFUSED]");
+    await cluster.run(stolen, "cluster", "join", (await cluster.run(asked, "cluster", "add", stolen)).trim());
+    await cluster.formed(three);
+  });
+
+  it("is not needed to delete the kernel key of a member that leaves", async () => {
+    await cluster.run(stolen, "waitready", "--timeout", "120");
+    const entity = `client.${(await cluster.run(stolen, "client", "kernel-key", "rbd")).trim()}`;
+    const entities = async (): Promise<string[]> => (await keys()).map((one) => one.entity);
+    expect(await entities()).toContain(entity);
+    await cluster.run(stolen, "cluster", "leave");
+    expect(await entities()).not.toContain(entity);
   });
 });

@@ -42,7 +42,7 @@ labSuite("a member that is removed for cause", () => {
     await lab?.down();
   });
 
-  it("gets no vote for the asking once voters have said who may vote", async () => {
+  it("gets no backup as a non-voter, and no vote once the voters have limited who may vote", async () => {
     const votes = async (): Promise<string[]> =>
       (await lab.mesh("n1")).members.flatMap(({ voter, handle }) => (voter ? [handle] : [])).sort();
     const voters = await lab.waitFor(
@@ -57,6 +57,17 @@ labSuite("a member that is removed for cause", () => {
     const { members } = await lab.mesh("n1");
     const plain = members.find(({ voter }) => !voter)?.name ?? "";
     const voter = members.find((one) => one.voter)?.name ?? "";
+    const env = ["env", `MICROCEPH_PASSPHRASE=${passphrase}`];
+    const backup = [
+      ...env,
+      "microceph",
+      "cluster",
+      "backup",
+      "/var/lib/microceph/relayed",
+      "--target",
+      voter,
+    ];
+    expect((await lab.exec(plain, backup, minutes(1))).stderr).toContain("[BACKUP_REFUSED]");
     const byItself = await cluster.cli(plain, "mesh", "setting", "set", "voters", plain);
     expect([byItself.exitCode, byItself.stderr]).toEqual([4, expect.stringContaining("[SETTING_REFUSED]")]);
     await cluster.run(voter, "mesh", "setting", "set", "voters", voters.join(","));
@@ -94,6 +105,11 @@ labSuite("a member that is removed for cause", () => {
     );
     const called = await cluster.cli(leaver, "cluster", "remove", leaver, "--cancel");
     expect([called.exitCode, called.stderr]).toEqual([4, expect.stringContaining("[MEMBER_LEAVING]")]);
+    const voters = await cluster.cli(leaver, "mesh", "setting", "set", "voters", leaver);
+    expect([voters.exitCode, voters.stderr]).toEqual([
+      4,
+      expect.stringMatching(/MEMBER_LEAVING|SETTING_REFUSED/),
+    ]);
     const path = `/1.0/cluster/members/remove/cancel?target=${other}`;
     const relayed = await lab.api(leaver, "POST", path, { node: leaver });
     expect([relayed.status, JSON.stringify(relayed.body)]).toEqual([
@@ -104,12 +120,13 @@ labSuite("a member that is removed for cause", () => {
     expect(await removal).toBe(`Removed ${leaver} from the cluster.\n`);
     await cluster.removed(leaver);
     await cluster.formed(others);
-    expect((await lab.mesh(asked)).cluster?.admission.mode).toBe("auto");
+    expect((await lab.mesh(asked)).cluster?.admission.mode).toBe("approve");
     expect(await cluster.object(asked, "data", "kept")).toBe(text);
   });
 
   it("signs no decision for the others when it is a member again", async () => {
     const [asked = ""] = others;
+    await cluster.run(asked, "mesh", "admission", "auto");
     await cluster.run(leaver, "cluster", "reset");
     await cluster.run(leaver, "mesh", "join");
     await cluster.formed(four);

@@ -41,6 +41,7 @@ it("jobs keep their kinds: one that was begun is taken up by them, and scripts r
       "disk.add",
       "disk.adopt",
       "disk.rekey",
+      "disk.rekey-live",
       "disk.remove",
       "disk.replace",
       "disk.restart",

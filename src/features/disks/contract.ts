@@ -116,7 +116,7 @@ export type DiskReport = DeepReadonly<{
   };
 }>;
 
-const osdParams = z.strictObject({
+export const osdParams = z.strictObject({
   osdid: z.coerce
     .number<number>()
     .int()

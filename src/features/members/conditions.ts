@@ -8,6 +8,7 @@ import type { Condition } from "../status/contract.ts";
 import { leftOutConditions } from "./left-out-conditions.ts";
 import { linkConditions } from "./link-conditions.ts";
 import { quorumConditions } from "./quorum-conditions.ts";
+import { revocationConditions } from "./unrotated-keys.ts";
 
 /** Who does not answer, and what is missing before the next one may fail. */
 export function memberConditions({ cluster }: NodeContext, mesh: MeshStatus): Condition[] {
@@ -30,6 +31,7 @@ export function memberConditions({ cluster }: NodeContext, mesh: MeshStatus): Co
       ({ code }) =>
         code !== "IN_MAINTENANCE" || cluster === null || shutdownRecords(cluster.document).size === 0,
     ),
+    ...(cluster === null ? [] : revocationConditions(cluster)),
     ...leftOutConditions(members.map(({ id, name }) => ({ name, leftOut: nodes[id]?.leftOut ?? {} }))),
   ];
 }

@@ -105,7 +105,14 @@ const removalReply = z.object({
   name,
   id: nodeReference,
   left: z.array(text).optional().describe("keys that could not be replaced, with the reason"),
-  warning: z.string().optional().describe("why a confirmed downgrade of the failure domain was not made"),
+  client_keys: z
+    .array(text)
+    .optional()
+    .describe("the clients whose keys a revoked member could read; only the operator can replace them"),
+  warning: z
+    .string()
+    .optional()
+    .describe("why a confirmed downgrade of the failure domain was not made, or why a kernel key was kept"),
 });
 export type RemovalReply = Shape<typeof removalReply>;
 

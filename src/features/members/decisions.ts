@@ -4,11 +4,15 @@ import { rekeyExecutor } from "../../control/monitors/rekey.ts";
 import type { Decisions } from "../../node/member/member-context.ts";
 import { removeKind } from "../../state/journal/members.ts";
 import { departuresOf } from "./departures.ts";
+import { removeKernelKeys } from "./kernel-keys.ts";
 import { revocationPlanner } from "./revocation-planner.ts";
 
 /** Members that leave are removed, and the keys that they knew replaced. */
 export const memberDecisions: Decisions = (member, holder) => {
-  const { planner, executor } = departuresOf(member, holder);
+  const { planner, executor } = departuresOf(member, {
+    ...holder,
+    removeKernelKeys: (departing, signal) => removeKernelKeys(member, departing, signal),
+  });
   return {
     planners: { departures: planner, revocations: unlessGuest(member.journal, revocationPlanner(member)) },
     executors: (deps, { ceph }) => ({

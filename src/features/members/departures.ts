@@ -20,6 +20,7 @@ import type { HolderContext, MemberContext } from "../../node/member/member-cont
 import { callOffRemoval, returnedMembers } from "../../node/member/returned-members.ts";
 import type { ClusterDocument, OsdRemoval } from "../../state/document/cluster-document.ts";
 import { removeKind } from "../../state/journal/members.ts";
+import type { DepartingMember } from "./kernel-keys.ts";
 
 const removeBody = z.object({
   peer: z.custom<PeerId>(isPeerId),
@@ -29,6 +30,7 @@ const removeBody = z.object({
 
 export interface DepartureDeps extends Pick<HolderContext, "etcd" | "key" | "explain" | "callMs"> {
   readonly members: () => readonly QuorumMember[];
+  readonly removeKernelKeys: (member: DepartingMember, signal: AbortSignal) => Promise<unknown>;
 }
 
 /** An OSD of a member that leaves, and how it is removed. */
@@ -74,6 +76,8 @@ export function departuresOf(
       return { state: "abandoned", reason: why, cancelAcknowledged: false };
     }
     await forgetDaemons(handle, signal);
+    const isDead = deps.members().some((one) => one.peer === peer && one.leaving === "dead");
+    await deps.removeKernelKeys({ handle, mayDisconnect: isDead }, signal);
     const { generation, revision } = entry.openedNumber;
     const tombstone = signTombstone({ peer, handle, generation, decision: revision }, deps.key());
     const result = { tombstone: { ...tombstone } } as unknown as Json;

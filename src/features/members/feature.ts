@@ -59,12 +59,9 @@ export const feature: Feature<typeof clusterEndpoints> = {
     planRemoval: (request, { daemon, signal }) =>
       planRemoval(daemon, { ...request, ...spareConsent(request) }, signal),
     removeMember: async (request, { daemon, signal, start }) => {
-      const { node, dead, force, revoke } = request;
-      const asked = { node, dead, force, revoke, ...spareConsent(request) };
-      refuse(
-        (await planRemoval(daemon, { ...asked, disconnect_clients: request.disconnect_clients }, signal))
-          .refused,
-      );
+      const { node, dead, force, revoke, disconnect_clients } = request;
+      const asked = { node, dead, force, revoke, disconnect_clients, ...spareConsent(request) };
+      refuse((await planRemoval(daemon, asked, signal)).refused);
       return start(removeMemberJob, asked);
     },
     cancelRemoval: ({ node }, { cluster, signal }) => cancelRemoval(cluster, node, signal),

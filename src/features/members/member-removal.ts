@@ -9,6 +9,7 @@ import { DecisionWait } from "../../node/decision-wait.ts";
 import { defineJob } from "../../node/define-job.ts";
 import { type NamedMember, namedMembers, osdsOf, presenceOf } from "../../node/member/cluster-report.ts";
 import { expelledBy, type Judgement, judge } from "../../node/member/expulsions.ts";
+import { endAutomaticAdmission, withdrawInvitations } from "../../node/member/invitations.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { leavingNow } from "../../node/member/member-labels.ts";
 import { callOffRemoval, returnedMembers } from "../../node/member/returned-members.ts";
@@ -22,13 +23,16 @@ import { DrainProgress } from "../disks/drain-progress.ts";
 import { checkSpare, giveWayToLost, planSpare, spareConsent } from "../disks/removal-check.ts";
 import { hostsOf, specOf } from "../services/placed-report.ts";
 import type { RemovalPlan, RemovalReply } from "./contract.ts";
+import { removeKernelKeys } from "./kernel-keys.ts";
 import { revoke, revokeSetting, withRevokedClients } from "./revocation.ts";
+import { recordUnrotated } from "./unrotated-keys.ts";
 
 const removalRequest = z.object({
   node: z.string(),
   dead: z.boolean(),
   force: z.boolean(),
   revoke: z.boolean().default(false).describe("replace the keys that it knew"),
+  disconnect_clients: z.boolean().optional(),
   ...spareConsent,
 });
 type RemovalRequest = Shape<typeof removalRequest>;
@@ -60,7 +64,7 @@ const lowerHint = "reduce the pools' replica count first, or add disks to other 
  */
 export async function planRemoval(
   daemon: NodeContext,
-  request: RemovalRequest & { readonly disconnect_clients?: boolean },
+  request: RemovalRequest,
   signal: AbortSignal,
 ): Promise<RemovalPlan> {
   const cluster = runtimeOf(daemon);
@@ -134,7 +138,7 @@ function outline(cluster: MemberContext, request: RemovalRequest): RemovalPlan {
     ...(request.revoke
       ? [
           "replace the Ceph admin and monitor keys; all monitors restart together, which pauses Ceph for a few seconds",
-          "replace the keys of gateways and encrypted OSDs, which it could read",
+          "replace the keys of all other daemons and of encrypted OSDs; daemons other than OSDs restart one at a time",
           "revoke unused join tokens and pending approvals, and end all sessions of the web page",
           document.view().admission.mode === "auto" &&
             "switch admission from auto to approve, so that the machine cannot join again as a new node",
@@ -192,7 +196,7 @@ export const removeMemberJob = defineJob({
       };
       tools.remember({ ...target });
     }
-    const { peer, name, leaving, warning } = target;
+    const { peer, name, handle, leaving } = target;
     // Who is shown out for cause must not take it back; who leaves by its own operator's word may.
     let isBinding = !target.revoke || peer === runtimeOf(daemon).self;
     if (!target.wished) {
@@ -205,6 +209,12 @@ export const removeMemberJob = defineJob({
       }
       if (target.revoke) cluster.document.setSetting(revokeSetting(target.handle), peer);
       if (!isBinding) isBinding = await bind(cluster, { peer, leaving }, tools.signal);
+      if (target.revoke) recordUnrotated(cluster, target.handle, peer);
+      if (target.revoke && peer === cluster.self) {
+        // For any other member, the leader does this when it records the expulsion.
+        withdrawInvitations(cluster, () => true);
+        endAutomaticAdmission(cluster);
+      }
       cluster.document.setLabels(peer, { leaving });
       tools.remember({ ...target, wished: true });
       cluster.wake("removal");
@@ -231,11 +241,18 @@ export const removeMemberJob = defineJob({
       }
       await wait.next();
     }
-    const left =
-      target.revoke && daemon.membership.lifecycle.state !== "removed"
-        ? await revoke(peer, target.handle, tools)
-        : [];
-    return { name, id: peer, ...(target.revoke ? { left } : {}), ...(warning && { warning }) };
+    const mayDisconnect = asked.disconnect_clients === true;
+    const reply = (warnings: readonly string[]): RemovalReply => {
+      const warning = [target.warning, ...warnings].filter((text) => text !== "").join(" ");
+      return { name, id: peer, ...(warning && { warning }) };
+    };
+    if (daemon.membership.lifecycle.state === "removed") {
+      if (!target.revoke) return reply([]);
+      return { ...reply([]), left: [`the keys of the daemons: ${name} has left and cannot replace them`] };
+    }
+    if (target.revoke) return { ...reply([]), ...(await revoke({ peer, handle, mayDisconnect }, tools)) };
+    // The leader has deleted the member's kernel keys, unless they are in use.
+    return reply(await removeKernelKeys(runtimeOf(daemon), { handle, mayDisconnect }, tools.signal));
   },
 });
 
@@ -263,6 +280,7 @@ export async function cancelRemoval(
   if (expelledBy(cluster.journal.entries()).has(id))
     await judge(cluster, { peer: id, leaving: null }, signal);
   cluster.document.setSetting(revokeSetting(handle), null);
+  recordUnrotated(cluster, handle, null);
   callOffRemoval(cluster, id);
   return { name, id };
 }

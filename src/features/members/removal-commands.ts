@@ -33,7 +33,7 @@ export const removalCommands = [
     .option("-f, --force", "same as --dead if the member has failed")
     .option(
       "--revoke",
-      "the member may be compromised: replace the keys that it used; run `cluster rotate-keys` afterwards",
+      "the member may be compromised: also replace the keys of client.admin and of all daemons",
     )
     .option(...disconnectOption)
     .option("--dry-run", "show the steps without executing them")
@@ -78,12 +78,18 @@ async function remove(session: Session, node: string, options: RemoveOptions): P
   refuse(plan.refused);
   // What is about to happen is said before it does, and not among the results.
   session.tell(plan, planText);
-  await session.printResult(session.client.removeMember(request), replyText);
-  if (request.revoke) session.tell(plan, otherKeysText);
+  const reply = (await session.finish(await session.client.removeMember(request))).result as RemovalReply;
+  await session.print(reply, replyText);
+  if (request.revoke) session.tell(reply, nextStepsText);
 }
 
-function otherKeysText({ name }: RemovalPlan): string {
-  return `${name} could read the keys of all other daemons, and those keys are still valid. Next: microceph cluster rotate-keys\n`;
+/** A member of an earlier version sends no `client_keys`, and does not replace the keys of all daemons. */
+function nextStepsText({ name, left = [], client_keys: clients }: RemovalReply): string {
+  if (clients === undefined || left.length > 0) {
+    return `The revocation is not complete: ${name} may still know valid keys. When all members are online, run on a member: microceph cluster rotate-keys\n`;
+  }
+  const rekey = `Replace the keys of these clients with \`microceph client rekey NAME\`: ${clients.join(", ")}.\n`;
+  return `Replaced the keys of client.admin and of all daemons. ${name} could also read the keys of clients and S3 users, which are unchanged.\n${clients.length > 0 ? rekey : ""}`;
 }
 
 function replyText({ name, left = [], warning }: RemovalReply): string {

@@ -1,9 +1,9 @@
-import { kernelEntity, kernelUses } from "../../ceph/config/kernel-keyring.ts";
+import { z } from "zod";
 import { rekeyedFor, revokePrefix } from "../../control/monitors/rekey.ts";
-import { placedDaemons } from "../../control/services/placed-daemons.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { NodeWork } from "../../node/define-job.ts";
+import { fsidOf } from "../../node/member/cluster-facts.ts";
 import { namedMembers, osdsOf } from "../../node/member/cluster-report.ts";
 import { endAutomaticAdmission } from "../../node/member/invitations.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
@@ -11,12 +11,15 @@ import { finishOn } from "../../node/member-job.ts";
 import { refusalOf } from "../../node/refusal.ts";
 import { runtimeOf } from "../../node/runtime-of.ts";
 import { checkUnused, connectedClients, describeUse } from "../config/connected-clients.ts";
-import { removeClientKey } from "../config/older-keys.ts";
-import type { RemovalPlan } from "./contract.ts";
+import { rollingKinds } from "../upgrade/restart-turn.ts";
+import type { RemovalPlan, RemovalReply } from "./contract.ts";
+import { removeKernelKeys } from "./kernel-keys.ts";
+import { recordUnrotated } from "./unrotated-keys.ts";
 
 const rekeyMs = 900_000;
-const callMs = 30_000;
 const memberMs = 300_000;
+
+const rotationResult = z.object({ left: z.array(z.string()), skipped: z.array(z.string()) });
 
 /** Name of the setting that asks for it; followed once the member is gone. */
 export const revokeSetting = (handle: string): string => `${revokePrefix}${handle}`;
@@ -39,45 +42,86 @@ export async function withRevokedClients(
   return { ...plan, steps: [...plan.steps, `${use} These clients are disconnected.`], refused };
 }
 
+export interface RevokedMember {
+  readonly peer: PeerId;
+  readonly handle: string;
+  /** The operator has agreed to disconnect the clients that use `client.admin`. */
+  readonly mayDisconnect: boolean;
+}
+
 /**
- * Replace the keys that need no whole data for it: `client.admin` and `mon.` by a decision, then those of gateways
- * and of encrypted OSDs, each by its own node: as Ceph's administrator any member could read them. @returns what could
- * not be replaced; all others are for `cluster rotate-keys`
+ * Replaces every key of the cluster that a removed member could read. The keys of `client.admin` and `mon.` come first,
+ * because replacing them depends on nothing but the monitors. The keys of clients are only listed.
  */
-export async function revoke(peer: PeerId, formerHandle: string, tools: NodeWork): Promise<string[]> {
+export async function revoke(
+  member: RevokedMember,
+  tools: NodeWork,
+): Promise<Required<Pick<RemovalReply, "left" | "client_keys">>> {
   const cluster = runtimeOf(tools.daemon);
+  const { peer, handle } = member;
   // The member may have switched it on again before the others stopped accepting its changes.
   endAutomaticAdmission(cluster);
-  await replaceOwnKeys({ setting: revokeSetting(formerHandle), peer }, 95, tools);
-  const left: string[] = [];
-  for (const entity of kernelUses.map((use) => kernelEntity(use, formerHandle))) {
-    await removeClientKey(cluster, entity, { deadlineMs: callMs, signal: tools.signal }).catch(
-      (error: unknown) => {
-        tools.signal.throwIfAborted();
-        left.push(`${entity}: ${messageOf(error)}`.slice(0, 300));
-      },
-    );
+  if (fsidOf(cluster.journal.entries()) === null) {
+    recordUnrotated(cluster, handle, null);
+    return { left: [], client_keys: [] };
   }
-  const gateways = placedDaemons(cluster.journal.entries()).filter(({ type }) => type === "rgw");
-  for (const { id, name, handle } of namedMembers(cluster)) {
-    const paths = [
-      ...(gateways.some((one) => one.handle === handle) ? ["/1.0/services/rgw/rekey"] : []),
-      ...osdsOf(cluster, id).map(({ osd }) => `/1.0/disks/${osd}/rotate-key`),
-    ];
-    for (const path of paths) {
-      const what = `${path.replace(/^\/1\.0\/(?:disks|services)\/(.*)\/.*$/, "$1")} of ${name}`;
-      tools.report(97, `rotating the key of ${what}`);
+  await replaceOwnKeys({ setting: revokeSetting(handle), peer }, 91, tools);
+  const kernelKeys = await removeKernelKeys(cluster, { handle, mayDisconnect: true }, tools.signal);
+  const rotation = await rotateDaemonKeys(member, tools);
+  // Until the managers' keys were replaced, the member could have read new encryption keys from the monitors.
+  const encryptionKeys = await rotateEncryptionKeys(tools);
+  return {
+    left: [...kernelKeys, ...rotation.problems, ...encryptionKeys].map((text) => text.slice(0, 300)),
+    client_keys: rotation.clientKeys,
+  };
+}
+
+/** Runs `cluster rotate-keys` as a job of its own, so that it takes turns with other jobs that restart daemons. */
+async function rotateDaemonKeys(
+  { handle, mayDisconnect }: RevokedMember,
+  { daemon, isCancelled, report, signal }: NodeWork,
+): Promise<{ readonly problems: string[]; readonly clientKeys: string[] }> {
+  // After a crash, both jobs resume, and the same request finds the rotation that is running.
+  const request = { force: false, disconnect_clients: mayDisconnect, revoked: handle };
+  let job = daemon.jobs.join(rollingKinds.keys, request);
+  while (job.state === "running") {
+    if (isCancelled?.()) {
+      throw new MicrocephError(
+        "CANCELLED",
+        `${handle} has already been removed, and the key rotation continues as job ${job.id}`,
+      );
+    }
+    report(92 + Math.floor(job.progress * 0.06), job.step);
+    await daemon.events.next(signal, 1_000);
+    job = daemon.jobs.get(job.id) ?? job;
+  }
+  if (job.error !== null)
+    return { problems: [`the keys of some daemons: ${job.error.message}`], clientKeys: [] };
+  const { left, skipped } = rotationResult.parse(job.result);
+  return {
+    problems: skipped.map((entity) => `${entity}: its host is unreachable`),
+    clientKeys: left.filter((entity) => !skipped.includes(entity)),
+  };
+}
+
+/** Each member replaces the LUKS keys of its own OSDs. @returns the keys that were not replaced, with the reason */
+async function rotateEncryptionKeys({ daemon, report, signal }: NodeWork): Promise<string[]> {
+  const cluster = runtimeOf(daemon);
+  const problems: string[] = [];
+  for (const { id, name } of namedMembers(cluster)) {
+    for (const { osd } of osdsOf(cluster, id)) {
+      report(99, `replacing the encryption key of osd.${osd} on ${name}, if it has one`);
       try {
-        await finishOn(cluster, id, path, { deadlineMs: memberMs, signal: tools.signal });
+        await finishOn(cluster, id, `/1.0/disks/${osd}/rotate-key`, { deadlineMs: memberMs, signal });
       } catch (error) {
-        tools.signal.throwIfAborted();
-        const why = messageOf(error);
-        // Most are not encrypted, and have no key to replace.
-        if (!/is not encrypted/.test(why)) left.push(`${what}: ${why}`.slice(0, 300));
+        signal.throwIfAborted();
+        const reason = messageOf(error);
+        if (/is not encrypted/.test(reason)) continue;
+        problems.push(`the encryption key of osd.${osd} on ${name}, if it has one: ${reason}`);
       }
     }
   }
-  return left;
+  return problems;
 }
 
 /**

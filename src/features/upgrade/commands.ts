@@ -47,7 +47,7 @@ export const commands: CliCommand[] = [
 
   command(
     "cluster rotate-keys",
-    "Replace the keys of client.admin and of all daemons, which restart one at a time",
+    "Replace the keys of client.admin and of all daemons. Daemons other than OSDs restart, one at a time",
   )
     .option("--force", "continue even if a host is unreachable, or data is degraded or becomes unavailable")
     .option(...disconnectOption)

@@ -2,6 +2,7 @@ import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
 import { flag, name, type Shape, text } from "../../api/contract/shape.ts";
 import { disconnectClients } from "../config/contract.ts";
+import { osdParams } from "../disks/contract.ts";
 
 export const restartParams = z.strictObject({
   service: z.enum(["mon", "mgr", "mds", "rgw", "rbd-mirror", "cephfs-mirror", "nfs"]),
@@ -105,6 +106,8 @@ export interface RotationReply {
   readonly renewed: readonly string[];
   /** Who keeps its key: clients outside the cluster, and daemons that `force` left out. */
   readonly left: readonly string[];
+  /** The daemons among `left`, whose hosts were unreachable. A member of an earlier version sends no list. */
+  readonly skipped?: readonly string[];
   readonly warnings: readonly string[];
 }
 
@@ -133,6 +136,12 @@ export const upgradeEndpoints = {
     summary:
       "Replace the keys of all daemons one at a time, then those of client.admin and the monitors. The job's result is {renewed, left, warnings}",
     body: rotationRequest,
+  },
+  rekeyOsdLive: {
+    summary:
+      "Replace the CephX key of an OSD on this node without a restart. The job's result is {replaced}, which is false if the OSD does not support that",
+    params: osdParams,
+    body: restartRequest,
   },
   rekeyService: {
     summary:

@@ -1,5 +1,7 @@
 import { nfsProgram } from "../../ceph/daemons/nfs-program.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Feature } from "../../node/feature.ts";
+import { osdsOf } from "../../node/member/cluster-report.ts";
 import { cephBuild, etcdVersion } from "../../node/program-versions.ts";
 import { productVersion } from "../../version/version.ts";
 import { checkUnused, connectedClients } from "../config/connected-clients.ts";
@@ -9,6 +11,7 @@ import { upgradeConditions } from "./conditions.ts";
 import { upgradeEndpoints } from "./contract.ts";
 import { restartIngressJob } from "./ingress-restart.ts";
 import { rotationJob } from "./key-rotation.ts";
+import { liveOsdKeyJob } from "./live-osd-key.ts";
 import { publishedPrograms } from "./member-programs.ts";
 import { checkReleaseFits } from "./mixed-releases.ts";
 import { checkUpgrade } from "./restart-turn.ts";
@@ -18,7 +21,7 @@ import { planUpgrade, restartInTurnJob, upgradeJob } from "./upgrade.ts";
 /** Daemons run what is installed, and have keys of its kind. */
 export const feature: Feature<typeof upgradeEndpoints> = {
   endpoints: upgradeEndpoints,
-  jobs: [upgradeJob, restartInTurnJob, rotationJob, restartServiceJob, restartIngressJob],
+  jobs: [upgradeJob, restartInTurnJob, rotationJob, liveOsdKeyJob, restartServiceJob, restartIngressJob],
   resident: RuntimeSwitch,
   conditions: (node) => [...upgradeConditions(node), ...node.resident(RuntimeSwitch).conditions()],
   guards: {
@@ -57,6 +60,12 @@ export const feature: Feature<typeof upgradeEndpoints> = {
       return call.start(rotationJob, request);
     },
     restartIngress: (_, { start }) => start(restartIngressJob, {}),
+    rekeyOsdLive: ({ osdid }, { cluster, join }) => {
+      if (!osdsOf(cluster, cluster.self).some(({ osd }) => osd === osdid)) {
+        throw new MicrocephError("NOT_FOUND", `osd.${osdid} is not on this node`, { data: { osd: osdid } });
+      }
+      return join(liveOsdKeyJob, { osd: osdid });
+    },
     rekeyService: ({ service }, call) => startRestart(service, true, call),
     restartService: ({ service }, call) => startRestart(service, false, call),
   },

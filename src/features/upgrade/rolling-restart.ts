@@ -20,8 +20,15 @@ const neededMs = 30_000;
 
 type Restarted = Pick<RunningDaemon, "type" | "id" | "host">;
 
+/** The faults for which a step does not wait. The restart of an OSD waits for all of them. */
+export interface Tolerated {
+  /** Placement groups that serve I/O with too few or misplaced replicas. */
+  readonly degradedData?: boolean;
+  readonly missingMonitors?: boolean;
+}
+
 /** Restarts one daemon after the other, each only while all data is whole and stays served without it. */
-export function rollingOf(tools: MemberWork, force: boolean, warnings: string[]) {
+export function rollingOf(tools: MemberWork, force: boolean, warnings: string[], tolerated: Tolerated = {}) {
   const { cluster, daemon, signal } = tools;
   const ceph = (): CephCommands => commandsOf(cluster);
   const call = { deadlineMs: callMs, signal };
@@ -38,7 +45,7 @@ export function rollingOf(tools: MemberWork, force: boolean, warnings: string[])
     for (;;) {
       if (tools.isCancelled?.())
         throw new MicrocephError("CANCELLED", `the restarts stopped before ${before}`);
-      const restless = await unrest(onRecovery).catch((error: unknown) => {
+      const restless = await unrest(osd === null ? tolerated : {}, onRecovery).catch((error: unknown) => {
         if (signal.aborted) throw error;
         return [messageOf(error)];
       });
@@ -70,7 +77,10 @@ export function rollingOf(tools: MemberWork, force: boolean, warnings: string[])
   }
 
   /** `onRecovery` receives the number of replicas that Ceph still has to copy, while there are any. */
-  async function unrest(onRecovery: (left: number) => void): Promise<string[]> {
+  async function unrest(
+    { degradedData, missingMonitors }: Tolerated,
+    onRecovery: (left: number) => void,
+  ): Promise<string[]> {
     const [{ quorum, monMap }, status, { takingOver }] = await Promise.all([
       ceph().quorumStatus(call),
       ceph().status(call),
@@ -79,15 +89,16 @@ export function rollingOf(tools: MemberWork, force: boolean, warnings: string[])
     const out = monMap.monitors.map(({ name }) => name).filter((name) => !quorum.includes(name));
     const { pgs, recovery } = status;
     if (recovery) onRecovery(recovery.degraded + recovery.misplaced);
-    const clean = Object.entries(pgs.states)
-      .filter(([state]) => state.startsWith("active+clean"))
+    const required = degradedData ? "active" : "active+clean";
+    const ready = Object.entries(pgs.states)
+      .filter(([state]) => state.startsWith(required))
       .reduce((sum, [, count]) => sum + count, 0);
     return [
-      ...(out.length > 0 ? [`the monitor of ${out.join(", ")} is out of quorum`] : []),
+      ...(out.length > 0 && !missingMonitors ? [`the monitor of ${out.join(", ")} is out of quorum`] : []),
       ...(status.mgr.available ? [] : ["no manager is active"]),
       ...(takingOver.length > 0 ? [`the metadata server of ${takingOver.join(", ")} is taking over`] : []),
-      ...(clean < pgs.total
-        ? [`${pgs.total - clean} of ${pgs.total} placement groups are not active+clean`]
+      ...(ready < pgs.total
+        ? [`${pgs.total - ready} of ${pgs.total} placement groups are not ${required}`]
         : []),
     ];
   }

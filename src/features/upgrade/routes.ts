@@ -6,6 +6,7 @@ export const routes: Routes<typeof upgradeEndpoints> = {
   planUpgrade: { method: "GET", path: "/1.0/cluster/upgrade", deadline: "ceph" },
   upgrade: { method: "POST", path: "/1.0/cluster/upgrade", deadline: "ceph" },
   rotateKeys: { method: "POST", path: "/1.0/cluster/rotate-keys", deadline: "ceph" },
+  rekeyOsdLive: { method: "POST", path: "/1.0/disks/{osdid}/rekey-live" },
   rekeyService: { method: "POST", path: "/1.0/services/{service}/rekey", deadline: "ceph" },
   restartService: { method: "POST", path: "/1.0/services/{service}/restart", deadline: "ceph" },
   restartIngress: { method: "POST", path: "/1.0/ingress/restart" },

@@ -161,6 +161,7 @@ export function sitDown(parts: VoterParts): Seat {
   };
   const departures = departuresOf(runtime, {
     members,
+    removeKernelKeys: async () => [],
     etcd: async () => [...etcd],
     explain: () => undefined,
     key: () => key,

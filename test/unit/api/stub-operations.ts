@@ -341,7 +341,7 @@ export class StubOperations implements Partial<Handlers> {
   }
   async removeMember(input: { readonly node: string }) {
     this.#note("removeMember", input);
-    this.jobResult = { name: input.node, id: ids.n2, left: this.notReplaced };
+    this.jobResult = { name: input.node, id: ids.n2, left: this.notReplaced, client_keys: ["client.vm"] };
     return this.#newJob("cluster.remove");
   }
   async cancelRemoval({ node }: { readonly node: string }) {
@@ -663,6 +663,11 @@ export class StubOperations implements Partial<Handlers> {
     this.#note("rotateKeys", input);
     this.jobResult = { renewed: ["osd.0", "client.admin"], left: ["client.vm"], warnings: [] };
     return this.#newJob("cluster.rotate-keys");
+  }
+
+  async rekeyOsdLive(input: unknown) {
+    this.#note("rekeyOsdLive", input);
+    return this.#newJob("disk.rekey-live");
   }
 
   async rekeyService(input: unknown) {

@@ -1387,6 +1387,10 @@ describe("members that leave", () => {
     expect(done.stdout).toBe("Removed n2 from the cluster.\n");
     expect(done.stderr).toContain("Steps to remove the dead member n2");
     expect(api.operations.inputOf("removeMember")).toMatchObject({ dead: true, revoke: false });
+    const complete = await run(api, "cluster remove n2 --dead --revoke");
+    expect(complete.stdout).toBe(done.stdout);
+    expect(complete.stderr).toContain("`microceph client rekey NAME`: client.vm.");
+    expect(complete.stderr).not.toContain("rotate-keys");
     api.operations.notReplaced = ["3 of n4: it is away"];
     const stolen = await run(api, "cluster remove n2 --dead --revoke");
     expect(stolen.stdout).toBe("Removed n2 from the cluster.\nNot replaced: 3 of n4: it is away\n");

@@ -102,6 +102,7 @@ const begun: Record<string, Json[]> = {
   ],
   "disk.adopt": [{ dryRun: false, withoutMonitors: true }],
   "disk.rekey": [{ osd: 0 }],
+  "disk.rekey-live": [{ osd: 0 }],
   "disk.remove": [{ osd: 1, bypass: false, confirmDowngrade: true, prohibitScaledown: false }],
   "disk.replace": [{ osd: 1, disk: "/dev/sdc", wipe: false, encrypt: true, bypass: false }],
   "disk.restart": [{ osd: 0 }],

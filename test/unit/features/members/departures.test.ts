@@ -58,6 +58,7 @@ function world(adopter: { readonly leaving: "moving" | null }, founding = {}) {
       { ...absence, peer: former, handle: handle("n3"), alive: false, leaving: "dead" },
       { ...absence, peer: anew, handle: handle("n3-2"), alive: true, leaving: adopter.leaving },
     ],
+    removeKernelKeys: async () => [],
     etcd: async () => ["n1"],
     explain: () => undefined,
     key: () => {

@@ -1,0 +1,40 @@
+import { isPeerId, type PeerId } from "../../ids/ids.ts";
+import type { MemberContext } from "../../node/member/member-context.ts";
+import { warning } from "../status/condition.ts";
+import type { Condition } from "../status/contract.ts";
+
+/** The document has one such setting for each revoked member, until the keys of all daemons have been replaced. */
+const prefix = "unrotated-keys.";
+
+interface RevocationFacts {
+  readonly document: { view(): { readonly settings: Readonly<Record<string, string>> } };
+  readonly journal: { tombstones(): ReadonlyMap<PeerId, unknown> };
+}
+
+/** Records that the member with this handle knows the daemons' keys. With null, the record is deleted. */
+export function recordUnrotated(
+  { document }: Pick<MemberContext, "document">,
+  handle: string,
+  peer: PeerId | null,
+): void {
+  const name = `${prefix}${handle}`;
+  if ((document.view().settings[name] ?? null) !== peer) document.setSetting(name, peer);
+}
+
+/** The handles of revoked members that have been removed, and that still know a valid key of some daemon. */
+export function unrotatedFor({ document, journal }: RevocationFacts): string[] {
+  return Object.entries(document.view().settings).flatMap(([name, peer]) =>
+    name.startsWith(prefix) && isPeerId(peer) && journal.tombstones().has(peer)
+      ? [name.slice(prefix.length)]
+      : [],
+  );
+}
+
+export function revocationConditions(facts: RevocationFacts): Condition[] {
+  return unrotatedFor(facts).map((handle) =>
+    warning(
+      "REVOCATION_INCOMPLETE",
+      `The revoked member ${handle} still knows valid keys of Ceph's daemons. Keep that machine off the network. If no key rotation is running, run: microceph cluster rotate-keys`,
+    ),
+  );
+}
