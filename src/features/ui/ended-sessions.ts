@@ -1,5 +1,8 @@
+import { kinds, rekeyBody } from "../../control/decisions.ts";
+import type { PeerId } from "../../ids/ids.ts";
 import { expelKind } from "../../node/member/expulsions.ts";
 import type { NodeContext } from "../../node/node-context.ts";
+import type { Entry } from "../../state/journal/types.ts";
 import { sessionMs } from "./logins.ts";
 
 /** The document has one setting for each session that was logged out. Its value is the time when the session expires. */
@@ -25,10 +28,24 @@ export function hasEnded({ cluster, store }: NodeContext, id: string): boolean {
   return (cluster?.document.view().settings[prefix + id] ?? store.get(prefix + id)) !== undefined;
 }
 
+type JournalEntry = Pick<Entry, "kind" | "state" | "body" | "openedAt">;
+
+interface RevocationHistory {
+  readonly cluster: {
+    readonly journal: { entries(): readonly JournalEntry[]; tombstones(): ReadonlyMap<PeerId, unknown> };
+  } | null;
+  now(): number;
+}
+
 /** When a member was last removed with `--revoke`; 0 if none was. That member could have signed in through any other. */
-export function lastRevocation(node: Pick<NodeContext, "cluster" | "now">): number {
-  const times = (node.cluster?.journal.entries() ?? [])
-    .filter(({ kind, state }) => kind === expelKind && state !== "abandoned")
+export function lastRevocation(node: RevocationHistory): number {
+  const journal = node.cluster?.journal;
+  // A member that revokes itself is not expelled. Its revocation shows only in the replacement of the keys.
+  const isRevocation = ({ kind, body }: JournalEntry): boolean =>
+    kind === expelKind ||
+    (kind === kinds.rekey && journal?.tombstones().has(rekeyBody.parse(body).peer) === true);
+  const times = (journal?.entries() ?? [])
+    .filter((entry) => entry.state !== "abandoned" && isRevocation(entry))
     .map(({ openedAt }) => Date.parse(openedAt));
   // A leader whose clock was far ahead must not lock everybody out until that date.
   return Math.max(0, ...times.filter((time) => time < node.now() + sessionMs));
