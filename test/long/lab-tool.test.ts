@@ -6,9 +6,9 @@ import { macAddress } from "../../scripts/lab/lab-switch.ts";
 import { checkout } from "../../scripts/lab/layout.ts";
 import { isRootless } from "../../scripts/lab/machine.ts";
 import { commandLine } from "../../scripts/lab/processes.ts";
-import { startAvahi } from "./support/avahi.ts";
-import { Lab } from "./support/lab.ts";
-import { labSuite, rootTest } from "./support/lab-suite.ts";
+import { startAvahi } from "../lab/support/avahi.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { labSuite, rootTest } from "../lab/support/lab-suite.ts";
 
 /** Block devices that one of the tests gives to n1. */
 const given = isRootless() ? 0 : 2;

@@ -13,7 +13,7 @@ import { isRootless } from "../../scripts/lab/machine.ts";
 import { loopDevices } from "../../scripts/lab/node-disks.ts";
 import { allPids, commandLine } from "../../scripts/lab/processes.ts";
 import { capture, run } from "../../scripts/lab/run.ts";
-import { labSuite, rootTest } from "./support/lab-suite.ts";
+import { labSuite, rootTest } from "../lab/support/lab-suite.ts";
 
 const standIn = join(checkout, "test", "lab", "support", "microcephd-stand-in");
 
