@@ -3,65 +3,22 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type {
-  RemoteRow,
-  ReplicatedFileSystem,
-  ReplicatedPool,
-} from "../../src/features/replication/contract.ts";
+import type { RemoteRow, ReplicatedFileSystem } from "../../src/features/replication/contract.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
-
-const sites = ["n1", "n2"] as const;
-type Site = (typeof sites)[number];
-/** What each site calls itself, and what the other calls it. */
-const names = { n1: "simple", n2: "magical" } as const;
-const other = (site: Site): Site => (site === "n1" ? "n2" : "n1");
+import { MirroredImages, otherSite, type Site, siteNames, sites } from "../lab/support/two-sites.ts";
 
 labSuite("two sites", () => {
   let lab: Lab;
   let cluster: LabCluster;
   let folder = "";
+  let mirrored: MirroredImages;
 
-  const rbd = (site: Site, ...args: string[]): Promise<string> => lab.run(site, ["rbd", ...args], minutes(2));
-  /** Another mebibyte of what was never there before. */
-  const write = (site: Site, image: string): Promise<string> =>
-    lab.run(
-      site,
-      [
-        "sh",
-        "-c",
-        `rbd bench --io-type write --io-pattern rand --io-size 4096 --io-total 1M ${image} >/dev/null`,
-      ],
-      minutes(2),
-    );
-  const digest = (site: Site, image: string): Promise<string> =>
-    lab.run(site, ["sh", "-c", `rbd export --no-progress ${image} - | sha256sum`], minutes(2));
-  const listed = async (site: Site): Promise<ReplicatedPool[]> =>
-    JSON.parse(await cluster.run(site, "replication", "list", "rbd", "--format", "json")) as ReplicatedPool[];
-  const stateOf = async (site: Site, pool: string, image: string): Promise<[boolean, string] | null> => {
-    const one = (await listed(site))
-      .find((each) => each.pool === pool)
-      ?.images.find((each) => each.image === image);
-    return one === undefined ? null : [one.is_primary, one.state];
-  };
   const refused = async (site: Site, exit: number, text: string, ...args: string[]): Promise<void> => {
     const { exitCode, stderr } = await cluster.cli(site, ...args);
     expect([args.join(" "), exitCode, stderr]).toEqual([args.join(" "), exit, expect.stringContaining(text)]);
   };
-  /** The copy has all that was written before. */
-  const same = (from: Site, image: string): Promise<string> =>
-    lab.waitFor(
-      `${image} to be the same on both sites`,
-      async (note) => {
-        const wanted = await digest(from, image);
-        const found = await digest(other(from), image).catch((error: unknown) => String(error));
-        const [pool = "", name = ""] = image.split("/");
-        note({ wanted, found, state: await stateOf(other(from), pool, name) });
-        return found === wanted ? found : undefined;
-      },
-      { ...minutes(4), everyMs: 1000 },
-    );
 
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), "microceph-sites-"));
@@ -71,6 +28,7 @@ labSuite("two sites", () => {
     process.env.MICROCEPH_LAB_CEPH_CONFIG = join(folder, "ceph.conf");
     lab = await Lab.up("sites", { nodes: 2, admission: "closed" });
     cluster = new LabCluster(lab);
+    mirrored = new MirroredImages(cluster);
     for (const site of sites) {
       await cluster.run(site, "cluster", "bootstrap");
       await cluster.run(site, "disk", "add", "loop,1G,2");
@@ -86,7 +44,7 @@ labSuite("two sites", () => {
   it("know each other by tokens that give no more than mirroring needs", async () => {
     const tokens = new Map<Site, string>();
     for (const site of sites) {
-      tokens.set(site, (await cluster.run(site, "cluster", "export", names[other(site)])).trim());
+      tokens.set(site, (await cluster.run(site, "cluster", "export", siteNames[otherSite(site)])).trim());
     }
     const token = tokens.get("n1") ?? "";
     const importing = ["remote", "import"] as const;
@@ -111,11 +69,18 @@ labSuite("two sites", () => {
       "magical",
     );
     for (const site of sites) {
-      const given = tokens.get(other(site)) ?? "";
-      await cluster.run(site, ...importing, names[other(site)], given, "--local-name", names[site]);
+      const given = tokens.get(otherSite(site)) ?? "";
+      await cluster.run(
+        site,
+        ...importing,
+        siteNames[otherSite(site)],
+        given,
+        "--local-name",
+        siteNames[site],
+      );
       const rows = JSON.parse(await cluster.run(site, "remote", "list", "--format", "json")) as RemoteRow[];
       expect(rows).toEqual([
-        { name: names[other(site)], local_name: names[site], imported: true, exported: true },
+        { name: siteNames[otherSite(site)], local_name: siteNames[site], imported: true, exported: true },
       ]);
     }
     const { caps } = (
@@ -125,11 +90,11 @@ labSuite("two sites", () => {
   });
 
   it("mirror a pool by journal and an image by snapshots", async () => {
-    await rbd("n1", "create", "images/one", "--size", "32M");
-    await rbd("n1", "create", "single/two", "--size", "32M");
-    await write("n1", "images/one");
+    await mirrored.rbd("n1", "create", "images/one", "--size", "32M");
+    await mirrored.rbd("n1", "create", "single/two", "--size", "32M");
+    await mirrored.write("n1", "images/one");
     await cluster.run("n1", "replication", "enable", "rbd", "images", "--remote", "magical");
-    await write("n1", "single/two");
+    await mirrored.write("n1", "single/two");
     const enable = (resource: string): string[] => [
       ...["replication", "enable", "rbd", resource, "--remote", "magical"],
     ];
@@ -137,15 +102,15 @@ labSuite("two sites", () => {
     expect(await cluster.run("n1", ...enable("images"))).toContain("one");
     await refused("n1", 4, "[REPLICATION_CONFLICT]", ...enable("images/one"));
     for (const site of sites) await cluster.run(site, "enable", "rbd-mirror");
-    await same("n1", "images/one");
-    await same("n1", "single/two");
+    await mirrored.copied("n1", "images/one");
+    await mirrored.copied("n1", "single/two");
     await cluster.run("n1", "replication", "configure", "rbd", "single/two", "--schedule", "2m");
     const ofTwo = ["--pool", "single", "--image", "two"];
-    const schedule = await rbd("n1", "mirror", "snapshot", "schedule", "ls", ...ofTwo);
+    const schedule = await mirrored.rbd("n1", "mirror", "snapshot", "schedule", "ls", ...ofTwo);
     expect(schedule.trim()).toBe("every 2m");
-    await write("n1", "images/one");
-    await same("n1", "images/one");
-    expect((await stateOf("n2", "images", "one"))?.[0]).toBe(false);
+    await mirrored.write("n1", "images/one");
+    await mirrored.copied("n1", "images/one");
+    expect((await mirrored.state("n2", "images/one"))?.[0]).toBe(false);
     const asMicroCeph = await cluster.run("n2", "replication", "status", "rbd", "images/one", "--json");
     expect(JSON.parse(asMicroCeph)).toMatchObject({
       ...{ name: "images/one", type: "journaling", is_primary: false, status: "up+replaying" },
@@ -213,46 +178,43 @@ labSuite("two sites", () => {
     await lab.start("n2");
     await promoted;
     await cluster.run("n2", "replication", "promote", "rbd", "--remote", "simple");
-    for (const [pool, image] of [
-      ["images", "one"],
-      ["single", "two"],
-    ] as const) {
-      expect((await stateOf("n2", pool, image))?.[0]).toBe(true);
-      expect((await stateOf("n1", pool, image))?.[0]).toBe(false);
+    for (const image of ["images/one", "single/two"]) {
+      expect((await mirrored.state("n2", image))?.[0]).toBe(true);
+      expect((await mirrored.state("n1", image))?.[0]).toBe(false);
     }
-    await write("n2", "images/one");
-    await same("n2", "images/one");
+    await mirrored.write("n2", "images/one");
+    await mirrored.copied("n2", "images/one");
   });
 
   it("go on without a site that is lost, which copies anew when it is back", async () => {
     await lab.kill("n2", "all");
     await cluster.run("n1", "replication", "promote", "rbd", "--remote", "magical", "--yes-i-really-mean-it");
-    expect((await stateOf("n1", "images", "one"))?.[0]).toBe(true);
-    await write("n1", "images/one");
+    expect((await mirrored.state("n1", "images/one"))?.[0]).toBe(true);
+    await mirrored.write("n1", "images/one");
     await lab.start("n2");
     await cluster.healthy("n2").catch(() => undefined);
     await cluster.run("n2", "replication", "demote", "rbd", "--remote", "simple");
     await refused("n2", 4, "[DATA_LOSS_UNCONFIRMED]", "replication", "resync", "rbd", "images");
     await cluster.run("n2", "replication", "resync", "rbd", "images", "--yes-i-really-mean-it");
-    await same("n1", "images/one");
+    await mirrored.copied("n1", "images/one");
     await refused("n1", 4, "[REMOTE_IN_USE]", "remote", "remove", "magical");
   });
 
   it("part, and keep what they have", async () => {
     await refused("n1", 4, "[DATA_LOSS_UNCONFIRMED]", "replication", "disable", "rbd", "images");
-    const kept = await digest("n2", "images/one");
+    const kept = await mirrored.digest("n2", "images/one");
     // What is written there is nobody's copy any more.
     await cluster.run("n2", "replication", "promote", "rbd", "--remote", "simple", "--yes-i-really-mean-it");
     for (const pool of ["images", "single"]) {
       await cluster.run("n1", "replication", "disable", "rbd", pool, "--force");
     }
-    expect(await listed("n1")).toEqual([]);
+    expect(await mirrored.pools("n1")).toEqual([]);
     await cluster.run("n1", "remote", "remove", "magical");
     expect(JSON.parse(await cluster.run("n1", "remote", "list", "--format", "json"))).toEqual([]);
     await lab.waitFor(
       "the daemon of n2 to have seen that n1 mirrors no more",
       async (note) => {
-        const images = (await listed("n2")).flatMap((pool) => pool.images);
+        const images = (await mirrored.pools("n2")).flatMap((pool) => pool.images);
         note(images);
         return (
           images.length === 2 && images.every(({ is_primary, state }) => is_primary && state === "up+stopped")
@@ -264,9 +226,9 @@ labSuite("two sites", () => {
     for (const pool of ["images", "single"]) {
       await cluster.run("n2", "replication", "disable", "rbd", pool, "--force");
     }
-    expect(await digest("n2", "images/one")).toBe(kept);
-    expect(await digest("n1", "images/one")).toBe(kept);
+    expect(await mirrored.digest("n2", "images/one")).toBe(kept);
+    expect(await mirrored.digest("n1", "images/one")).toBe(kept);
     for (const site of sites) await cluster.run(site, "disable", "rbd-mirror", "--all");
-    expect(await digest("n2", "images/one")).toBe(kept);
+    expect(await mirrored.digest("n2", "images/one")).toBe(kept);
   });
 });

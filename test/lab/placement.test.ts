@@ -1,8 +1,8 @@
 // As the Juju charm does it: members first, Ceph later, then each member's roles.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { LabCluster } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import { LabCluster } from "./support/cluster.ts";
+import { Lab } from "./support/lab.ts";
+import { labSuite } from "./support/lab-suite.ts";
 
 labSuite("a cluster that is founded without Ceph", () => {
   let lab: Lab;
@@ -44,6 +44,7 @@ labSuite("a cluster that is founded without Ceph", () => {
     expect(await cluster.monitors("n1")).toEqual(["n2"]);
   });
 
+  // Gate: placement
   it("follows a policy, and keeps one of each daemon", async () => {
     expect((await put({ n9: {} })).status).toBe(400);
     expect((await put({ n1: { control: false }, n2: { control: false } })).status).toBe(400);
