@@ -78,12 +78,18 @@ export function failedFiles(text: string, stray: readonly StrayError[] = []): re
 /** Characters of what one test said when it failed: what was expected, and what was seen last. */
 const longestWords = 1500;
 
+export interface Failure {
+  /** The name of the test file, without its directory. */
+  readonly file: string;
+  /** The file, suites and title of the test; only the file if the file failed as a whole. */
+  readonly test: string;
+  readonly said: string;
+}
+
 /** What failed, by its file, suites and name, with what it said first; no tests if the report cannot be read. */
-export function failures(
-  text: string,
-  stray: readonly StrayError[] = [],
-): readonly { readonly test: string; readonly said: string }[] {
+export function failures(text: string, stray: readonly StrayError[] = []): readonly Failure[] {
   const outside = stray.map(({ file, test, said }) => ({
+    file: basename(file ?? "?"),
     test: `${basename(file ?? "?")}, an error that no test caught${test === undefined ? "" : `, during ${test}`}`,
     said: said.slice(0, longestWords),
   }));
@@ -92,14 +98,25 @@ export function failures(
       const file = basename(name);
       const failed = assertionResults.filter((test) => test.status === "failed");
       if (failed.length === 0)
-        return status === "failed" ? [{ test: file, said: (message ?? "").slice(0, longestWords) }] : [];
+        return status === "failed"
+          ? [{ file, test: file, said: (message ?? "").slice(0, longestWords) }]
+          : [];
       return failed.map(({ ancestorTitles = [], title = "", failureMessages = [] }) => ({
+        file,
         test: [file, ...ancestorTitles, title].join(" > "),
         said: failureMessages.join("\n").slice(0, longestWords),
       }));
     },
   );
   return [...tests, ...outside];
+}
+
+/** Returns the names of the tests that failed in the first run and did not fail in the second run. */
+export function flakyTests(first: readonly Failure[], second: readonly Failure[]): readonly string[] {
+  // After a failure that names no test, such as a failed hook, the file's tests may not have run at all.
+  const failedAgain = ({ file, test }: Failure): boolean =>
+    second.some((again) => again.test === test || (again.file === file && again.test === again.file));
+  return [...new Set(first.filter((failure) => !failedAgain(failure)).map(({ test }) => test))];
 }
 
 /** Tests of these files in a report, by how they ended; a file that broke as a whole counts as one failed. */

@@ -22,6 +22,13 @@ esac
 sh "$here/lab/tree.sh" $with >/dev/null &
 tree=$!
 sh "$here/setup.sh" --quiet --without-packages || stop "The setup failed"
+case " $* " in
+  *"--project lint "* | *"--project=lint "*) lint=yes ;;
+  *" --project"*) lint= ;;
+  *) lint=yes ;;
+esac
+# If the linters are missing, their step fails, and the tests still run.
+if [ -n "$lint" ]; then sh "$here/lint/tree.sh" >/dev/null || true; fi
 wait $tree || stop "There are no programs of Ceph to test with"
 if [ -n "$with" ]; then
   # If these builds are missing, the upgrade tests fail, and the other tests still run.

@@ -4,6 +4,7 @@ import { spawn } from "node:child_process";
 import { mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
+import { lintScripts } from "./lint/linters.ts";
 import {
   addCounts,
   type Counts,
@@ -11,6 +12,7 @@ import {
   countReport,
   failedFiles,
   failures,
+  flakyTests,
   replaceCounts,
   type StrayError,
   skipReasons,
@@ -102,7 +104,7 @@ const filesRunAgain = 2;
 /** What failed at any try, said again at the end: what a log keeps of a long run is often its end alone. */
 const told: string[] = [];
 
-/** Said before the last line, so that nobody overlooks what passed only at the second try. */
+/** Printed just before the last line, so that nobody overlooks a test that passed only on retry. */
 const remarks: string[] = [];
 
 /**
@@ -118,9 +120,8 @@ async function onRealParts(project: string, args: readonly string[], folder: str
   const before = countFiles(first.text, failed, first.stray);
   // A second run that found fewer tests proves nothing.
   if (testsIn(second.counts) < testsIn(before)) return first.counts;
-  const outcome = second.counts.failed === 0 ? "passed" : "failed";
-  for (const file of failed)
-    remarks.push(`${basename(file)} failed at first, see above; run again it ${outcome}.`);
+  for (const test of flakyTests(failures(first.text, first.stray), failures(second.text, second.stray)))
+    remarks.push(`FLAKY (passed only on retry): ${test}`);
   return replaceCounts(first.counts, before, second.counts);
 }
 
@@ -129,7 +130,10 @@ const testsIn = ({ passed, failed, skipped }: Counts): number => passed + failed
 type Step = (args: readonly string[], folder: string) => Promise<Counts>;
 
 const steps: Readonly<Record<string, Step>> = {
-  lint: async () => wholeStep(await runTool("@biomejs/biome/bin/biome", ["check", "."])),
+  lint: async () =>
+    [await runTool("@biomejs/biome/bin/biome", ["check", "."]), ...lintScripts()]
+      .map(wholeStep)
+      .reduce(addCounts),
   types: async () => wholeStep(await runTool("typescript/bin/tsc", ["--build", ".", "src/features/ui/page"])),
   unit: async (args, folder) => (await vitest("unit", args, folder)).counts,
   sim: async (args, folder) => (await vitest("sim", args, folder)).counts,

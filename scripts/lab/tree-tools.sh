@@ -1,4 +1,4 @@
-# shellcheck shell=sh
+# shellcheck shell=sh disable=SC2154
 # Functions for the scripts that build Debian trees (tree.sh and ../vm/image.sh). The caller sets $log to its log file.
 trees=${MICROCEPH_LAB_TREES:-/var/cache/microceph-lab}
 PATH="$PATH:/usr/local/sbin:/usr/sbin:/sbin"
@@ -48,4 +48,5 @@ stop_with_log() {
 }
 
 # The archive that this machine uses, if it is one of Debian.
+# shellcheck disable=SC2016 # apt-get expands the field.
 archive() { apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 2>/dev/null | grep '/debian/$' | head -n 1; }

@@ -47,6 +47,7 @@ run_setup() { # ROOT
   chmod 755 "$1/usr/sbin/policy-rc.d"
   cat /etc/resolv.conf >"$1/etc/resolv.conf" 2>/dev/null || true
   # The PID namespace ends any process that the script leaves behind.
+  # shellcheck disable=SC2016 # The inner shell expands its own arguments.
   DEBIAN_FRONTEND=noninteractive LANG=C.UTF-8 unshare --mount --pid --fork sh -c \
     'mount -t proc proc "$0/proc" && mount --rbind /dev "$0/dev" && exec chroot "$0" sh -ec "$1"' "$1" "$setup" \
     >>"$log" 2>&1 || stop_with_log "the setup script of the image $name failed"

@@ -5,6 +5,7 @@ import {
   countReport,
   failedFiles,
   failures,
+  flakyTests,
   replaceCounts,
   skipReasons,
   summaryLine,
@@ -64,6 +65,7 @@ it("tells of an error that no test caught, counts it, and has its file run again
   expect(summaryLine(countFiles(text, ["/t/lab/a.test.ts"], stray))).toBe("1 passed, 1 failed, 0 skipped");
   expect(failures(text, stray)).toEqual([
     {
+      file: "a.test.ts",
       test: "a.test.ts, an error that no test caught, during comes back",
       said: "Error: nobody awaited it",
     },
@@ -86,6 +88,13 @@ it("counts a file that was run again as its second run went, and every other as 
   });
   expect(replaceCounts(all, before, { passed: 4, failed: 1, skipped: 0 }).failed).toBe(1);
   expect(failedFiles("no report")).toEqual([]);
+});
+
+it("names as flaky only the tests that did not fail again", () => {
+  const failure = (test: string) => ({ file: test.split(" > ")[0] ?? "", test, said: "" });
+  const first = ["a.ts > once", "a.ts > twice", "b.ts > did not run again", "c.ts"].map(failure);
+  const second = ["a.ts > twice", "a.ts > only on retry", "b.ts"].map(failure);
+  expect(flakyTests(first, second)).toEqual(["a.ts > once", "c.ts"]);
 });
 
 it("sums up", () => {
