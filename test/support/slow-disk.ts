@@ -12,15 +12,15 @@ export const canSlowDisks: boolean =
     (existsSync(`${version2}/cgroup.subtree_control`) &&
       /\bio\b/.test(readFileSync(`${version2}/cgroup.subtree_control`, "utf8"))));
 
-/** Makes the kernel hold back the reads that chosen processes send to one block device, as a dying disk does. */
+/** Makes the kernel hold back the reads that chosen processes send to block devices, as a dying disk does. */
 export class SlowDisk {
   readonly #root = isVersion1 ? version1 : version2;
   readonly #group: string;
-  readonly #device: string;
+  readonly #devices: readonly string[];
 
-  constructor(path: string) {
-    this.#device = deviceNumber(statSync(path).rdev);
-    this.#group = `${this.#root}/microceph-test-${process.pid}-${this.#device}`;
+  constructor(...paths: string[]) {
+    this.#devices = paths.map((path) => deviceNumber(statSync(path).rdev));
+    this.#group = `${this.#root}/microceph-test-${process.pid}-${this.#devices[0]}`;
     mkdirSync(this.#group);
   }
 
@@ -45,6 +45,6 @@ export class SlowDisk {
 
   #limit(value: string): void {
     const file = isVersion1 ? "blkio.throttle.read_bps_device" : "io.max";
-    writeFileSync(`${this.#group}/${file}`, `${this.#device} ${value}`);
+    for (const device of this.#devices) writeFileSync(`${this.#group}/${file}`, `${device} ${value}`);
   }
 }

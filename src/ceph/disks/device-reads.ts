@@ -9,9 +9,13 @@ export const diskTimeoutMs = 120_000;
 /** The last read of each disk. It is module state because it protects Node's thread pool, which the process shares. */
 const lastReads = new Map<string, Promise<unknown>>();
 
+/** Disks may occupy half of Node's I/O threads. `bin/microcephd` raises their number from libuv's default of four. */
+const maxPendingReads = Math.ceil((Number(process.env.UV_THREADPOOL_SIZE) || 4) / 2);
+
 /**
  * Runs `read` when no other read of the same disk, or of one of its partitions, is pending. A read of a hung disk cannot
- * be cancelled and occupies one of the four threads that do all file I/O of this process, so it must not be repeated.
+ * be cancelled and occupies one of the threads that do all file I/O of this process, so it must not be repeated, and
+ * only `maxPendingReads` disks are read at once.
  * Rejects with the code ETIMEDOUT after `timeoutMs`; a read that has not begun by then never begins.
  */
 export async function readInTurn<T>(
@@ -26,8 +30,8 @@ export async function readInTurn<T>(
     timeoutMs,
   );
   try {
-    for (let pending = lastReads.get(disk); pending !== undefined; pending = lastReads.get(disk)) {
-      await Promise.race([pending, timeout.promise]);
+    while (lastReads.has(disk) || lastReads.size >= maxPendingReads) {
+      await Promise.race([lastReads.get(disk) ?? Promise.race(lastReads.values()), timeout.promise]);
     }
     const reading = read().finally(() => lastReads.delete(disk));
     lastReads.set(

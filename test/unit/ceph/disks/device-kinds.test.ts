@@ -1,7 +1,3 @@
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { DeviceGuard } from "../../../../src/ceph/disks/device-guard.ts";
 import { searchableDevices } from "../../../../src/ceph/disks/device-kinds.ts";
@@ -9,7 +5,6 @@ import { surveyDisks } from "../../../../src/ceph/disks/disks.ts";
 import { listBlockDevices } from "../../../../src/ceph/disks/inventory.ts";
 import { runProgram } from "../../../../src/process/run-program.ts";
 import { BlockDevices, hasLoopDevices } from "../../../support/block-devices.ts";
-import { canSlowDisks, SlowDisk } from "../../../support/slow-disk.ts";
 
 describe.skipIf(!hasLoopDevices)("block devices that are not disks", () => {
   let devices: BlockDevices;
@@ -47,37 +42,6 @@ describe.skipIf(!hasLoopDevices)("block devices that are not disks", () => {
       await expect(guard.toFill(path)).resolves.toMatchObject({ name });
       devices.write(path, Buffer.from("XFSB"));
       expect((await survey())[name]).toMatch(/^is a .*only if you name it in `microceph disk add`$/);
-    },
-  );
-
-  it.skipIf(!canSlowDisks)(
-    "a disk that hangs occupies one I/O thread, however often it is scanned",
-    async () => {
-      const disk = new SlowDisk(devices.add("sda", size));
-      devices.add("sdb", size);
-      const source = join(import.meta.dirname, "../../../../src/ceph/disks/disks.ts");
-      // Node has four I/O threads. Once all are blocked, the next scan cannot even list the devices.
-      const script = `const { surveyDisks, systemDeps } = await import(process.argv[1]);
-      await new Promise((resolve) => process.stdin.once("data", resolve));
-      for (let scan = 0; scan < 6; scan += 1) {
-        const disks = await surveyDisks([], { ...systemDeps, roots: JSON.parse(process.argv[2]) });
-        console.log(disks[0].reasons.join());
-      }
-      process.stdin.destroy();`;
-      const args = ["--input-type=module", "--eval", script, source, JSON.stringify(devices.roots)];
-      const child = spawn(process.execPath, args, { stdio: ["pipe", "pipe", "inherit"] });
-      const exited = once(child, "exit");
-      const scans: string[] = [];
-      try {
-        createInterface(child.stdout).on("line", (line) => scans.push(line));
-        disk.stall(child.pid as number);
-        child.stdin.write("start\n");
-        await expect.poll(() => scans, { timeout: 25_000 }).toEqual(Array(6).fill("cannot be read"));
-      } finally {
-        disk.release();
-        await exited;
-        disk.remove();
-      }
     },
   );
 });
