@@ -35,6 +35,8 @@ export interface PlannerDeps {
   readonly addressIn: (addresses: readonly string[], network: string) => string | null;
   /** Which of these monitors have been out of quorum for longer than the grace time. */
   readonly monitorsLost: (monitors: readonly Handle[]) => readonly Handle[];
+  /** Whether a quorum of monitors answered this node's last status request. */
+  readonly hasMonitorQuorum: () => boolean;
   /** The names in the monitor map that this node saw last. */
   readonly mappedMonitors?: () => readonly string[] | undefined;
   /** Voters of etcd by a linearizable read. */

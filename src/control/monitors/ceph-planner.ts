@@ -134,12 +134,11 @@ export function cephPlanners(
       const monitorsLost = [...seen.monitorsLost, ...moves.lost(monmap.monitors, members)];
       plan = planQuorum({ self, members: desired.members, voters, ...seen, monitorsLost });
     }
-    // They were not asked.
-    const reasons = plan.reasons.map((reason) =>
-      isAtRest && reason === monitorsSilent
-        ? `the cluster has the ${counted(plan.target, "voter")} and ${counted(plan.target, "monitor")} that it needs`
-        : reason,
-    );
+    // At rest the monitors were not asked, and the journal does not know whether they are running.
+    const atRest = deps.hasMonitorQuorum()
+      ? `the cluster has the ${counted(plan.target, "voter")} and ${counted(plan.target, "monitor")} that it needs`
+      : `the cluster has the ${counted(plan.target, "voter")} that it needs, but the leader reaches no quorum of monitors`;
+    const reasons = plan.reasons.map((reason) => (isAtRest && reason === monitorsSilent ? atRest : reason));
     const next = plan.next ?? (monmap && removedByHand(decidedMonitors(deps.entries()), monmap, members));
     deps.explain("seats", [...desired.reasons, ...reasons, ...(next === null ? [] : [next.reason])]);
     if (plan.handOver) deps.handOver();

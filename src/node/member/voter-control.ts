@@ -107,6 +107,7 @@ export class VoterControl {
       addressIn,
       monitorsLost: (monitors) =>
         monitors.filter((name) => runtime.losses.isMonitorLost(name) && !isMaintained(runtime, name)),
+      hasMonitorQuorum: () => (runtime.cephView.health?.monitors.inQuorum ?? 0) > 0,
       mappedMonitors: () => deps.cephNode.access?.monitors.map(({ name }) => name),
       entries: () => journal.entries(),
       // Plans follow from a finished bootstrap only, however far this node is with it.

@@ -174,6 +174,7 @@ export function sitDown(parts: VoterParts): Seat {
     isAway,
     voters: async () => members().flatMap(({ handle, peer }) => (etcd.has(handle) ? [peer] : [])),
     monitorsLost: () => [],
+    hasMonitorQuorum: () => true,
     lostForGood: () => new Set(),
     networks: () => ({
       ...networks(),

@@ -187,6 +187,7 @@ function planners() {
       })),
     voters: async () => voters.map(peer),
     monitorsLost: () => [],
+    hasMonitorQuorum: () => !silent,
     mappedMonitors: () => mapped,
     lostForGood: () => lostForGood,
     networks: () => ({
@@ -300,6 +301,17 @@ describe("seats", () => {
     expect(await plan("seats")).toEqual([]);
     expect(asked).toEqual([]);
     expect(reasons.get("seats")).toEqual(["the cluster has the 3 voters and 3 monitors that it needs"]);
+  });
+
+  it("does not report that the monitors are complete while they have no quorum", async () => {
+    nodes = 3;
+    voters = [0, 1, 2];
+    entries.push(seated("n1"), seated("n2"));
+    silent = true;
+    expect(await plan("seats")).toEqual([]);
+    expect(reasons.get("seats")).toEqual([
+      "the cluster has the 3 voters that it needs, but the leader reaches no quorum of monitors",
+    ]);
   });
 
   it("asks again when one of those that have seats is to give them to another", async () => {
