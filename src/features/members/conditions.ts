@@ -2,7 +2,7 @@ import type { PeerId } from "../../ids/ids.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import type { MeshStatus } from "../mesh/contract.ts";
-import { shutdownRecords } from "../shutdown/records.ts";
+import { isMaintainedByShutdown } from "../shutdown/records.ts";
 import { warning } from "../status/condition.ts";
 import type { Condition } from "../status/contract.ts";
 import { leftOutConditions } from "./left-out-conditions.ts";
@@ -27,9 +27,10 @@ export function memberConditions({ cluster }: NodeContext, mesh: MeshStatus): Co
       mesh.members.map((member) => ({ ...member, unreached: nodes[member.id as PeerId]?.unreached ?? [] })),
     ),
     // A shutdown puts members into maintenance, and its own condition says how that ends.
-    ...quorumConditions(mesh, cluster?.monitors.counts?.shortMs ?? 0).filter(
-      ({ code }) =>
-        code !== "IN_MAINTENANCE" || cluster === null || shutdownRecords(cluster.document).size === 0,
+    ...quorumConditions(
+      mesh,
+      cluster?.monitors.counts?.shortMs ?? 0,
+      (handle) => cluster !== null && isMaintainedByShutdown(cluster.document, handle),
     ),
     ...(cluster === null ? [] : revocationConditions(cluster)),
     ...leftOutConditions(members.map(({ id, name }) => ({ name, leftOut: nodes[id]?.leftOut ?? {} }))),

@@ -7,14 +7,18 @@ import type { Condition } from "../status/contract.ts";
 export const monitorStartMs = 60_000;
 
 /** Monitors that are wanted and not there, and members that are away on purpose. */
-export function quorumConditions(mesh: MeshStatus, monitorsShortMs: number): Condition[] {
+export function quorumConditions(
+  mesh: MeshStatus,
+  monitorsShortMs: number,
+  isShutDown: (handle: string) => boolean = () => false,
+): Condition[] {
   const { monitors, members } = mesh;
   const found: Condition[] = [];
   if (monitors && monitors.inQuorum < monitors.wanted && monitorsShortMs >= monitorStartMs) {
     found.push(warning("MONITORS_FEW", fewMonitors(monitors, members)));
   }
-  for (const { name, maintenance } of members) {
-    if (!maintenance) continue;
+  for (const { name, handle, maintenance } of members) {
+    if (!maintenance || isShutDown(handle)) continue;
     const text = `${name} is in maintenance; when you are done, run: microceph cluster maintenance exit ${shellWord(name)}`;
     found.push(info("IN_MAINTENANCE", text));
   }

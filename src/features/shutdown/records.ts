@@ -1,7 +1,6 @@
 import { z } from "zod";
 import { jsonIn } from "../../ids/json.ts";
-import { maintainedOf, setMaintained } from "../../node/member/maintained.ts";
-import type { DocumentStore } from "../../state/document/document-store.ts";
+import { maintainedOf, type Settings, setMaintained } from "../../node/member/maintained.ts";
 
 const schema = z.object({
   /** True once the member has started again. */
@@ -11,14 +10,13 @@ const schema = z.object({
 });
 export type ShutdownRecord = z.infer<typeof schema>;
 
-type Document = Pick<DocumentStore, "view" | "setSetting">;
-
+const owner = "shutdown";
 const prefix = "shutdown.member.";
 /** This setting exists while a shutdown owns Ceph's `noout` flag. */
 export const nooutSetting = "shutdown.noout";
 
 /** The members that take part in a shutdown or have not returned from one, by handle. */
-export function shutdownRecords(document: Pick<Document, "view">): Map<string, ShutdownRecord> {
+export function shutdownRecords(document: Pick<Settings, "view">): Map<string, ShutdownRecord> {
   return new Map(
     Object.entries(document.view().settings).flatMap(([name, text]): [string, ShutdownRecord][] => {
       const record = name.startsWith(prefix) ? schema.safeParse(jsonIn(text)).data : undefined;
@@ -27,25 +25,30 @@ export function shutdownRecords(document: Pick<Document, "view">): Map<string, S
   );
 }
 
+/** Whether the member is in maintenance only because of a shutdown, which will end that maintenance by itself. */
+export function isMaintainedByShutdown(document: Pick<Settings, "view">, handle: string): boolean {
+  return (
+    maintainedOf(document, handle)?.owner === owner &&
+    shutdownRecords(document).get(handle)?.maintenance === true
+  );
+}
+
 /** Record that a member takes part. The record comes first, so that a crash never leaves a maintenance that nobody ends. */
-export function enterShutdown(document: Document, handle: string, at: string): void {
+export function enterShutdown(document: Settings, handle: string, at: string): void {
   const isMaintained = maintainedOf(document, handle) !== null;
   const maintenance = shutdownRecords(document).get(handle)?.maintenance || !isMaintained;
   document.setSetting(prefix + handle, JSON.stringify({ returned: false, maintenance }));
-  if (!isMaintained) setMaintained(document, handle, { at, noout: false, stopped: [] });
+  if (!isMaintained) setMaintained(document, handle, { at, noout: false, stopped: [], owner });
 }
 
-export function recordReturn(document: Document, handle: string): void {
+export function recordReturn(document: Settings, handle: string): void {
   const record = shutdownRecords(document).get(handle);
   if (record?.returned === false)
     document.setSetting(prefix + handle, JSON.stringify({ ...record, returned: true }));
 }
 
 /** Undo `enterShutdown`. A maintenance that the operator began, before the shutdown or after it, is kept. */
-export function leaveShutdown(document: Document, handle: string): void {
-  const maintained = maintainedOf(document, handle);
-  const isUntouched = maintained !== null && !maintained.noout && maintained.stopped.length === 0;
-  if (shutdownRecords(document).get(handle)?.maintenance && isUntouched)
-    setMaintained(document, handle, null);
+export function leaveShutdown(document: Settings, handle: string): void {
+  if (isMaintainedByShutdown(document, handle)) setMaintained(document, handle, null);
   document.setSetting(prefix + handle, null);
 }

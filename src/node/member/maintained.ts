@@ -1,6 +1,11 @@
 import { z } from "zod";
 import { jsonIn } from "../../ids/json.ts";
-import type { DocumentStore } from "../../state/document/document-store.ts";
+
+/** The part of the cluster's document that holds its settings. */
+export interface Settings {
+  view(): { readonly settings: Readonly<Record<string, string>> };
+  setSetting(name: string, value: string | null): void;
+}
 
 /** What maintenance has changed for a member, to be put back when it ends. */
 const schema = z.object({
@@ -10,6 +15,8 @@ const schema = z.object({
   noout: z.boolean(),
   /** OSDs that it stopped. */
   stopped: z.array(z.int()),
+  /** The feature that began the maintenance and will end it; absent if an operator began it. */
+  owner: z.string().optional(),
 });
 export type Maintained = z.infer<typeof schema>;
 
@@ -17,7 +24,7 @@ export type Maintained = z.infer<typeof schema>;
 const settingOf = (handle: string): string => `maintenance.${handle}`;
 
 /** Null for a member that is not in maintenance. */
-export function maintainedOf(document: Pick<DocumentStore, "view">, handle: string): Maintained | null {
+export function maintainedOf(document: Pick<Settings, "view">, handle: string): Maintained | null {
   const text = document.view().settings[settingOf(handle)];
   if (text === undefined) return null;
   // It says at least that somebody wanted it; what was changed is not known.
@@ -25,7 +32,7 @@ export function maintainedOf(document: Pick<DocumentStore, "view">, handle: stri
 }
 
 export function setMaintained(
-  document: Pick<DocumentStore, "setSetting">,
+  document: Pick<Settings, "setSetting">,
   handle: string,
   maintained: Maintained | null,
 ): void {
@@ -34,7 +41,7 @@ export function setMaintained(
 
 /** Whether a member is in maintenance: it is away on purpose, and nothing of it is placed elsewhere. */
 export function isMaintained(
-  { document }: { readonly document: Pick<DocumentStore, "view"> },
+  { document }: { readonly document: Pick<Settings, "view"> },
   handle: string,
 ): boolean {
   return maintainedOf(document, handle) !== null;

@@ -28,7 +28,13 @@ describe("monitors that are wanted", () => {
 });
 
 describe("conditions of seats", () => {
-  const member = (name: string, change = {}) => ({ name, presence: "alive", maintenance: false, ...change });
+  const member = (name: string, change = {}) => ({
+    name,
+    handle: name,
+    presence: "alive",
+    maintenance: false,
+    ...change,
+  });
   const mesh = (monitors: MeshStatus["monitors"], ...members: object[]) =>
     ({ monitors, members }) as unknown as MeshStatus;
   const codes = (status: MeshStatus, shortMs: number): string[] =>
@@ -53,6 +59,13 @@ describe("conditions of seats", () => {
     expect(condition?.text).toBe(
       "4 of 5 monitors are in quorum (n5 missing), 1 may fail; if n5 is permanently lost, run: microceph cluster remove n5 --dead",
     );
+  });
+
+  it("omit only the maintenance that a shutdown began", () => {
+    const status = mesh(null, member("n1", { maintenance: true }), member("n2", { maintenance: true }));
+    expect(quorumConditions(status, 0, (handle) => handle === "n1").map(({ text }) => text)).toEqual([
+      expect.stringContaining("n2 is in maintenance"),
+    ]);
   });
 
   it("name who is in maintenance, and how it ends", () => {
