@@ -2,17 +2,26 @@ import { configuredDisks } from "../../node/member/cluster-report.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { info, warning } from "../status/condition.ts";
 import type { Condition } from "../status/contract.ts";
+import { pausedDrains } from "./osd-removal.ts";
 
 /** Of OSDs in these states there is nothing to say, or Ceph says it itself. */
 const untold: readonly unknown[] = [undefined, "running", "starting", "down", "out", "unknown"];
 
 /** OSDs that are draining, do not run, or run with a fault, with the reason. */
 export function osdConditions({ cluster }: NodeContext): Condition[] {
-  const disks = cluster === null ? [] : configuredDisks(cluster);
-  return disks
+  if (cluster === null) return [];
+  const isPaused = (osd: number): boolean =>
+    pausedDrains(cluster.journal.entries(), cluster.document.view().removals).has(osd);
+  return configuredDisks(cluster)
     .filter(({ state, reason }) => !untold.includes(state) || (state === "running" && reason !== undefined))
     .map(({ osd, location, state, reason }): Condition => {
       if (state === "running") return warning("OSD_FAILING", `osd.${osd} on ${location}: ${reason}`);
+      if (state === "removing" && isPaused(osd)) {
+        return warning(
+          "OSD_DRAIN_PAUSED",
+          `The removal of osd.${osd} on ${location} is paused, because its data would nearly fill another OSD. Add a disk or delete data, and the removal resumes. For details, run: microceph jobs list`,
+        );
+      }
       if (state === "removing") {
         return info(
           "OSD_DRAINING",

@@ -138,6 +138,22 @@ export function drainedOsds(entries: readonly Entry[]): Map<string, { osd: numbe
   return drained;
 }
 
+/** The numbers of the OSDs that are still to be removed, and whose drain the leader has paused and not resumed. */
+export function pausedDrains(
+  entries: readonly Entry[],
+  specs: Readonly<Record<string, OsdRemoval>>,
+): Set<number> {
+  const paused = new Set<number>();
+  for (const { kind, state, body } of entries) {
+    if (state === "abandoned" || (kind !== kinds.osdDrain && kind !== kinds.osdRefill)) continue;
+    const drain = osdDrainBody.safeParse(body).data;
+    if (drain === undefined || specs[drain.uuid] === undefined) continue;
+    if (drain.paused) paused.add(drain.osd);
+    else paused.delete(drain.osd);
+  }
+  return paused;
+}
+
 /**
  * Whether all that an OSD holds is whole elsewhere. Of one that is down the others must serve all data without
  * it; null while they are still finding each other, or Ceph cannot tell.
