@@ -18,6 +18,7 @@ export class StockMachine {
   readonly #namespace: string;
   readonly #cgroup: string;
   #unshare: ChildProcess | null = null;
+  #off: Promise<void> = Promise.resolve();
   #init = "";
 
   constructor(name: string, address: string, root: string, namespace: string) {
@@ -30,12 +31,18 @@ export class StockMachine {
   }
 
   async boot(): Promise<void> {
+    this.#init = "";
     mkdirSync(this.#cgroup, { recursive: true });
     const unshare = "unshare --mount --pid --uts --ipc --cgroup --fork --kill-child";
     const script = `echo $$ >"$0/cgroup.procs"; exec nsenter --net="$1" ${unshare} sh "$2" "$3" "$4"`;
     const boot = join(checkout, "scripts/package/boot.sh");
     const args = [this.#cgroup, `/run/netns/${this.#namespace}`, boot, this.#root, this.name];
     this.#unshare = spawn("sh", ["-c", script, ...args], { stdio: "ignore" });
+    // A machine may power itself off at any time.
+    this.#off = once(this.#unshare, "exit").then(async () => {
+      this.#unshare = null;
+      await capture("find", [this.#cgroup, "-depth", "-type", "d", "-exec", "rmdir", "{}", ";"]);
+    });
     await this.#poll("systemd to start", 60, async () => {
       this.#init = (
         await capture("pgrep", ["-P", String(this.#unshare?.pid), "-x", "systemd"])
@@ -46,21 +53,20 @@ export class StockMachine {
     });
   }
 
-  /** Cut the power, or shut down in order. */
+  /** Cut the power, or shut down in order. The machine may be off already. */
   async halt(how: "power cut" | "shutdown"): Promise<void> {
-    if (this.#unshare === null) return;
-    const ended = this.poweredOff();
-    if (how === "shutdown") await this.type("systemctl poweroff");
-    else process.kill(Number(this.#init), "SIGKILL");
-    await ended;
+    if (this.#unshare !== null) {
+      if (how === "shutdown") await this.type("systemctl poweroff");
+      // Without a process 1, as during a boot that failed, `unshare --kill-child` ends the machine.
+      else if (this.#init === "") this.#unshare.kill("SIGKILL");
+      else await capture("sh", ["-c", 'kill -KILL "$0"', this.#init]);
+    }
+    await this.#off;
   }
 
   /** Resolves when the machine has gone off. */
-  async poweredOff(): Promise<void> {
-    if (this.#unshare === null) return;
-    await once(this.#unshare, "exit");
-    this.#unshare = null;
-    await capture("find", [this.#cgroup, "-depth", "-type", "d", "-exec", "rmdir", "{}", ";"]);
+  poweredOff(): Promise<void> {
+    return this.#off;
   }
 
   /** Copy a file of this machine to a path on the stock machine. */
