@@ -15,6 +15,7 @@ import { vmSuite } from "../vm/support/vm-suite.ts";
 import { builtPackage } from "./support/stock-tree.ts";
 
 const rados = "timeout 300 rados -c /var/lib/microceph/conf/ceph.conf -p data";
+const mountCephFs = "mount -t ceph admin@.home=/ /media";
 
 /** A tree with the package as an administrator installs it, and told what an emulated machine needs. */
 function installedTree(): string {
@@ -71,6 +72,7 @@ vmSuite("the Debian package in a machine with systemd", () => {
     vm = new VirtualMachine({
       ...{ name: "v1", dir, disks, tree, agent: `${machineFolder}/systemd.sh` },
       memoryMiB: 4096,
+      kernel: "systemd.show_status=true",
     });
     await vm.boot();
   }
@@ -173,15 +175,21 @@ vmSuite("the Debian package in a machine with systemd", () => {
     expect(await kept()).toBe("kept\n");
   });
 
-  it("goes down in good order with an image mounted, and has everything back", async () => {
+  it("shuts down in order with an RBD image and CephFS mounted, and loses no write", async () => {
     await ok("rbd create data/disk --size 32M && rbd map data/disk && mkfs.ext4 -q /dev/rbd0");
-    await ok("mount /dev/rbd0 /mnt && echo unsynced >/mnt/file");
+    await ok("microceph fs create home");
+    await ok(`${mountCephFs} && mount /dev/rbd0 /mnt`);
+    // A service that knows nothing of Ceph keeps the image busy for a while, and writes as it stops.
+    const service = 'trap "sleep 20; echo late >late; exit" TERM; while :; do sleep 1 & wait; done';
+    await ok(`systemd-run --working-directory=/mnt --property=KillMode=mixed sh -c '${service}'`);
+    await ok("echo unsynced | tee /mnt/file /media/file");
     await vm.shutDown();
     await start();
     await healthy();
     await ok("rbd map data/disk");
     expect(await ok("dumpe2fs -h /dev/rbd0")).not.toContain("needs_recovery");
-    expect(await ok("mount /dev/rbd0 /mnt && cat /mnt/file")).toBe("unsynced\n");
+    await ok(`${mountCephFs} && mount /dev/rbd0 /mnt`);
+    expect(await ok("cat /mnt/file /mnt/late /media/file")).toBe("unsynced\nlate\nunsynced\n");
     expect(await kept()).toBe("kept\n");
     // Each was told to end, and had the time.
     for (const osd of [1, 2, 3, 4]) {
@@ -189,5 +197,5 @@ vmSuite("the Debian package in a machine with systemd", () => {
         await ok(`grep -c 'received *signal: Terminated' /var/lib/microceph/logs/ceph-osd.${osd}.log`),
       ).toMatch(/^[1-9]/);
     }
-  });
+  }, 1_800_000);
 });

@@ -24,7 +24,7 @@ export interface VirtualMachineOptions {
   readonly kernel?: string;
 }
 
-const bootMs = 120_000;
+const bootMs = 300_000;
 
 /**
  * A virtual machine that runs the distribution's kernel over this host's own tree, read-only beneath a tmpfs:
