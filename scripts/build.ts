@@ -36,14 +36,14 @@ const work = mkdtempSync(join(dist, ".build-"));
 try {
   const at = (name: string): string => join(work, name);
   await Promise.all([
-    bundleProgram("src/cli/main.ts", at("microceph.js"), { lateModules: true }),
+    bundleProgram("src/cli/main.ts", at("microceph.js")),
     bundleProgram("src/node/main.ts", at("microcephd.js")),
     bundleStart(at("microceph.cjs")),
     bundleStart(at("microcephd.cjs")),
     bundlePage(work),
   ]);
   for (const asset of assets()) copyFileSync(asset, at(basename(asset)));
-  makeCache(at("microceph.js"), ["--state-dir", "/nonexistent", "status"]);
+  makeCache(at("microceph.js"), ["status", "--help"]);
   makeCache(at("microcephd.js"), ["--help"]);
   // Younger sources than this make the build stale, also those changed while it ran.
   writeFileSync(join(work, ".built"), "");

@@ -2,7 +2,6 @@ import { createHash } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type BuildOptions, build, type Metafile, type Plugin } from "esbuild";
-import { libraryPatches, startPatches } from "./library-patches.ts";
 
 const root = join(import.meta.dirname, "..", "..");
 
@@ -33,11 +32,7 @@ const listedAtOnce: Plugin = {
 };
 
 /** Bundle a program as the text of one function, which src/start runs. */
-export async function bundleProgram(
-  entry: string,
-  outfile: string,
-  { lateModules = false }: { readonly lateModules?: boolean } = {},
-): Promise<Metafile> {
+export async function bundleProgram(entry: string, outfile: string): Promise<Metafile> {
   const blank = "0".repeat(64);
   const { metafile } = await build({
     ...shared,
@@ -45,7 +40,7 @@ export async function bundleProgram(
     outfile,
     sourcemap: true,
     metafile: true,
-    plugins: [...libraryPatches, listedAtOnce, ...(lateModules ? startPatches : [])],
+    plugins: [listedAtOnce],
     banner: { js: `//${blank}\n(function (require, __filename, __dirname) {` },
     footer: { js: "})" },
   });

@@ -3,10 +3,8 @@
 // Node is given --predictable: the same program gives the same bytes.
 import { readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import net from "node:net";
 import { dirname } from "node:path";
 import { cacheHead, compileProgram, type Run } from "../../src/start/program.ts";
-import { connect } from "./daemon-stand-in.ts";
 
 const [program = "", cache = "", ...args] = process.argv.slice(2);
 const text = readFileSync(program, "latin1");
@@ -14,8 +12,6 @@ const text = readFileSync(program, "latin1");
 const name = "program.js";
 const { script } = compileProgram(text, name);
 process.argv = [process.execPath, name, ...args];
-// So that the run also compiles what reads and prints an answer.
-Object.assign(net, { connect });
 process.on("exit", () => {
   writeFileSync(cache, Buffer.concat([Buffer.from(cacheHead(text), "latin1"), script.createCachedData()]));
 });

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from "node:http";
+import { setTimeout as delay } from "node:timers/promises";
 import { isErrorCode } from "../errors/codes.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import { type Endpoints, type RouteName, routes } from "../features/routes.ts";
@@ -8,13 +9,11 @@ import type { Envelope } from "./contract/envelope.ts";
 import type { MeshEvent } from "./contract/events.ts";
 import type { Job } from "./contract/jobs.ts";
 import { errorFromEnvelope } from "./envelopes.ts";
-import { type Answer, exchange } from "./exchange.ts";
+import { type ApiResponse, exchange, openResponse } from "./exchange.ts";
 import { bodyLimitBytes, bodyTooLarge } from "./limits.ts";
 import { readLines } from "./read-lines.ts";
 import { busyMemberSeconds, type Route, waitingMs } from "./route.ts";
 
-/** Spares Node's agent the question whether the host name is an address, which costs 7 ms of start-up. */
-const noServerName: object = { servername: "" };
 /** What the server answers at once is out within two seconds; this allows for a slow machine. */
 const defaultDeadlineMs = 10_000;
 /** What a call meets while a daemon restarts, is paused or crowded, or its node is cut off. */
@@ -131,18 +130,19 @@ export class ApiClient extends (Object as unknown as new () => Calls) {
    * `follow: false` after those that are kept (without `since` all of them).
    */
   async *events(options: EventOptions = {}): AsyncGenerator<MeshEvent> {
-    const { since, follow = true } = options;
+    const { since, follow = true, signal } = options;
+    const { socketPath } = this.#options;
     const query = [...(since === undefined ? [] : [`since=${since}`]), ...(follow ? [] : ["follow=false"])];
     const path = query.length === 0 ? "/1.0/events" : `/1.0/events?${query.join("&")}`;
     let answer: IncomingMessage | undefined;
     try {
-      answer = await this.#stream(path, options.signal);
+      answer = await openResponse({ socketPath, path: this.#targeted(path), signal });
       if (answer.statusCode !== 200) {
         throw errorFromEnvelope(parseEnvelope(Buffer.concat(await answer.toArray()).toString()));
       }
       for await (const line of readLines(answer)) if (line !== "") yield JSON.parse(line) as MeshEvent;
     } catch (error) {
-      if (!options.signal?.aborted) throw connectionError(error, this.#options.socketPath);
+      if (!signal?.aborted) throw connectionError(error, socketPath);
     } finally {
       answer?.destroy();
     }
@@ -153,8 +153,7 @@ export class ApiClient extends (Object as unknown as new () => Calls) {
     const { path, body } = requestOf(route, input);
     const usual = this.#options.deadlineMs ?? defaultDeadlineMs + waitingMs(route, input.timeout);
     const { trace } = this.#options;
-    // The first look at this clock costs 2 ms of start-up.
-    const startedAt = trace ? performance.now() : 0;
+    const startedAt = performance.now();
     const { status, content } = await this.#ask(
       method,
       path,
@@ -174,15 +173,15 @@ export class ApiClient extends (Object as unknown as new () => Calls) {
     body: unknown,
     deadlineMs: number,
     signal?: AbortSignal,
-  ): Promise<Answer> {
+  ): Promise<ApiResponse> {
     const { socketPath, target } = this.#options;
     const payload = body === undefined ? "" : JSON.stringify(body);
     // The daemon would hang up while this is still being sent, and its answer would be lost.
     if (Buffer.byteLength(payload) > bodyLimitBytes) throw bodyTooLarge();
-    const headers = [
-      ...(target === undefined || method === "GET" ? [] : [`prefer: wait=${busyMemberSeconds}`]),
-      ...(body === undefined ? [] : ["content-type: application/json"]),
-    ];
+    const headers = {
+      ...(target !== undefined && method !== "GET" && { prefer: `wait=${busyMemberSeconds}` }),
+      ...(body !== undefined && { "content-type": "application/json" }),
+    };
     try {
       return await exchange({
         socketPath,
@@ -196,15 +195,6 @@ export class ApiClient extends (Object as unknown as new () => Calls) {
     } catch (error) {
       throw connectionError(error, socketPath);
     }
-  }
-
-  /** By HTTP/1.1, whose last chunk tells the end of a stream from the death of the daemon. */
-  #stream(path: string, signal?: AbortSignal): Promise<IncomingMessage> {
-    // An import of node:http at the top would cost 20 ms of start-up.
-    const http = process.getBuiltinModule("node:http");
-    const { socketPath } = this.#options;
-    const request = { socketPath, path: this.#targeted(path), agent: false, signal, ...noServerName };
-    return new Promise((resolve, reject) => http.get(request, resolve).once("error", reject));
   }
 
   #targeted(path: string): string {
@@ -276,6 +266,5 @@ function connectionError(error: unknown, socketPath: string): MicrocephError {
 
 /** Ends at once when the signal aborts. */
 export function pause(ms: number, signal?: AbortSignal): Promise<void> {
-  const timers = process.getBuiltinModule("node:timers/promises");
-  return timers.setTimeout(ms, undefined, { signal }).catch(() => undefined);
+  return delay(ms, undefined, { signal }).catch(() => undefined);
 }

@@ -24,10 +24,13 @@ export const bench: Bench = {
     return {
       comparisons: [
         {
-          ...{ title, unit: "ms", reference: "an empty Node program", aim: 1.4, ours },
+          title,
+          unit: "ms",
+          reference: "an empty Node program",
+          ours,
           theirs: () => mean(process.execPath, "-e", "0"),
         },
-        { title, unit: "ms", reference: "ceph -s", aim: 0.2, ours, theirs: () => mean("ceph", "-s") },
+        { title, unit: "ms", reference: "ceph -s", ours, theirs: () => mean("ceph", "-s") },
       ],
       dispose: () => lab.down(),
     };

@@ -4,10 +4,10 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { type Answer, exchange } from "../../../src/api/exchange.ts";
+import { type ApiResponse, exchange } from "../../../src/api/exchange.ts";
 
 /** Ask a server that sends this, so many bytes at a time, and hangs up. */
-async function answered(text: string, step = 1, signal?: AbortSignal): Promise<Answer> {
+async function answered(text: string, step = 1, signal?: AbortSignal): Promise<ApiResponse> {
   await using folder = await mkdtempDisposable(join(tmpdir(), "mc-exchange-"));
   const socketPath = join(folder.path, "socket");
   const bytes = Buffer.from(text);
@@ -27,7 +27,7 @@ async function answered(text: string, step = 1, signal?: AbortSignal): Promise<A
     socketPath,
     method: "GET",
     path: "/",
-    headers: [],
+    headers: {},
     payload: "",
     deadlineMs: 9_000,
     signal,
@@ -55,7 +55,7 @@ test.each(["", "HTTP/1.1 200 OK\r\n", "HTTP/1.1 200 OK\r\ncontent-length: 3\r\n\
 );
 
 test("refuses a head without an end", () =>
-  expect(answered("x".repeat(20_000), 5_000)).rejects.toThrow("too large"));
+  expect(answered("x".repeat(20_000), 5_000)).rejects.toThrow(/Parse Error/));
 
 test("does not ask for a caller who has given up", () =>
   expect(answered("", 1, AbortSignal.abort())).rejects.toMatchObject({ code: "CANCELLED" }));

@@ -1,4 +1,4 @@
-import { execFile, execFileSync, spawn, spawnSync } from "node:child_process";
+import { execFile, execFileSync, spawn } from "node:child_process";
 import { chmod, mkdtemp, readFile, rm, stat, truncate, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
@@ -19,9 +19,9 @@ beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "mc-cli-"));
   program = join(directory, "microceph.cjs");
   await bundleStart(program);
-  const { inputs } = await bundleProgram("src/cli/main.ts", file("js"), { lateModules: true });
+  const { inputs } = await bundleProgram("src/cli/main.ts", file("js"));
   bundled = Object.keys(inputs);
-  makeCache(file("js"), ["--state-dir", join(directory, "none"), "status"]);
+  makeCache(file("js"), ["--state-dir", join(directory, "none"), "status", "--help"]);
 });
 afterAll(() => rm(directory, { recursive: true, force: true }));
 
@@ -58,18 +58,6 @@ describe("the program as it is packed", () => {
       bundled.flatMap((path) => /node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(path)?.[1] ?? []),
     );
     expect([...packages]).toEqual(["commander"]);
-  });
-
-  test("loads of Node's modules only what a command needs", () => {
-    const look =
-      'process.on("exit", () => console.log(process.moduleLoadList.join("\\n"))); require(process.argv[1]);';
-    const args = ["-e", look, program, "--state-dir", join(directory, "none"), "status"];
-    const { stdout } = spawnSync(process.execPath, args, { encoding: "utf8" });
-    const loaded = stdout.split("\n").map((line) => line.replace("NativeModule ", ""));
-    expect(loaded).toEqual(expect.arrayContaining(["fs", "net"]));
-    for (const name of ["child_process", "fs/promises", "crypto", "tls", "http", "https", "readline"]) {
-      expect(loaded).not.toContain(name);
-    }
   });
 
   test("talks to a daemon and passes exit codes and streams on", async () => {
@@ -167,7 +155,7 @@ describe("the program as it is packed", () => {
   test("has the same code cache wherever and whenever it is made", async () => {
     const cache = await readFile(file("cache"));
     expect(cache.includes(directory, "latin1")).toBe(false);
-    makeCache(file("js"), ["--state-dir", join(directory, "elsewhere"), "status"]);
+    makeCache(file("js"), ["--state-dir", join(directory, "elsewhere"), "status", "--help"]);
     expect(cache.equals(await readFile(file("cache")))).toBe(true);
   });
 
