@@ -1,5 +1,5 @@
-// Older releases of Ceph, each on three hosts of its own: the way of every day, a host lost and back, and the next
-// release put in its place with everything that was stored before. Real Ceph.
+// Each released version of the product creates a cluster on an older release of Ceph. The current version takes the
+// cluster over and upgrades Ceph, and everything that was stored must survive. The tests run in order.
 import { createHash } from "node:crypto";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { run } from "../../scripts/lab/run.ts";
@@ -10,7 +10,7 @@ import type { UpgradeReply } from "../../src/features/upgrade/contract.ts";
 import { LabCluster, minutes } from "./support/cluster.ts";
 import { Lab } from "./support/lab.ts";
 import { labSuite } from "./support/lab-suite.ts";
-import { useVersion } from "./support/released.ts";
+import { type ReleasedCommit, useVersion } from "./support/released.ts";
 
 const trio = ["n1", "n2", "n3"];
 const text = "what must not be lost";
@@ -40,13 +40,13 @@ fs.stat("/note")
 fs.unmount()
 `;
 
-const ways: readonly { from: CephRelease; to: CephRelease; release: string }[] = [
-  { from: "16", to: "18", release: "reef" },
-  { from: "18", to: "20", release: "tentacle" },
+const upgrades: readonly { commit: ReleasedCommit; from: CephRelease; to: CephRelease; release: string }[] = [
+  { commit: "b3edead", from: "16", to: "18", release: "reef" },
+  { commit: "d72783f", from: "18", to: "20", release: "tentacle" },
 ];
 
 labSuite("a cluster on an older release of Ceph", () => {
-  describe.each(ways)("Ceph $from", ({ from, to, release }) => {
+  describe.each(upgrades)("$commit on Ceph $from", ({ commit, from, to, release }) => {
     let lab: Lab;
     let cluster: LabCluster;
     let s3: (path: string, put?: string) => Promise<string>;
@@ -74,7 +74,7 @@ labSuite("a cluster on an older release of Ceph", () => {
       // Made beside the tests before this one; when it is there already that takes no time.
       const tree = new URL("../../scripts/lab/tree.sh", import.meta.url).pathname;
       await run("sh", [tree, from, to], { deadlineMs: 590_000 });
-      if (from === "16") useVersion("b3edead");
+      useVersion(commit);
       lab = await Lab.up(`ceph-${from}`, { nodes: 3, ceph: from });
       cluster = new LabCluster(lab);
       await cluster.holding(trio, text);
@@ -123,24 +123,23 @@ labSuite("a cluster on an older release of Ceph", () => {
       await cluster.healthy("n1");
     });
 
-    if (from === "16") {
-      it("goes on under this version of the product, host by host, with all that the first one stored", async () => {
-        for (const node of trio) {
-          useVersion("current");
-          await lab.kill(node, "daemon");
-          await lab.start(node);
-          // Members of both versions decide and carry out together.
-          await cluster.run(node, "waitready", "--timeout", "120");
-          const other = node === "n3" ? "n1" : "n3";
-          await cluster.run(node, "enable", "rgw", "--target", other);
-          await cluster.formed(trio);
-          if (node !== "n3") useVersion("b3edead");
-          await cluster.run("n3", "disable", "rgw", "--target", other);
-          await isKept();
-        }
-      });
-    }
+    it("goes on under this version of the product, host by host, with all that the released version stored", async () => {
+      for (const node of trio) {
+        useVersion("current");
+        await lab.kill(node, "daemon");
+        await lab.start(node);
+        // Members of both versions decide and carry out together.
+        await cluster.run(node, "waitready", "--timeout", "120");
+        const other = node === "n3" ? "n1" : "n3";
+        await cluster.run(node, "enable", "rgw", "--target", other);
+        await cluster.formed(trio);
+        if (node !== "n3") useVersion(commit);
+        await cluster.run("n3", "disable", "rgw", "--target", other);
+        await isKept();
+      }
+    });
 
+    // Gate: upgrade
     it(`becomes one of Ceph ${to} host by host, with all that it kept`, async () => {
       await cluster.ceph("n1", "auth", "get-or-create", "client.laptop", "mon", "allow r");
       for (const node of trio) {
