@@ -16,7 +16,6 @@ import type { Handle } from "../ids/ids.ts";
 import type { NodeIdentity } from "../mesh/identity/node-identity.ts";
 import type { InterfaceFact } from "../mesh/membership/cidr.ts";
 import type { Membership } from "../mesh/membership/membership.ts";
-import { assertPortFree } from "../process/free-port.ts";
 import { runProgram } from "../process/run-program.ts";
 import { warmUpDocument } from "../state/document/durable-document.ts";
 import type { LocalStore } from "../state/store/local-store.ts";
@@ -36,6 +35,7 @@ import type { NodeContext, Resident, ResidentKind } from "./node-context.ts";
 import { NodeDisks } from "./node-disks.ts";
 import { type NodeParts, openParts } from "./node-parts.ts";
 import { checkReset, finishReset } from "./node-reset.ts";
+import { openPorts } from "./open-ports.ts";
 import { type Opening, open } from "./opening.ts";
 import { ownInterfaces } from "./own-interfaces.ts";
 import type { ProgramVersions } from "./program-versions.ts";
@@ -66,7 +66,7 @@ export class Daemon implements NodeContext {
   #interfaces: () => readonly InterfaceFact[];
   #lock: InstanceLock | undefined;
   #parts: Parts | undefined;
-  #stopped = false;
+  readonly #stopped = new AbortController();
   readonly #cephAhead = new CephAhead();
   readonly #residents = new Residents();
   readonly #life: MemberLife;
@@ -212,13 +212,13 @@ export class Daemon implements NodeContext {
     this.#parts = { ...parts, cephNode: null };
     this.#interfaces = this.#ownInterfaces(parts.store);
     this.#residents.make(this, features);
-    const { events, health, lobby, discovery, duplicates } = parts;
+    const { events, health, discovery, duplicates } = parts;
     events.emit("daemon.started", { version: productVersion });
 
     const { mayRun } = duplicates;
-    if (mayRun) this.#life.resume();
-    await assertPortFree(settings.meshPort);
-    await lobby.start();
+    const startCeph = (): Promise<void> => this.#life.resume();
+    if (mayRun) void startCeph();
+    await openPorts(settings.meshPort, parts, { startCeph, stopped: this.#stopped.signal, log });
     if (!mayRun) await discovery.start();
     duplicates.start();
     if (mayRun) return this.#run(parts);
@@ -227,9 +227,9 @@ export class Daemon implements NodeContext {
     // a duplicate's announcement has the same name as this node's, and is hidden until the conflict is settled.
     if (duplicates.own.moved) this.#announce();
     await duplicates.whenCheckedOrSlow();
-    if (this.#stopped) return;
+    if (this.#stopped.signal.aborted) return;
     const resume = (): Promise<void> => {
-      this.#life.resume();
+      void startCeph();
       return this.#run(parts);
     };
     if (duplicates.mayRun) return resume();
@@ -237,7 +237,7 @@ export class Daemon implements NodeContext {
     await this.#openApi();
     health.start();
     void duplicates.whenRunning().then(() => {
-      if (!this.#stopped) this.#starting = resume();
+      if (!this.#stopped.signal.aborted) this.#starting = resume();
       return this.#starting;
     });
   }
@@ -263,7 +263,7 @@ export class Daemon implements NodeContext {
   #opening({ discovery, membership }: NodeParts): Opening {
     const paths = cephPaths(this.settings.stateDir);
     return {
-      isFresh: () => membership.lifecycle.state === "fresh" && !this.#stopped,
+      isFresh: () => membership.lifecycle.state === "fresh" && !this.#stopped.signal.aborted,
       openApi: () => this.#openApi(),
       meetOthers: async () => {
         await discovery.start();
@@ -286,7 +286,7 @@ export class Daemon implements NodeContext {
   }
 
   async #stop(): Promise<void> {
-    this.#stopped = true;
+    this.#stopped.abort();
     this.#life.close();
     // Ends the startup check, which the start may be waiting for.
     await this.#parts?.duplicates.stop();

@@ -41,6 +41,7 @@ export class MemberLife {
   readonly #deps: LifeDeps;
   #cluster: ClusterRuntime | null = null;
   #changing: Promise<void> = Promise.resolve();
+  #resumed: Promise<void> | null = null;
   #stopped = false;
 
   constructor(deps: LifeDeps) {
@@ -69,15 +70,21 @@ export class MemberLife {
   }
 
   /** Continues from the local disk alone: starts a member's Ceph daemons, or finishes an interrupted removal. */
-  resume(): void {
+  resume(): Promise<void> {
+    this.#resumed ??= this.#resume();
+    return this.#resumed;
+  }
+
+  async #resume(): Promise<void> {
     const { node, cephNode, log } = this.#deps;
     const { lifecycle } = node.membership;
     if (lifecycle.state === "member") {
-      cephNode(lifecycle.certificate.handle)
+      await cephNode(lifecycle.certificate.handle)
         .startAll(() => this.mayMonitorJoin())
         .catch((error) => log.error({ error: messageOf(error) }, "Ceph was not started"));
+      return;
     }
-    this.retire().catch((error) =>
+    await this.retire().catch((error) =>
       log.error(
         { error: messageOf(error) },
         "could not finish cleaning up after the removal from the cluster",

@@ -1,6 +1,8 @@
 // A member is cloned with its disks. The tests depend on each other and run in order.
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { nodeStateDir } from "../../scripts/lab/layout.ts";
 import {
+  bootWithBusyPort,
   claimExamined,
   claimIdOf,
   conditionCleared,
@@ -74,6 +76,9 @@ labSuite("a member whose disk is copied", () => {
 
   it("blocks the clone, and both machines say what to do", async () => {
     await restoreHost(lab, clone, image, original);
+    await bootWithBusyPort(lab, clone, 7444);
+    expect(cluster.daemons(clone).size).toBe(0);
+    await lab.kill(clone, "all");
     await lab.start(clone);
     expect(await conditionText(lab, clone, "NODE_BLOCKED")).toContain("microceph cluster reset --keep-disks");
     expect(await conditionText(lab, original, "DUPLICATE_BLOCKED")).toContain(
@@ -132,6 +137,9 @@ labSuite("a member whose disk is copied", () => {
 
   it("blocks the old hardware if it is powered on again, until the operator chooses it", async () => {
     const movedDaemons = cluster.daemons(spare);
+    await bootWithBusyPort(lab, original, 7443);
+    expect(cluster.daemons(original).size).toBe(0);
+    await lab.kill(original, "all");
     await lab.start(original);
     await conditionText(lab, original, "NODE_BLOCKED");
     expect(cluster.daemons(original).size).toBe(0);
@@ -146,6 +154,12 @@ labSuite("a member whose disk is copied", () => {
     expect(await cluster.object("n1", "data", "kept")).toBe(text);
   });
 
+  it.each([7443, 7444])("starts Ceph at boot although another program listens on port %i", async (port) => {
+    await lab.kill(original, "all");
+    await bootWithBusyPort(lab, original, port);
+    expect(await cluster.object("n1", "data", "kept")).toBe(text);
+  });
+
   it("boots again at once with a new address", async () => {
     await lab.kill(original, "all");
     await lab.renumber(original, (await ipOf(original)).replace(/\d+$/, "91"));
@@ -155,7 +169,11 @@ labSuite("a member whose disk is copied", () => {
   });
 
   it("reports a clone that booted in isolation, stops nothing, and lets the clone be reset", async () => {
-    const osd = cluster.daemons(original).get("osd.1");
+    // The two OSDs displace each other in the OSD map, and an OSD exits when it has been marked down six times
+    // (osd_max_markdown_count). Its supervisor starts it again, whereas a stop by microcephd ends the supervisor too.
+    const supervisor = (): Promise<string> =>
+      lab.run(original, ["cat", `${nodeStateDir}/supervisors/osd.1/supervisor.pid`]);
+    const supervisorBefore = await supervisor();
     await restoreHost(lab, clone, await liveSnapshot(), original);
     await lab.partition([clone]);
     await lab.start(clone);
@@ -169,6 +187,6 @@ labSuite("a member whose disk is copied", () => {
     await conditionCleared(lab, original, "DUPLICATE_RUNNING");
     await cluster.formed(["n1", original], minutes(1));
     await osdRunsOn(original);
-    expect(cluster.daemons(original).get("osd.1")).toBe(osd);
+    expect(await supervisor()).toBe(supervisorBefore);
   });
 });

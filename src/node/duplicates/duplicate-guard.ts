@@ -139,6 +139,10 @@ export class DuplicateGuard {
     return reachableAddresses(connected).length > 0;
   }
 
+  whenChecked(): Promise<void> {
+    return this.#checked.promise;
+  }
+
   /** Resolves when the startup check has ended, or when it is going to take too long to keep the API closed. */
   whenCheckedOrSlow(): Promise<void> {
     return Promise.race([this.#checked.promise, this.#slow.promise]);
@@ -149,7 +153,7 @@ export class DuplicateGuard {
     return this.#running.promise;
   }
 
-  /** Call it when the lobby is listening. */
+  /** Call it when the lobby is listening, or has failed to. */
   start(): void {
     if (this.#isStopped) return;
     this.#isActive = true;

@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { expect } from "vitest";
 import { run } from "../../../scripts/lab/run.ts";
 import type { Condition } from "../../../src/features/status/contract.ts";
 import { minutes } from "./cluster.ts";
@@ -71,4 +72,25 @@ export async function claimExamined(lab: Lab, stranger: string, host: string): P
     },
     { ...minutes(1), everyMs: 500 },
   );
+}
+
+/** Boots a host on which another program listens on the port. Resolves when microcephd has exited because of that. */
+export async function bootWithBusyPort(lab: Lab, host: string, port: number): Promise<void> {
+  const listener = `require("net").createServer().listen(${port}, () => console.log("listening"))`;
+  const detached = 'setsid "$@" </dev/null >/run/listener.log 2>&1 &';
+  await lab.run(host, [
+    "sh",
+    "-c",
+    `: >/run/listener.log; ${detached}`,
+    "sh",
+    process.execPath,
+    "-e",
+    listener,
+  ]);
+  await lab.waitFor(
+    `port ${port} to be taken`,
+    async () => (await lab.run(host, ["cat", "/run/listener.log"])).includes("listening"),
+    minutes(1),
+  );
+  await expect(lab.start(host)).rejects.toThrow(`${port} is in use [PORT_IN_USE]`);
 }

@@ -1,0 +1,59 @@
+import { setTimeout as delay } from "node:timers/promises";
+import type { Logger } from "pino";
+import { assertPortFree } from "../process/free-port.ts";
+import type { DuplicateGuard } from "./duplicates/duplicate-guard.ts";
+
+interface Startable {
+  start(): Promise<void>;
+}
+
+export interface PortParts {
+  readonly lobby: Startable;
+  readonly discovery: Startable;
+  readonly duplicates: Pick<DuplicateGuard, "stage" | "own" | "start" | "whenChecked">;
+}
+
+export interface PortDeps {
+  /** Resolves when all Ceph daemons of this node have been started. */
+  readonly startCeph: () => Promise<void>;
+  readonly stopped: AbortSignal;
+  readonly log: Logger;
+}
+
+/** An encrypted OSD waits for the monitors without limit, and the ports may become free in the meantime. */
+const startTimeoutMs = 60_000;
+
+/**
+ * Opens the lobby and checks that the mesh port is free. Throws PORT_IN_USE or ADDRESS_UNAVAILABLE, which ends
+ * microcephd. A member first starts its Ceph daemons, because they need neither port.
+ */
+export async function openPorts(meshPort: number, parts: PortParts, deps: PortDeps): Promise<void> {
+  try {
+    await parts.lobby.start();
+    await assertPortFree(meshPort);
+  } catch (error) {
+    if (parts.duplicates.own.binding === "member") await startCephUnlessClone(parts, deps);
+    throw error;
+  }
+}
+
+/** The search for a duplicate needs only outgoing connections, so it works without the ports. */
+async function startCephUnlessClone(
+  { discovery, duplicates }: PortParts,
+  { startCeph, stopped, log }: PortDeps,
+): Promise<void> {
+  if (duplicates.stage === "starting") {
+    // A clone inherits the program that occupies the port, so its original may be unable to answer a probe.
+    if (duplicates.own.moved) {
+      log.error("this machine may be a clone, so Ceph is not started until microcephd can open its ports");
+      return;
+    }
+    await discovery.start();
+    duplicates.start();
+    await duplicates.whenChecked();
+  }
+  if (duplicates.stage !== "running" || stopped.aborted) return;
+  log.error("microcephd cannot open its ports; starting the Ceph daemons of this node before it exits");
+  const timeout = delay(startTimeoutMs, undefined, { signal: stopped, ref: false }).catch(() => undefined);
+  await Promise.race([startCeph(), timeout]);
+}
