@@ -1,11 +1,11 @@
 import { z } from "zod";
-import { nfsSettings } from "../ceph/daemons/nfs-config.ts";
 import type { PlacedMonitor } from "../ceph/plan/moves.ts";
+import { nfsSettings } from "../features/nfs/ganesha-config.ts";
+import { nfsClusterId, nfsRank } from "../features/nfs/names.ts";
 import { ipAddress, isEndpoint } from "../ids/address.ts";
 import { fsid, handle, osdId, type PeerId, peerId } from "../ids/ids.ts";
 import type { Json } from "../ids/json.ts";
 import { fieldsOf } from "../ids/json.ts";
-import { nfsClusterId, nfsRank } from "../ids/nfs.ts";
 import type { Entry } from "../state/journal/types.ts";
 
 /** Bodies of the decisions about Ceph and its voters: the journal's wire format, so fields are only ever added. */

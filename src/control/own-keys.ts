@@ -11,10 +11,10 @@ import {
   renderKeyring,
 } from "../ceph/config/keyring.ts";
 import { entityOf, type KeyedDaemon, keptKey, keyedDaemons } from "../ceph/daemons/keyed-daemon.ts";
-import { nfsKey } from "../ceph/daemons/nfs.ts";
-import { nfsPool } from "../ceph/daemons/nfs-config.ts";
 import { listLocalOsds } from "../ceph/daemons/osd.ts";
 import { olderKind } from "../ceph/plan/key-renewal.ts";
+import { nfsKey } from "../features/nfs/ganesha.ts";
+import { nfsPool } from "../features/nfs/ganesha-config.ts";
 import type { CephNode } from "./ceph-node.ts";
 import { acceptOlderKeys } from "./renew-key.ts";
 

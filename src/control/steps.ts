@@ -8,7 +8,6 @@ import {
 import { monitorAddresses } from "../ceph/config/monitor-address.ts";
 import { useBuildTimers, useBuildTimersOnceUp } from "../ceph/daemons/build-pace.ts";
 import { ensureCephFolders, unitName } from "../ceph/daemons/deps.ts";
-import type { Front } from "../ceph/daemons/ingress-config.ts";
 import { makeKeyLike } from "../ceph/daemons/key-kind.ts";
 import { keptKey } from "../ceph/daemons/keyed-daemon.ts";
 import { prepareMgr, startMgr } from "../ceph/daemons/mgr.ts";
@@ -23,10 +22,11 @@ import {
   storeFsid,
   waitMonInQuorum,
 } from "../ceph/daemons/mon.ts";
-import { type NfsExport, nfsSettings } from "../ceph/daemons/nfs-config.ts";
 import { listLocalOsds } from "../ceph/daemons/osd.ts";
 import { controlOsd, letRun } from "../ceph/daemons/osd-control.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
+import type { Front } from "../features/ingress/daemon-config.ts";
+import { type NfsExport, nfsSettings } from "../features/nfs/ganesha-config.ts";
 import type { OsdId } from "../ids/ids.ts";
 import type { CephNode } from "./ceph-node.ts";
 import {

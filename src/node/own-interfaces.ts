@@ -1,8 +1,8 @@
 import type { Logger } from "pino";
 import { accessKey } from "../control/ceph-node.ts";
 import { cephAccess } from "../control/decisions.ts";
-import { sharedAddresses } from "../control/ingress.ts";
 import { messageOf } from "../errors/microceph-error.ts";
+import { sharedAddresses } from "../features/ingress/local-ingress.ts";
 import type { InterfaceFact } from "../mesh/membership/cidr.ts";
 import type { LocalStore } from "../state/store/local-store.ts";
 import { addressHistory, reviseAddresses } from "./address-history.ts";

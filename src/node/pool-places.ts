@@ -1,8 +1,8 @@
 import type { CallOptions, CephCommands, OsdNode } from "../ceph/command/commands.ts";
 import { fittingPgNum, pgRoom } from "../ceph/plan/placement-groups.ts";
 import { poolDefault } from "../control/crush/crush-facts.ts";
-import { missingGatewayPools } from "../control/gateway-pools.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
+import { missingGatewayPools } from "../features/s3/gateway-pools.ts";
 import { counted } from "../ids/counted.ts";
 
 /** Pools that are to be made together. */

@@ -1,5 +1,5 @@
+import type { NfsIdentity } from "../../features/nfs/names.ts";
 import type { Handle } from "../../ids/ids.ts";
-import type { NfsIdentity } from "../../ids/nfs.ts";
 import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
 import { type DaemonBody, daemonBody, daemonOutBody, kinds } from "../decisions.ts";
 

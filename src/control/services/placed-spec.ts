@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { nfsSettings } from "../../ceph/daemons/nfs-config.ts";
+import { nfsSettings } from "../../features/nfs/ganesha-config.ts";
 import { ipAddress } from "../../ids/address.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";

@@ -8,7 +8,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Handler } from "../../node/feature.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
-import { placedKeys } from "../services/placed-keys.ts";
+import { placedKeys } from "../../node/services/placed-keys.ts";
 import { checkUnused, connectedClients } from "./connected-clients.ts";
 import {
   chooseOlderKey,

@@ -11,7 +11,7 @@ import { acceptOlderKeys, authKey } from "../../control/renew-key.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
-import { placedKeys } from "../services/placed-keys.ts";
+import { placedKeys } from "../../node/services/placed-keys.ts";
 
 export interface ClientKeySpec {
   /** The full name, such as `client.laptop`. */

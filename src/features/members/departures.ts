@@ -11,7 +11,6 @@ import { placedDaemons } from "../../control/services/placed-daemons.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { type Handle, isHandle, isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
-import { nfsUser } from "../../ids/nfs.ts";
 import { signTombstone } from "../../mesh/identity/certificate.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import { osdHosts } from "../../node/member/cluster-report.ts";
@@ -20,6 +19,7 @@ import type { HolderContext, MemberContext } from "../../node/member/member-cont
 import { callOffRemoval, returnedMembers } from "../../node/member/returned-members.ts";
 import type { ClusterDocument, OsdRemoval } from "../../state/document/cluster-document.ts";
 import { removeKind } from "../../state/journal/members.ts";
+import { nfsUser } from "../nfs/names.ts";
 import type { DepartingMember } from "./kernel-keys.ts";
 
 const removeBody = z.object({

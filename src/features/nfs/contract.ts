@@ -2,8 +2,8 @@ import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
 import type { Shape } from "../../api/contract/shape.ts";
 import { ipAddress } from "../../ids/address.ts";
-import { nfsClient, nfsClusterId, nfsPath, nfsSquash, typedNfsClient, typedNfsPath } from "../../ids/nfs.ts";
 import { disableServiceRequest, enableGatewayRequest, placedReport } from "../services/contract.ts";
+import { nfsClient, nfsClusterId, nfsPath, nfsSquash, typedNfsClient, typedNfsPath } from "./names.ts";
 
 export const enableNfsRequest = enableGatewayRequest.pick({ targets: true, count: true, zone: true }).extend({
   cluster_id: nfsClusterId.describe(

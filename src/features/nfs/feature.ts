@@ -1,8 +1,8 @@
+import { servicePlanner } from "../../control/services/planner.ts";
 import type { Feature } from "../../node/feature.ts";
-import { placedReport } from "../services/placed-report.ts";
-import { servicePlanner } from "../services/planner.ts";
-import { serviceJob } from "../services/service-job.ts";
-import { assertPackages } from "../services/service-packages.ts";
+import { placedReport } from "../../node/services/placed-report.ts";
+import { serviceJob } from "../../node/services/service-job.ts";
+import { assertPackages } from "../../node/services/service-packages.ts";
 import { nfsEndpoints } from "./contract.ts";
 import { missingConditions } from "./missing-conditions.ts";
 import {

@@ -1,7 +1,7 @@
-import { nfsPool } from "../../ceph/daemons/nfs-config.ts";
-import { ensureNfsPool } from "../../control/gateway-pools.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { UpkeepTask } from "../../node/member/upkeep-task.ts";
+import { ensureNfsPool } from "../s3/gateway-pools.ts";
+import { nfsPool } from "./ganesha-config.ts";
 
 const callTimeoutMs = 15_000;
 

@@ -3,15 +3,6 @@ import { z } from "zod";
 import type { Shape } from "../../api/contract/shape.ts";
 import type { CephCommands } from "../../ceph/command/commands.ts";
 import { isRefusal } from "../../ceph/command/words.ts";
-import type { NfsExport } from "../../ceph/daemons/nfs-config.ts";
-import {
-  exportId,
-  exportKey,
-  exportsOf,
-  hiddenExports,
-  refuseHiddenClients,
-  shownExports,
-} from "../../control/nfs-exports.ts";
 import { ingressPorts, isNfsFronted } from "../../control/services/placed-spec.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
@@ -21,15 +12,30 @@ import type { MemberContext } from "../../node/member/member-context.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
+import { type FollowedService, namesOf, specOf } from "../../node/services/placed-report.ts";
+import {
+  disablePlaced,
+  putSpec,
+  refusePort,
+  targetsOf,
+  zoneOf,
+} from "../../node/services/placed-services.ts";
 import type { FileSystemRow } from "../file-systems/contract.ts";
 import { listFileSystems } from "../file-systems/file-systems.ts";
-import { type FollowedService, namesOf, specOf } from "../services/placed-report.ts";
-import { disablePlaced, putSpec, refusePort, targetsOf, zoneOf } from "../services/placed-services.ts";
 import { warning } from "../status/condition.ts";
 import type { Condition } from "../status/contract.ts";
 import type { disableNfsRequest, enableNfsRequest, NfsExportRow, nfsExportRequest } from "./contract.ts";
+import type { NfsExport } from "./ganesha-config.ts";
 import { nfsBinds } from "./nfs-binds.ts";
 import { clustersById, clustersOf, withCluster } from "./nfs-clusters.ts";
+import {
+  exportId,
+  exportKey,
+  exportsOf,
+  hiddenExports,
+  refuseHiddenClients,
+  shownExports,
+} from "./stored-exports.ts";
 
 const defaultPort = 2049;
 const defaultMinVersion = 1;

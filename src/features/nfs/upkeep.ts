@@ -1,8 +1,8 @@
-import { reloadNfs } from "../../ceph/daemons/nfs.ts";
-import { missingExports } from "../../ceph/daemons/nfs-missing.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { Upkeep, UpkeepTask } from "../../node/member/upkeep-task.ts";
+import { reloadNfs } from "./ganesha.ts";
 import { replaceLostPool } from "./lost-pool.ts";
+import { missingExports } from "./missing-exports.ts";
 
 /** Milliseconds between two tries to mount an export, at first and in the end: its folder may be gone for good. */
 const pauseMs = { first: 5_000, last: 120_000 };

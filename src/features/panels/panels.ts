@@ -17,9 +17,9 @@ import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { finishOn } from "../../node/member-job.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
-import { placedReport } from "../services/placed-report.ts";
-import { givenPair } from "../services/placed-services.ts";
-import { assertInstalled, missingOn } from "../services/service-packages.ts";
+import { placedReport } from "../../node/services/placed-report.ts";
+import { givenPair } from "../../node/services/placed-services.ts";
+import { assertInstalled, missingOn } from "../../node/services/service-packages.ts";
 import type { PanelReport } from "./contract.ts";
 
 type Panel = "dashboard" | "prometheus";

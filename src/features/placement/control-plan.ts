@@ -3,7 +3,7 @@ import type { CountedSpec } from "../../ceph/plan/service-daemons.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { isMdsName } from "../../ids/ceph-name.ts";
 import type { PeerId } from "../../ids/ids.ts";
-import type { FollowedCounted, NamedDaemon } from "../services/counted-services.ts";
+import type { FollowedCounted, NamedDaemon } from "../../node/services/counted-services.ts";
 
 export const controlDaemons: readonly NamedDaemon[] = ["mon", "mgr", "mds"];
 

@@ -11,7 +11,11 @@ import { fsidOf } from "../../node/member/cluster-facts.ts";
 import { type NamedMember, namedMembers } from "../../node/member/cluster-report.ts";
 import { requireElectable } from "../../node/member/electorate.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
-import { type FollowedCounted, followCounted, followedCounted } from "../services/counted-services.ts";
+import {
+  type FollowedCounted,
+  followCounted,
+  followedCounted,
+} from "../../node/services/counted-services.ts";
 import { type PlacementPolicy, type PlacementStatus, placementPolicy } from "./contract.ts";
 import { controlDaemons, planControl } from "./control-plan.ts";
 

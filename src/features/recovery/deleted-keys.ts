@@ -6,10 +6,10 @@ import { monState } from "../../ceph/daemons/mon.ts";
 import { isGuest } from "../../control/monitors/origin.ts";
 import { importKeys, ownOsdKeys, ownServiceKeys } from "../../control/own-keys.ts";
 import { placedDaemons } from "../../control/services/placed-daemons.ts";
-import { nfsUser } from "../../ids/nfs.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { leavingNow } from "../../node/member/member-labels.ts";
 import type { Upkeep, UpkeepTask } from "../../node/member/upkeep-task.ts";
+import { nfsUser } from "../nfs/names.ts";
 
 const callTimeoutMs = 15_000;
 /** A running daemon needs its key again only when its tickets expire, after an hour. */

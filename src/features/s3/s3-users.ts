@@ -4,8 +4,8 @@ import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.t
 import type { Call } from "../../node/call.ts";
 import { defineJob } from "../../node/define-job.ts";
 import type { JobTools } from "../../node/jobs.ts";
+import { endpoints, placedReport } from "../../node/services/placed-report.ts";
 import { runProgram } from "../../process/run-program.ts";
-import { endpoints, placedReport } from "../services/placed-report.ts";
 import type { S3Bucket, S3User, S3UserRow } from "./contract.ts";
 
 const callMs = 100_000;

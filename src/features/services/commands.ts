@@ -1,11 +1,11 @@
 import type { ApiClient } from "../../api/client.ts";
 import type { Job } from "../../api/contract/jobs.ts";
+import { certificateOption, keyOption, pairOf } from "../../cli/certificate-options.ts";
 import { type CliCommand, type CommandBuilder, command } from "../../cli/command.ts";
 import { collect, portNumber, truth } from "../../cli/option-values.ts";
 import { borderedTable } from "../../cli/render/table.ts";
 import type { Session } from "../../cli/session.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import { certificateOption, keyOption, pairOf } from "./certificate-options.ts";
 import type { PlacedReport } from "./contract.ts";
 
 const fronted = ["rgw", "nfs", "dashboard"] as const;

@@ -1,18 +1,23 @@
+import { daemonExecutors } from "../../control/services/executors.ts";
+import { servicePlanner } from "../../control/services/planner.ts";
 import type { Feature } from "../../node/feature.ts";
-import { serviceEndpoints } from "./contract.ts";
-import { configureCounted, countedReport, disableCounted, monitorIps } from "./counted-services.ts";
-import { daemonExecutors } from "./executors.ts";
-import { placedReport } from "./placed-report.ts";
+import {
+  configureCounted,
+  countedReport,
+  disableCounted,
+  monitorIps,
+} from "../../node/services/counted-services.ts";
+import { placedReport } from "../../node/services/placed-report.ts";
 import {
   configureGateways,
   configureIngress,
   configureMirrors,
   disablePlaced,
   setCertificate,
-} from "./placed-services.ts";
-import { servicePlanner } from "./planner.ts";
-import { serviceJob } from "./service-job.ts";
-import { assertPackages } from "./service-packages.ts";
+} from "../../node/services/placed-services.ts";
+import { serviceJob } from "../../node/services/service-job.ts";
+import { assertPackages } from "../../node/services/service-packages.ts";
+import { serviceEndpoints } from "./contract.ts";
 import { serviceUpkeep } from "./upkeep.ts";
 
 /** Daemons that are placed by name or by number: S3 gateways, mirrors, the ingress, monitors, managers. */

@@ -1,12 +1,11 @@
-import { nfsProgram } from "../../ceph/daemons/nfs-program.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Feature } from "../../node/feature.ts";
 import { osdsOf } from "../../node/member/cluster-report.ts";
 import { cephBuild, etcdVersion } from "../../node/program-versions.ts";
+import { missingPackages } from "../../node/services/service-packages.ts";
 import { productVersion } from "../../version/version.ts";
 import { checkUnused, connectedClients } from "../config/connected-clients.ts";
-import { missingPackages } from "../services/service-packages.ts";
-import { restartServiceJob, startRestart } from "../services/service-restart.ts";
+import { nfsProgram } from "../nfs/ganesha-program.ts";
 import { upgradeConditions } from "./conditions.ts";
 import { upgradeEndpoints } from "./contract.ts";
 import { restartIngressJob } from "./ingress-restart.ts";
@@ -16,6 +15,7 @@ import { publishedPrograms } from "./member-programs.ts";
 import { checkReleaseFits } from "./mixed-releases.ts";
 import { checkUpgrade } from "./restart-turn.ts";
 import { outdatedUnits, RuntimeSwitch } from "./runtime-switch.ts";
+import { restartServiceJob, startRestart } from "./service-restart.ts";
 import { planUpgrade, restartInTurnJob, upgradeJob } from "./upgrade.ts";
 
 /** Daemons run what is installed, and have keys of its kind. */

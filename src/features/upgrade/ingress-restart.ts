@@ -1,9 +1,9 @@
 import { z } from "zod";
-import { restartIngress } from "../../ceph/daemons/ingress.ts";
 import type { RollingStep } from "../../ceph/plan/rolling.ts";
 import { defineJob, type MemberWork } from "../../node/define-job.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import { finishOn } from "../../node/member-job.ts";
+import { restartIngress } from "../ingress/daemons.ts";
 import type { MemberInstallation } from "./member-programs.ts";
 
 const restartTimeoutMs = 120_000;

@@ -17,10 +17,10 @@ import { isPeerId } from "../../ids/ids.ts";
 import type { CephWork } from "../../node/define-job.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
+import { placedKeys } from "../../node/services/placed-keys.ts";
 import { type ConnectedClients, connectedClients, describeUse } from "../config/connected-clients.ts";
 import { chosenOlderKeys } from "../config/older-keys.ts";
 import { replaceOwnKeys } from "../members/revocation.ts";
-import { placedKeys } from "../services/placed-keys.ts";
 import type { UpgradeReply, upgradeRequest } from "./contract.ts";
 import { rollingOf } from "./rolling-restart.ts";
 

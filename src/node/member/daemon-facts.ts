@@ -1,6 +1,6 @@
-import { missingExports } from "../../ceph/daemons/nfs-missing.ts";
 import type { UnitStatus } from "../../ceph/runner/runner.ts";
 import type { CephNode } from "../../control/ceph-node.ts";
+import { missingExports } from "../../features/nfs/missing-exports.ts";
 import type { NodeFacts } from "../../state/document/cluster-document.ts";
 import { mostOfFacts } from "../../state/document/entry-schemas.ts";
 

@@ -1,5 +1,5 @@
 import { networkInterfaces } from "node:os";
-import { sharedAddresses } from "../../control/ingress.ts";
+import { sharedAddresses } from "../../features/ingress/local-ingress.ts";
 import type { HeldVirtualIp } from "../../state/document/cluster-document.ts";
 
 /** The virtual IPs that keepalived has assigned to this host. Those that it held before keep their dates. */

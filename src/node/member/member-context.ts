@@ -1,13 +1,13 @@
 import type { Logger } from "pino";
 import type { ForwardReply, ForwardRequest, RequestContext } from "../../api/handlers.ts";
-import type { Front } from "../../ceph/daemons/ingress-config.ts";
-import type { NfsExport } from "../../ceph/daemons/nfs-config.ts";
 import type { CephNode } from "../../control/ceph-node.ts";
 import type { CephAccess } from "../../control/decisions.ts";
 import type { Agent } from "../../control/engine/agent.ts";
 import type { Planner } from "../../control/engine/controller.ts";
 import type { Executors } from "../../control/engine/executor-deps.ts";
 import type { PlannerDeps } from "../../control/engine/planner-deps.ts";
+import type { Front } from "../../features/ingress/daemon-config.ts";
+import type { NfsExport } from "../../features/nfs/ganesha-config.ts";
 import type { ClusterId, EntryId, Fsid, Handle, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { MeshHost } from "../../mesh/host/mesh-host.ts";

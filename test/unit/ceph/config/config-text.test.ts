@@ -3,9 +3,9 @@ import { renderCephConf } from "../../../../src/ceph/config/ceph-conf.ts";
 import { cephPaths } from "../../../../src/ceph/config/ceph-paths.ts";
 import { configText } from "../../../../src/ceph/config/config-text.ts";
 import { addressVector, monitorAddressVector } from "../../../../src/ceph/config/monitor-address.ts";
-import { haproxyConfig, keepalivedConfig } from "../../../../src/ceph/daemons/ingress-config.ts";
-import { ganeshaConfig, type NfsExport } from "../../../../src/ceph/daemons/nfs-config.ts";
 import { rebuildBody, renumberBody } from "../../../../src/control/decisions.ts";
+import { haproxyConfig, keepalivedConfig } from "../../../../src/features/ingress/daemon-config.ts";
+import { ganeshaConfig, type NfsExport } from "../../../../src/features/nfs/ganesha-config.ts";
 import { isEndpoint } from "../../../../src/ids/address.ts";
 import { fsid, handle } from "../../../../src/ids/ids.ts";
 

@@ -1,7 +1,6 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { refusedError } from "../../../../src/ceph/command/words.ts";
 import { daemonBody } from "../../../../src/control/decisions.ts";
-import { exportKey, shownExports } from "../../../../src/control/nfs-exports.ts";
 import { type Spec, specFor, specOn } from "../../../../src/control/services/placed-spec.ts";
 import { isStillWanted } from "../../../../src/control/services/still-wanted.ts";
 import {
@@ -13,6 +12,7 @@ import {
   refuseExported,
   removeExport,
 } from "../../../../src/features/nfs/nfs.ts";
+import { exportKey, shownExports } from "../../../../src/features/nfs/stored-exports.ts";
 import { peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { Daemon } from "../../../../src/node/daemon.ts";

@@ -1,0 +1,198 @@
+import type { CephCommands } from "../../ceph/command/commands.ts";
+import { type DaemonDeps, unitName } from "../../ceph/daemons/deps.ts";
+import type { WaitOptions } from "../../ceph/daemons/wait-until.ts";
+import { endSessions, untilServed } from "../../control/services/cephfs-sessions.ts";
+import { assertPortFreeOn } from "../../control/services/free-port-of.ts";
+import { settingsOf } from "../../control/services/placed-daemons.ts";
+import { PlacedHere, type PlacedMemory } from "../../control/services/placed-here.ts";
+import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import type { Handle } from "../../ids/ids.ts";
+import type { DecisionNumber } from "../../state/journal/types.ts";
+import {
+  checkNfsProgram,
+  configureNfs,
+  followExports,
+  type KeptNfs,
+  keptNfs,
+  prepareNfs,
+  removeNfs,
+  runsNfs,
+  startNfs,
+  waitNfsClaimed,
+  waitNfsServing,
+} from "./ganesha.ts";
+import type { NfsExport, NfsSettings } from "./ganesha-config.ts";
+import { nfsUser } from "./names.ts";
+
+/** Milliseconds that metadata servers get to serve what it exports; after a boot the whole cluster may be starting. */
+const servedMs = { placed: 180_000, booted: 600_000 };
+/** Milliseconds that it gets then to mount that and listen. */
+const servingMs = 120_000;
+/** Milliseconds for claims: ganesha itself ends its grace period after 90 s. */
+const claimMs = 150_000;
+
+const userOf = ({ settings, rank }: KeptNfs): string => nfsUser({ cluster: settings.cluster, rank });
+const exportedBy = ({ exports }: KeptNfs): ReadonlySet<string> => new Set(exports.map(({ fs }) => fs));
+
+/** This node's NFS gateway. */
+export class NodeNfs {
+  readonly #handle: Handle;
+  readonly #deps: DaemonDeps;
+  readonly #here: PlacedHere;
+  readonly #commands: () => CephCommands | null;
+  readonly #sessionsMs: number;
+
+  /** `sessionsMs`: to end what it left behind, which takes as long as a metadata server takes over. */
+  constructor(
+    handle: Handle,
+    deps: DaemonDeps & { readonly memory: PlacedMemory },
+    commands: () => CephCommands | null,
+    { sessionsMs = 60_000 } = {},
+  ) {
+    this.#sessionsMs = sessionsMs;
+    this.#handle = handle;
+    this.#deps = deps;
+    this.#commands = commands;
+    this.#here = new PlacedHere(deps.memory, "ceph/nfs-decision");
+  }
+
+  /** Make it serve these exports. Throws MISSING_PROGRAM, PORT_IN_USE before anything is changed; DEADLINE_EXCEEDED. */
+  place(order: {
+    readonly key: string;
+    readonly settings: NfsSettings;
+    readonly rank: number;
+    readonly exports: readonly NfsExport[];
+    readonly by: DecisionNumber;
+    readonly confirm: () => Promise<void>;
+    readonly signal: AbortSignal;
+  }): Promise<void> {
+    return this.#here.inOrder(async () => {
+      const { key, settings, rank, exports, by, confirm, signal } = order;
+      const deps = this.#deps;
+      const handle = this.#handle;
+      await checkNfsProgram(deps);
+      const before = await keptNfs(deps, handle);
+      const own = before !== null && (await runsNfs(deps, handle)) ? before.settings.port : null;
+      if (settings.port !== own) await assertPortFreeOn(handle, settings.port);
+      await confirm();
+      this.#here.placed(by, before !== null && settingsOf(before.settings) !== settingsOf(settings));
+      await prepareNfs(deps, { handle, key, told: { settings, rank, exports: [...exports] } });
+      // No other one still has this rank: a decision took it off first.
+      await this.#untilServed("all", { deadlineMs: servedMs.placed, signal });
+      // That may have taken minutes.
+      await confirm();
+      await startNfs(deps, handle);
+      await waitNfsServing(settings, handle, { deadlineMs: servingMs, signal });
+      this.#here.serves(by);
+    });
+  }
+
+  /**
+   * Restart it, with the program that is installed now; it serves once it listens and its former clients have claimed
+   * their locks again, or ganesha stops waiting for them. Throws NOT_FOUND, DEADLINE_EXCEEDED, CANCELLED.
+   */
+  async restart(report: (text: string) => void, signal: AbortSignal): Promise<void> {
+    const deps = this.#deps;
+    const handle = this.#handle;
+    let since = 0;
+    await this.#here.inOrder(async () => {
+      const kept = await keptNfs(deps, handle);
+      if (kept === null) throw new MicrocephError("NOT_FOUND", `${handle} has no NFS gateway`);
+      // What is installed now may need another one, and the pool of the gateways may be a new one.
+      await configureNfs(deps, handle, kept, { rejoin: true });
+      since = Date.now();
+      await deps.runner.restart(unitName("nfs", handle));
+      await waitNfsServing(kept.settings, handle, { deadlineMs: servingMs, signal });
+      await this.#endFormerSessions(kept, signal);
+    });
+    report("waiting for clients to reclaim their locks");
+    await waitNfsClaimed(deps, handle, since, { deadlineMs: claimMs, signal });
+  }
+
+  /**
+   * ganesha 9 identifies its CephFS sessions differently from ganesha 6, so it does not reclaim them. The metadata
+   * server would keep their capabilities for five minutes, and block every client that needs one.
+   */
+  async #endFormerSessions(kept: KeptNfs, signal: AbortSignal): Promise<void> {
+    const ceph = this.#commands();
+    const pid = (await this.#deps.runner.status(unitName("nfs", this.#handle)))?.pid ?? null;
+    if (ceph === null || pid === null) return;
+    const wait = { deadlineMs: this.#sessionsMs, signal };
+    await endSessions(ceph, userOf(kept), exportedBy(kept), wait, pid).catch((error: unknown) => {
+      signal.throwIfAborted();
+      this.#deps.log.warn(
+        { error: messageOf(error) },
+        "could not close the former CephFS sessions of the NFS gateway",
+      );
+    });
+  }
+
+  /** Take back a placing that does not work out; one that runs already, or changed another, has taken effect. */
+  undo(asked: NfsSettings & { readonly rank: number }): Promise<boolean> {
+    return this.#here.inOrder(async () => {
+      const kept = await keptNfs(this.#deps, this.#handle);
+      if (kept === null || kept.rank !== asked.rank) return true;
+      if (settingsOf(kept.settings) !== settingsOf(asked)) return true;
+      if (this.#here.isChanged || (await runsNfs(this.#deps, this.#handle))) return false;
+      await removeNfs(this.#deps, this.#handle);
+      this.#here.forget();
+      return true;
+    });
+  }
+
+  /** Whether this node has one. */
+  get isHere(): boolean {
+    return this.#here.isHere;
+  }
+
+  /** The exports are these now. @returns whether that was news */
+  follow(exports: readonly NfsExport[]): Promise<boolean> {
+    return this.#here.inOrder(() => followExports(this.#deps, this.#handle, exports));
+  }
+
+  /** It was removed from this node by that decision. @returns whether it was there */
+  drop(by: DecisionNumber): Promise<boolean> {
+    return this.#here.drop(by, async () => {
+      const kept = await keptNfs(this.#deps, this.#handle);
+      await removeNfs(this.#deps, this.#handle);
+      const ceph = this.#commands();
+      if (ceph === null || kept === null) return;
+      await endSessions(ceph, userOf(kept), exportedBy(kept), { deadlineMs: this.#sessionsMs }).catch(
+        (error: unknown) =>
+          this.#deps.log.warn(
+            { error: messageOf(error) },
+            "could not close the CephFS sessions of the NFS gateway; they expire in five minutes",
+          ),
+      );
+    });
+  }
+
+  /** Adopt it at boot, or start it once it can serve: it may have been removed until then. */
+  async start(signal: AbortSignal): Promise<void> {
+    // Another one may have its rank, and this node not know it yet.
+    await this.#untilServed("own", { deadlineMs: servedMs.booted, signal });
+    if (signal.aborted) return;
+    await this.#here.inOrder(() => startNfs(this.#deps, this.#handle));
+  }
+
+  /** One that runs has nothing to wait for; one file system that nobody serves does not keep it from the others. */
+  async #untilServed(of: "own" | "all", wait: WaitOptions): Promise<void> {
+    const kept = await keptNfs(this.#deps, this.#handle);
+    if (kept === null || (await runsNfs(this.#deps, this.#handle))) return;
+    this.#deps.log.info({ rank: kept.rank }, "the NFS gateway starts once its file systems are served");
+    const exported = async (): Promise<ReadonlySet<string>> => {
+      const now = await keptNfs(this.#deps, this.#handle);
+      return now?.rank === kept.rank ? exportedBy(now) : new Set();
+    };
+    await untilServed(this.#commands, userOf(kept), of, exported, wait).catch((error: unknown) =>
+      this.#deps.log.warn(
+        { error: messageOf(error) },
+        "stopped waiting for the file systems of the NFS gateway",
+      ),
+    );
+  }
+
+  forget(): void {
+    this.#here.forget();
+  }
+}
