@@ -14,7 +14,7 @@ export function unlocked(bytes: Buffer, part: "certificate" | "key"): Buffer {
   const command = isBundle ? ["pkcs12", "-nodes"] : ["pkey"];
   const unasked = ["-passin", process.env[variable] === undefined ? "pass:" : `env:${variable}`];
   const { spawnSync } = process.getBuiltinModule("node:child_process");
-  for (const passphrase of process.stdin.isTTY ? [unasked, []] : [unasked]) {
+  for (const passphrase of process.getBuiltinModule("node:tty").isatty(0) ? [unasked, []] : [unasked]) {
     const { status, stdout } = spawnSync("openssl", [...command, ...passphrase], {
       input: bytes,
       timeout: askMs,

@@ -10,16 +10,12 @@ import { addressVector, speakV2Only } from "../ceph/config/monitor-address.ts";
 import { removeRemoteConfs } from "../ceph/config/remote-conf.ts";
 import { removeAdminKeyring, writeAdminKeyring, writeCephConf } from "../ceph/config/write-conf.ts";
 import { ensureCephFolders, unitName } from "../ceph/daemons/deps.ts";
-import { keyedDaemons } from "../ceph/daemons/keyed-daemon.ts";
 import { removeAsideMons, removeMon, setMonAside, startMon, storeFsid } from "../ceph/daemons/mon.ts";
 import { listLocalOsds, startOsd } from "../ceph/daemons/osd.ts";
 import { lockOsds } from "../ceph/daemons/osd-clean.ts";
 import { type OsdReport, reportOsds } from "../ceph/daemons/osd-control.ts";
 import { connectPlacement, type Placement } from "../ceph/placement/placement-model.ts";
 import { messageOf } from "../errors/microceph-error.ts";
-import { NodeIngress } from "../features/ingress/local-ingress.ts";
-import { NodeNfs } from "../features/nfs/local-gateway.ts";
-import { NodeGateway } from "../features/s3/local-gateway.ts";
 import { readFileIfPresent } from "../files/atomic-file.ts";
 import type { Handle, OsdId } from "../ids/ids.ts";
 import type { Json } from "../ids/json.ts";
@@ -30,7 +26,8 @@ import { type CephAccess, cephAccess, plainMonitors } from "./decisions.ts";
 import { decisionNumber, isLater } from "./engine/numbers.ts";
 import type { DecidedNetworks } from "./monitors/networks.ts";
 import { restartMoved } from "./restart-moved.ts";
-import { NodeStandby } from "./services/standby.ts";
+import { LocalDaemons } from "./services/local-daemons.ts";
+import type { KindRegistry } from "./services/registry.ts";
 
 const clientKey = "ceph/client-options";
 export const accessKey = "ceph/access";
@@ -59,13 +56,8 @@ type Bound = z.infer<typeof boundTo>;
 export class CephNode {
   readonly handle: Handle;
   readonly deps: CephNodeDeps;
-  readonly gateway: NodeGateway;
-  readonly ingress: NodeIngress;
-  readonly nfs: NodeNfs;
-  readonly mgr: NodeStandby;
-  readonly mds: NodeStandby;
-  readonly mirror: NodeStandby;
-  readonly fileMirror: NodeStandby;
+  readonly kinds: KindRegistry;
+  readonly daemons: LocalDaemons;
   readonly placement: Placement;
   #access: CephAccess | null;
   #commands: CephCommands | null = null;
@@ -79,16 +71,13 @@ export class CephNode {
   constructor(handle: Handle, deps: CephNodeDeps) {
     this.handle = handle;
     this.deps = deps;
-    const ownAddress = (): string | null =>
-      this.#access === null ? null : deps.addressIn(this.#access.publicNetwork);
-    this.gateway = new NodeGateway(handle, { ...deps, ownAddress });
-    const makeRoom = (): Promise<void> => this.gateway.follow();
-    this.ingress = new NodeIngress(handle, { ...deps, makeRoom }, () => this.commands);
-    this.nfs = new NodeNfs(handle, deps, () => this.commands);
-    this.mgr = new NodeStandby("mgr", handle, deps);
-    this.mds = new NodeStandby("mds", handle, deps);
-    this.mirror = new NodeStandby("rbd-mirror", handle, deps);
-    this.fileMirror = new NodeStandby("cephfs-mirror", handle, deps);
+    this.kinds = deps.kinds;
+    this.daemons = new LocalDaemons(deps.kinds.daemons, {
+      ...deps,
+      handle,
+      commands: () => this.commands,
+      publicAddress: () => (this.#access === null ? null : deps.addressIn(this.#access.publicNetwork)),
+    });
     this.placement = connectPlacement(() => this.commands, { run: deps.run, directory: deps.paths.run });
     const kept = cephAccess.safeParse(deps.memory.get(accessKey));
     this.#access = kept.success ? kept.data : null;
@@ -121,7 +110,10 @@ export class CephNode {
   }
 
   async #configure(access: CephAccess): Promise<void> {
-    await ensureCephFolders(this.deps.paths);
+    await ensureCephFolders(
+      this.deps.paths,
+      this.kinds.services.map(({ type }) => type),
+    );
     const extra = this.deps.extraConfig ? await readFile(this.deps.extraConfig, "utf8") : undefined;
     const text = renderCephConf({
       fsid: access.fsid,
@@ -138,6 +130,9 @@ export class CephNode {
       v2Only: speakV2Only(access.monitors),
       joining: this.#joining,
       client: this.#clientOptions(),
+      clientDaemons: this.kinds.services.flatMap(
+        ({ type, cephx }) => cephx?.entity({ type, handle: this.handle }) ?? [],
+      ),
       ...(extra === undefined ? {} : { extra }),
     });
     await writeCephConf(this.deps.paths, text);
@@ -237,13 +232,13 @@ export class CephNode {
     }
     const stays = now.address === before.address || deps.hasAddress(before.address ?? "");
     if (stays && now.move === before.move) {
-      if (now.address !== before.address) this.#moveGateway();
+      if (now.address !== before.address) this.#rebindServices();
       return false;
     }
     const isOther = move !== null && now.move !== before.move;
     await this.#reconfigure((access) => (isOther ? move.access : access));
     this.#commands?.reconnect();
-    this.#moveGateway();
+    this.#rebindServices();
     const isStill = (): boolean => deps.addressIn(network) === address && isLast();
     const restarted = await restartMoved(deps, { isStill, signal: this.#stopped.signal });
     deps.memory.put(boundKey, now);
@@ -251,15 +246,12 @@ export class CephNode {
     return true;
   }
 
-  /** It may be being placed for minutes: nothing else waits for it. */
-  #moveGateway(): void {
-    this.gateway
-      .follow()
+  /** A service may be in the middle of a deployment that takes minutes, so nothing waits for this. */
+  #rebindServices(): void {
+    this.daemons
+      .rebindAll()
       .catch((error: unknown) =>
-        this.deps.log.warn(
-          { error: messageOf(error) },
-          "could not move the S3 gateway to the new address yet",
-        ),
+        this.deps.log.warn({ error: messageOf(error) }, "could not move a service to the new address yet"),
       );
   }
 
@@ -315,13 +307,8 @@ export class CephNode {
       );
     };
     start(unitName("mon", handle), this.#startMonitor(mayJoin));
-    start(unitName("mgr", handle), this.mgr.start());
-    start(unitName("mds", handle), this.mds.start());
-    start(unitName("rbd-mirror", handle), this.mirror.start());
-    start(unitName("cephfs-mirror", handle), this.fileMirror.start());
-    start(unitName("rgw", handle), this.gateway.start());
-    start(unitName("ingress", handle), this.ingress.start());
-    start(unitName("nfs", handle), this.nfs.start(this.#stopped.signal));
+    for (const { kind, daemon } of this.daemons.all())
+      start(unitName(kind.type, handle), daemon.start(this.#stopped.signal));
     for (const { osd, stopped } of await listLocalOsds(deps)) {
       if (!stopped) start(unitName("osd", osd), this.#startOsd(osd));
     }
@@ -369,7 +356,7 @@ export class CephNode {
     await this.#starting;
     for (const { unit } of await deps.runner.list()) await deps.runner.stop(unit, { removeAlso: true });
     await lockOsds(deps);
-    for (const type of ["mon", ...keyedDaemons, "ingress"] as const) {
+    for (const type of ["mon", ...this.kinds.daemons.map((kind) => kind.type)]) {
       await rm(deps.paths.dataDir(type, handle), { recursive: true, force: true });
     }
     await removeAsideMons(deps, handle);
@@ -377,8 +364,7 @@ export class CephNode {
     await removeAdminKeyring(deps.paths);
     for (const use of kernelUses) await rm(kernelKeyring(deps.paths, use, handle), { force: true });
     await removeRemoteConfs(deps.paths);
-    const placed = [this.gateway, this.ingress, this.nfs, this.mgr, this.mds, this.mirror, this.fileMirror];
-    for (const one of placed) one.forget();
+    for (const { daemon } of this.daemons.all()) daemon.forget();
     for (const key of [accessKey, monAddressKey, monDecisionKey, boundKey, clientKey, formerKey, networksKey])
       deps.memory.delete(key);
     this.#access = null;

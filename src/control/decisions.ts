@@ -1,7 +1,5 @@
 import { z } from "zod";
 import type { PlacedMonitor } from "../ceph/plan/moves.ts";
-import { nfsSettings } from "../features/nfs/ganesha-config.ts";
-import { nfsClusterId, nfsRank } from "../features/nfs/names.ts";
 import { ipAddress, isEndpoint } from "../ids/address.ts";
 import { fsid, handle, osdId, type PeerId, peerId } from "../ids/ids.ts";
 import type { Json } from "../ids/json.ts";
@@ -92,45 +90,15 @@ export const networksBody = renumberBody.pick({ publicNetwork: true, clusterNetw
   /** The request that it follows from. */
   wish: z.string().max(64),
 });
-const port = z.int().min(1).max(65_535);
-/** Where gateways speak TLS, and the certificate that they show, by its digest. */
-export const gatewayTls = z.object({ port, certificate: z.string().regex(/^[0-9a-f]{64}$/) });
-/** Run a daemon on a host; again with another port: it follows. */
-export const daemonBody = z.discriminatedUnion("type", [
-  z.object({ type: z.enum(["mgr", "mds", "rbd-mirror", "cephfs-mirror"]), handle: brandedHandle }),
-  z.object({
-    type: z.literal("rgw"),
-    handle: brandedHandle,
-    /** Null: only with TLS. */
-    port: port.nullable(),
-    tls: gatewayTls.optional(),
-  }),
-  z.object({
-    type: z.literal("ingress"),
-    handle: brandedHandle,
-    vip: ipAddress,
-    /** Bits of its network. */
-    prefix: z.int().min(1).max(128),
-    port,
-    tlsPort: port.optional(),
-    /** Where it is the address of NFS gateways, too. */
-    nfsPort: port.optional(),
-  }),
-  nfsSettings.extend({
-    type: z.literal("nfs"),
-    handle: brandedHandle,
-    /** Null: of a decision from before gateways had one; it is placed again. */
-    rank: nfsRank.nullable().default(null),
-  }),
-]);
-export type DaemonBody = z.infer<typeof daemonBody>;
-/** Take a daemon off a host. */
-export const daemonOutBody = z.object({
-  type: z.enum(["mgr", "mds", "rgw", "nfs", "rbd-mirror", "cephfs-mirror", "ingress"]),
+/**
+ * Deploys, reconfigures or removes a daemon on a host. The further fields belong to the daemon's kind, which validates
+ * them, so a member can read the decisions about a kind that its version does not have.
+ */
+export const daemonBody = z.looseObject({
+  type: z.string().regex(/^[a-z][a-z0-9-]{0,31}$/),
   handle: brandedHandle,
-  /** Of an NFS gateway: what it was to clients. */
-  nfs: z.object({ cluster: nfsClusterId, rank: nfsRank }).optional(),
 });
+export type DaemonBody = z.infer<typeof daemonBody>;
 /** One OSD, known by its uuid too: a number may be given to another one later. */
 const oneOsd = {
   osd: z
@@ -249,9 +217,7 @@ export function laneOf(entry: Pick<Entry, "kind" | "body">): string {
       return lanes.rebuild;
     case kinds.daemon:
     case kinds.daemonOut: {
-      const { type, handle: name } = (entry.kind === kinds.daemon ? daemonBody : daemonOutBody).parse(
-        entry.body,
-      );
+      const { type, handle: name } = daemonBody.parse(entry.body);
       return `${type}.${name}`;
     }
     case kinds.osdDrain:
@@ -307,13 +273,6 @@ export function plainMonitors(monitors: readonly PlacedMonitor[]): CephAccess["m
   return monitors.map(({ name, addresses }) => ({ name, addresses: [...addresses] }));
 }
 
-/** A certificate chain and its key, both PEM. */
-export const certificatePair = z.object({
-  certificate: z.string().min(1).max(65_536),
-  key: z.string().min(1).max(65_536),
-});
-export type CertificatePair = z.infer<typeof certificatePair>;
-
 export const renumberPayload = z.object({ access: cephAccess });
 export const rebuildPayload = z.object({ access: cephAccess, monKey: z.string().min(1).max(200) });
 export const rekeyPayload = z.object({ access: cephAccess, monKey: z.string().min(1).max(200) });
@@ -322,11 +281,11 @@ export const monitorPayload = z.object({
   access: cephAccess,
   monKey: z.string().max(200),
 });
-export const daemonPayload = z.object({
+/** Further fields are the secrets of the daemon's kind. */
+export const daemonPayload = z.looseObject({
   access: cephAccess,
-  /** Empty for what is no client of Ceph. */
+  /** Empty for a daemon that does not connect to Ceph. */
   key: z.string().max(200),
-  tls: certificatePair.optional(),
 });
 export const voterPayload = z.object({
   /** All etcd members with the new one, by handle. */

@@ -4,17 +4,12 @@ import type { CephCommands } from "../ceph/command/commands.ts";
 import {
   cephKeyKind,
   type KeyringEntry,
-  keyedCapabilities,
   keyOf,
-  nfsCapabilities,
   osdCapabilities,
   renderKeyring,
 } from "../ceph/config/keyring.ts";
-import { entityOf, type KeyedDaemon, keptKey, keyedDaemons } from "../ceph/daemons/keyed-daemon.ts";
 import { listLocalOsds } from "../ceph/daemons/osd.ts";
 import { olderKind } from "../ceph/plan/key-renewal.ts";
-import { nfsKey } from "../features/nfs/ganesha.ts";
-import { nfsPool } from "../features/nfs/ganesha-config.ts";
 import type { CephNode } from "./ceph-node.ts";
 import { acceptOlderKeys } from "./renew-key.ts";
 
@@ -22,21 +17,18 @@ const callMs = 30_000;
 
 /** The key of a daemon other than a monitor or an OSD. */
 export interface OwnKey extends KeyringEntry {
-  readonly type: KeyedDaemon | "nfs";
+  readonly type: string;
 }
 
 /** The keys that this node's managers, metadata servers, gateways and mirror daemons have on disk. */
-export async function ownServiceKeys({ deps, handle }: CephNode): Promise<OwnKey[]> {
-  const entries: OwnKey[] = [];
-  for (const type of keyedDaemons) {
-    const key = await keptKey(deps, type, handle);
-    if (key !== undefined) {
-      entries.push({ type, entity: entityOf(type, handle), key, capabilities: keyedCapabilities[type] });
-    }
+export async function ownServiceKeys({ daemons }: Pick<CephNode, "daemons">): Promise<OwnKey[]> {
+  const keys: OwnKey[] = [];
+  for (const { kind, daemon } of daemons.all()) {
+    const stored = await daemon.storedKey();
+    if (stored && kind.cephx)
+      keys.push({ ...stored, type: kind.type, capabilities: kind.cephx.capabilities });
   }
-  const nfs = await nfsKey(deps, handle);
-  if (nfs !== undefined) entries.push({ ...nfs, type: "nfs", capabilities: nfsCapabilities(nfsPool) });
-  return entries;
+  return keys;
 }
 
 /** The keys of those OSDs of this node that Ceph has in its map under the same uuid. */

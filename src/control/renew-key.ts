@@ -7,11 +7,10 @@ import { parseAnswer } from "../ceph/command/schemas.ts";
 import { isRefusal, isUnanswered } from "../ceph/command/words.ts";
 import { cephKeyKind, isCephKey, makeCephKey, renderKeyring } from "../ceph/config/keyring.ts";
 import { makeKeyLike } from "../ceph/daemons/key-kind.ts";
-import { entityOf, type KeyedDaemon, prepareHostedDaemon } from "../ceph/daemons/keyed-daemon.ts";
+import { prepareHostedDaemon } from "../ceph/daemons/keyed-daemon.ts";
 import { waitUntil } from "../ceph/daemons/wait-until.ts";
 import { isBootstrapKey, olderKind } from "../ceph/plan/key-renewal.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
-import { nfsKey } from "../features/nfs/ganesha.ts";
 import { writeFileAtomic } from "../files/atomic-file.ts";
 import type { OsdId } from "../ids/ids.ts";
 import type { CephNode } from "./ceph-node.ts";
@@ -64,11 +63,7 @@ export async function renewBootstrapKeys(ceph: CephCommands, call: CallOptions):
  * Give a daemon of this node another key, beside its data too; it is for the caller to restart it. It is not given up
  * while monitors do not answer: a daemon without the key that they have by then could not come back. Throws NOT_FOUND.
  */
-export async function renewKey(
-  node: CephNode,
-  daemon: KeyedDaemon | "nfs" | OsdId,
-  signal: AbortSignal,
-): Promise<void> {
+export async function renewKey(node: CephNode, daemon: string | OsdId, signal: AbortSignal): Promise<void> {
   const { deps, handle } = node;
   const entity = await entityHere(node, daemon);
   const key = await waitUntil(
@@ -92,12 +87,13 @@ export async function renewKey(
   } else await prepareHostedDaemon(deps, daemon, { handle, key, entity });
 }
 
-async function entityHere({ deps, handle }: CephNode, daemon: KeyedDaemon | "nfs" | OsdId): Promise<string> {
+async function entityHere({ kinds, daemons, handle }: CephNode, daemon: string | OsdId): Promise<string> {
   if (typeof daemon === "number") return `osd.${daemon}`;
-  if (daemon !== "nfs") return entityOf(daemon, handle);
-  const kept = await nfsKey(deps, handle);
-  if (kept === undefined) throw new MicrocephError("NOT_FOUND", `${handle} has no NFS gateway.`);
-  return kept.entity;
+  const kind = kinds.daemon(daemon);
+  const entity = kind.cephx?.entity({ type: daemon, handle }) ?? (await daemons.of(kind).storedKey())?.entity;
+  if (entity === undefined)
+    throw new MicrocephError("NOT_FOUND", `${handle} has no ${kind.title} with a Ceph key.`);
+  return entity;
 }
 
 /** Makes keys of the kind that the monitors prefer; while they do not answer, of that which `client.admin` has. */

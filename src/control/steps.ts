@@ -25,16 +25,12 @@ import {
 import { listLocalOsds } from "../ceph/daemons/osd.ts";
 import { controlOsd, letRun } from "../ceph/daemons/osd-control.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
-import type { Front } from "../features/ingress/daemon-config.ts";
-import { type NfsExport, nfsSettings } from "../features/nfs/ganesha-config.ts";
 import type { OsdId } from "../ids/ids.ts";
 import type { CephNode } from "./ceph-node.ts";
 import {
   bootstrapBody,
   bootstrapPayload,
   type CephAccess,
-  daemonBody,
-  daemonPayload,
   kinds,
   monitorBody,
   monitorPayload,
@@ -47,6 +43,8 @@ import { networksStep } from "./monitors/networks.ts";
 import { contributeMaps, type GatherMaps, rebuildStep, rebuildUndo } from "./monitors/rebuild.ts";
 import { rekeyStep } from "./monitors/rekey.ts";
 import { renumberStep, renumberUndo } from "./monitors/renumber.ts";
+import type { ClusterState } from "./services/daemon-kind.ts";
+import { deploymentStep, deploymentUndo } from "./services/step.ts";
 
 /** The decision for which the store of this node's monitor was created. */
 const storeDecisionKey = "ceph/mon-store-decision";
@@ -60,17 +58,14 @@ const lookMs = 10_000;
 export interface StepParts {
   /** Default: only this node's own OSDs can be asked. */
   readonly gather?: GatherMaps;
-  /** What the ingress stands before; default nothing. */
-  readonly front?: () => Front;
-  /** What NFS gateways show; default nothing. */
-  readonly exports?: () => readonly NfsExport[];
+  /** This member's copy of the cluster's state. Default: an empty one. */
+  readonly cluster?: () => ClusterState;
 }
 
 /** What a node does for each kind of decision about Ceph; every step may be run again after any crash. */
 export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string, Step> {
   const { gather = (_peer, _entry, store, signal) => contributeMaps(node, store, signal) } = parts;
-  const { front = () => ({ backends: [], s3: true, ranks: [], certificate: null }), exports = () => [] } =
-    parts;
+  const { cluster = () => ({ services: {}, entries: [], virtualIp: null, addressOf: () => null }) } = parts;
   const { deps, handle } = node;
 
   const bootstrap: Step = async ({ number, body, payload }, { confirm, signal }) => {
@@ -134,31 +129,6 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
     return { epoch: status.monMap.epoch };
   };
 
-  const daemon: Step = async ({ number, body, payload }, { confirm, signal }) => {
-    const asked = daemonBody.parse(body);
-    const { access, key, tls } = daemonPayload.parse(payload);
-    await node.configure(access);
-    if (asked.type === "rgw") {
-      const settings = { port: asked.port, ...(asked.tls === undefined ? {} : { tls: asked.tls }) };
-      await node.gateway.place({ key, settings, pair: tls, by: number, confirm, signal });
-    } else if (asked.type === "ingress") {
-      const { vip, prefix, port, tlsPort, nfsPort } = asked;
-      const settings = { vip, prefix, port, tlsPort, nfsPort };
-      await node.ingress.place({ settings, front: front(), by: number, confirm, signal });
-    } else if (asked.type === "nfs") {
-      const { rank } = asked;
-      if (rank === null)
-        throw new MicrocephError("STALE_DECISION", "the decision gives the NFS gateway no rank");
-      const settings = nfsSettings.parse(asked);
-      await node.nfs.place({ key, settings, rank, exports: exports(), by: number, confirm, signal });
-    } else {
-      const { mgr, mds, mirror, fileMirror } = node;
-      const standbys = { mgr, mds, "rbd-mirror": mirror, "cephfs-mirror": fileMirror };
-      await standbys[asked.type].place({ key, by: number, confirm });
-    }
-    return null;
-  };
-
   const stopOsdForGood: Step = async ({ body }, { confirm }) => {
     const { osd, uuid } = osdPurgeBody.parse(body);
     if (!(await hasOsd(node, osd, uuid))) return null;
@@ -175,7 +145,7 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
     [kinds.rekey]: rekeyStep(node),
     [kinds.networks]: networksStep(node),
     [kinds.rebuild]: rebuildStep(node, gather),
-    [kinds.daemon]: daemon,
+    [kinds.daemon]: deploymentStep(node, cluster),
     [kinds.osdPurge]: stopOsdForGood,
   };
 }
@@ -213,16 +183,10 @@ export function cephUndo(node: CephNode): Record<string, Undo> {
     if (await hasOsd(node, osd, uuid)) await letRun(deps, osd);
     return true;
   };
-  const daemon: Undo = async (body) => {
-    const asked = daemonBody.parse(body);
-    if (asked.type === "nfs") return asked.rank === null || node.nfs.undo({ ...asked, rank: asked.rank });
-    if (asked.type === "ingress") return node.ingress.undo(asked);
-    return asked.type === "rgw" ? node.gateway.undo(asked) : true;
-  };
   return {
     [kinds.monitor]: monitor,
     [kinds.monitorOut]: continueAloneUndo(node),
-    [kinds.daemon]: daemon,
+    [kinds.daemon]: deploymentUndo(node),
     [kinds.osdPurge]: startOsdAgain,
     [kinds.renumber]: renumberUndo(node),
     [kinds.rebuild]: rebuildUndo(node),

@@ -23,6 +23,7 @@ import { productVersion } from "../version/version.ts";
 import { CephRuntime } from "./ceph-runtime.ts";
 import type { DuplicateGuard } from "./duplicates/duplicate-guard.ts";
 import type { EventLog } from "./events/event-log.ts";
+import { kindsOf } from "./feature.ts";
 import { InstanceLock } from "./instance-lock.ts";
 import { recentInterfaceFacts } from "./interface-facts.ts";
 import type { Jobs } from "./jobs.ts";
@@ -52,6 +53,7 @@ const cephAheadMs = 60_000;
  * start is the order of need: what Ceph needs comes from the local disk before anything of the network.
  */
 export class Daemon implements NodeContext {
+  readonly kinds = kindsOf(features);
   readonly settings: DaemonSettings;
   readonly loop = new LoopWatch(() => this.#parts?.health.lookSoon());
   /** Null outside of a snap. */
@@ -337,6 +339,7 @@ export class Daemon implements NodeContext {
   #cephNode(handle: Handle): CephNode {
     const parts = this.#require();
     parts.cephNode ??= makeCephNode(handle, {
+      kinds: this.kinds,
       ...{ settings: this.settings, runner: parts.runner, store: parts.store },
       ...{ ahead: this.#cephAhead, interfaces: () => this.#interfaces(), log: this.log },
     });

@@ -1,4 +1,6 @@
 import type { Endpoint, InputOf } from "../api/contract/endpoint.ts";
+import { KindRegistry } from "../control/services/registry.ts";
+import type { ServiceKind } from "../control/services/service-kind.ts";
 import type { MeshStatus } from "../features/mesh/contract.ts";
 import type { Endpoints } from "../features/routes.ts";
 import type { Condition } from "../features/status/contract.ts";
@@ -19,6 +21,8 @@ export interface AnyFeature {
   readonly endpoints: Readonly<Record<string, Endpoint>>;
   readonly handlers: object;
   readonly guards?: Guards;
+  /** The kinds of daemons that the feature runs. */
+  readonly services?: readonly ServiceKind[];
   /** Jobs that it begins, and takes up again after a crash. */
   readonly jobs?: readonly JobKind<never>[];
   /** What it keeps running on any node. */
@@ -41,4 +45,8 @@ export type Guards = {
 
 export function endpointsOf(features: readonly AnyFeature[]): Endpoints {
   return Object.assign({}, ...features.map(({ endpoints }) => endpoints)) as Endpoints;
+}
+
+export function kindsOf(features: readonly AnyFeature[]): KindRegistry {
+  return new KindRegistry(features.flatMap(({ services = [] }) => services));
 }

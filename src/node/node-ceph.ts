@@ -9,6 +9,7 @@ import { systemDeps } from "../ceph/disks/disks.ts";
 import type { ProcessRunner } from "../ceph/runner/process-runner.ts";
 import { CephNode } from "../control/ceph-node.ts";
 import { purgedOsds } from "../control/purged-osds.ts";
+import type { KindRegistry } from "../control/services/registry.ts";
 import type { Handle } from "../ids/ids.ts";
 import type { InterfaceFact } from "../mesh/membership/cidr.ts";
 import { runProgram } from "../process/run-program.ts";
@@ -22,6 +23,7 @@ const osdMapMs = 60_000;
 
 interface CephNodeParts {
   readonly settings: DaemonSettings;
+  readonly kinds: KindRegistry;
   readonly runner: ProcessRunner;
   readonly store: LocalStore;
   readonly ahead: CephAhead;
@@ -31,11 +33,17 @@ interface CephNodeParts {
 
 /** This node's part of Ceph. Throws PATH_TOO_LONG. */
 export function makeCephNode(handle: Handle, parts: CephNodeParts): CephNode {
-  const { settings, runner, store, ahead, interfaces, log } = parts;
+  const { settings, kinds, runner, store, ahead, interfaces, log } = parts;
   const paths = cephPaths(settings.stateDir);
   checkSocketPaths(paths, handle);
   const node: CephNode = new CephNode(handle, {
-    ...{ paths, runner, log, run: runProgram, memory: store, extraConfig: settings.extraCephConfig },
+    paths,
+    kinds,
+    runner,
+    log,
+    run: runProgram,
+    memory: store,
+    extraConfig: settings.extraCephConfig,
     keys: () => node.commands,
     guard: new DeviceGuard({
       ...systemDeps,

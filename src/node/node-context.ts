@@ -1,6 +1,7 @@
 import type { Logger } from "pino";
 import type { DeviceOwner } from "../ceph/disks/device-owners.ts";
 import type { Exclusive } from "../ceph/disks/exclusive.ts";
+import type { KindRegistry } from "../control/services/registry.ts";
 import type { AvailableDisk } from "../features/disks/contract.ts";
 import type { MeshStatus } from "../features/mesh/contract.ts";
 import type { Condition } from "../features/status/contract.ts";
@@ -30,6 +31,8 @@ export type ResidentKind<One extends Resident = Resident> = new (node: NodeConte
 
 /** What handlers and jobs have of this node. The composition root makes it, and is named by none of them. */
 export interface NodeContext {
+  /** The kinds of daemons that the features have registered. */
+  readonly kinds: KindRegistry;
   readonly settings: DaemonSettings;
   readonly identity: NodeIdentity;
   readonly log: Logger;

@@ -1,8 +1,8 @@
 import type { Logger } from "pino";
 import { accessKey } from "../control/ceph-node.ts";
 import { cephAccess } from "../control/decisions.ts";
+import { virtualAddresses } from "../control/services/virtual-addresses.ts";
 import { messageOf } from "../errors/microceph-error.ts";
-import { sharedAddresses } from "../features/ingress/local-ingress.ts";
 import type { InterfaceFact } from "../mesh/membership/cidr.ts";
 import type { LocalStore } from "../state/store/local-store.ts";
 import { addressHistory, reviseAddresses } from "./address-history.ts";
@@ -17,7 +17,7 @@ export function ownInterfaces(
   listed: readonly InterfaceFact[],
   { store, log }: { readonly store: Pick<LocalStore, "get" | "put">; readonly log: Logger },
 ): InterfaceFact[] {
-  const shared = sharedAddresses(store);
+  const shared = virtualAddresses(store);
   const live = listed.filter(({ address }) => !shared.has(address));
   const networks = cephNetworks.safeParse(store.get(accessKey)).data;
   if (networks === undefined) return markChosen(store, live);

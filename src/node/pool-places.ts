@@ -2,7 +2,6 @@ import type { CallOptions, CephCommands, OsdNode } from "../ceph/command/command
 import { fittingPgNum, pgRoom } from "../ceph/plan/placement-groups.ts";
 import { poolDefault } from "../control/crush/crush-facts.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
-import { missingGatewayPools } from "../features/s3/gateway-pools.ts";
 import { counted } from "../ids/counted.ts";
 
 /** Pools that are to be made together. */
@@ -37,7 +36,7 @@ interface Room {
   readonly usualSize: number;
 }
 
-async function roomOf(ceph: CephCommands, call: CallOptions): Promise<Room> {
+export async function roomOf(ceph: CephCommands, call: CallOptions): Promise<Room> {
   const [tree, pools, usualSize, perOsd] = await Promise.all([
     ceph.osdTree(call),
     ceph.pools(call),
@@ -50,20 +49,6 @@ async function roomOf(ceph: CephCommands, call: CallOptions): Promise<Room> {
 
 export const tooFewGroupsText = (osds: number, room: number, copies: number): string =>
   `with ${counted(osds, "OSD")}, the cluster has capacity for ${counted(room, "more placement group replica")}, but needs ${copies}: add a disk, or remove a pool`;
-
-/**
- * Whether all pools of S3 gateways have room, before the first gateway is wanted. Throws OSD_NEEDED.
- */
-export async function checkGatewayRoom(ceph: CephCommands, call: CallOptions): Promise<void> {
-  const missing = missingGatewayPools(await ceph.pools(call));
-  const { osds, room, usualSize } = await roomOf(ceph, call);
-  const copies = missing.reduce((sum, { pgNum }) => sum + pgNum * usualSize, 0);
-  if (copies > room) {
-    throw needed(
-      `S3 gateways need ${counted(missing.length, "more pool")}: ${tooFewGroupsText(osds, room, copies)}`,
-    );
-  }
-}
 
 function needed(message: string): MicrocephError {
   return new MicrocephError("OSD_NEEDED", message);

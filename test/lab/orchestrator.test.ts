@@ -3,7 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { PlacedReport } from "../../src/features/services/contract.ts";
+import type { PlacedReport } from "../../src/api/contract/services.ts";
 import { browserOn, visit } from "./support/browser.ts";
 import { LabCluster, minutes } from "./support/cluster.ts";
 import { configWithDashboard, openDashboard, tableOn } from "./support/dashboard.ts";

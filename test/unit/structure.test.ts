@@ -18,7 +18,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   ceph: ["errors", "files", "ids", "process", "version"],
   control: ["ceph", "errors", "files", "ids", "process", "types:state"],
   api: ["errors", "ids"],
-  cli: ["api", "errors", "ids", "version"],
+  cli: ["api", "errors", "files", "ids", "version"],
   node: [
     "api",
     "ceph",

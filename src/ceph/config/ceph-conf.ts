@@ -24,14 +24,14 @@ export interface CephConfInput {
   readonly joining?: boolean;
   /** What clients on this host are told, by option. */
   readonly client?: Readonly<Record<string, string>>;
+  /** The Ceph users of this node's services, which get a log file and an admin socket. */
+  readonly clientDaemons?: readonly string[];
   /** Text of a further configuration file, whose sections follow ours and win over them. */
   readonly extra?: string;
 }
 
 type Option = readonly [key: string, value: string];
 type Section = readonly [name: string, options: readonly Option[]];
-
-const clientDaemons = ["rgw", "rbd-mirror", "cephfs-mirror"];
 
 /** How often a monitor that joins asks the others whether it was let in. */
 export const joiningProbeSeconds = "0.1";
@@ -148,7 +148,7 @@ export function renderCephConf(input: CephConfInput): string {
         ...back,
       ],
     ],
-    ...clientDaemons.map((type): Section => [`client.${type}.${handle}`, files("$name.$pid")]),
+    ...(input.clientDaemons ?? []).map((entity): Section => [entity, files("$name.$pid")]),
     ...(input.joining ? [eagerClient] : []),
     ["client", Object.entries(input.client ?? {})],
   ];

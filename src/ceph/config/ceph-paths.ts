@@ -2,18 +2,6 @@ import { Buffer } from "node:buffer";
 import { join } from "node:path";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 
-/** Kinds of daemons that have a data directory of their own: Ceph's, and the ingress before its gateways. */
-export type CephDaemonType =
-  | "mon"
-  | "mgr"
-  | "mds"
-  | "osd"
-  | "rgw"
-  | "nfs"
-  | "rbd-mirror"
-  | "cephfs-mirror"
-  | "ingress";
-
 /** Where everything of one node's Ceph lives, below the node's state directory. */
 export interface CephPaths {
   readonly state: string;
@@ -30,9 +18,9 @@ export interface CephPaths {
   /** Where a monitor's store is put together of what OSDs know; it has their keys. */
   readonly rebuild: string;
   /** Data directory of a daemon, `<state>/data/osd/ceph-3`. */
-  dataDir(type: CephDaemonType, id: string | number): string;
+  dataDir(type: string, id: string | number): string;
   /** Admin socket of a daemon, `<state>/run/ceph-osd.3.asok`. */
-  adminSocket(type: CephDaemonType, id: string | number): string;
+  adminSocket(type: string, id: string | number): string;
 }
 
 export function cephPaths(state: string): CephPaths {
@@ -64,28 +52,15 @@ export const socketPathLimit = 107;
  * `ceph-client.admin.<pid>.<address>.asok`, and of a daemon with a long handle.
  */
 export function checkSocketPaths(paths: CephPaths, handle: string): void {
-  refuseLonger([
+  checkSocketLengths([
     paths.adminSocket("mon", handle),
     join(paths.run, "ceph-client.admin.4194304.asok"),
     paths.adminSocket("osd", 99999),
   ]);
 }
 
-/** As above for what copies images or folders of or to other sites: nodes without one may have longer handles. */
-export function checkMirrorSocket(
-  paths: CephPaths,
-  type: "rbd-mirror" | "cephfs-mirror",
-  handle: string,
-): void {
-  // The one is named as a client's, after its process; the other is told where (`mirrorSpec`).
-  const socket =
-    type === "rbd-mirror"
-      ? join(paths.run, `ceph-client.rbd-mirror.${handle}.4194304.asok`)
-      : paths.adminSocket(type, handle);
-  refuseLonger([socket]);
-}
-
-function refuseLonger(sockets: readonly string[]): void {
+/** Throws PATH_TOO_LONG if one of these paths does not fit into a socket address. */
+export function checkSocketLengths(sockets: readonly string[]): void {
   for (const path of sockets) {
     const bytes = Buffer.byteLength(path);
     if (bytes > socketPathLimit) {

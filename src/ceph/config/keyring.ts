@@ -79,37 +79,6 @@ export const osdCapabilities = {
   osd: "allow *",
 } as const;
 
-/** Of an S3 gateway: MicroCeph gives the same. */
-export const rgwCapabilities = { mon: "allow rw", osd: "allow rwx", mgr: "allow rw" } as const;
-
-/** Of the daemon that copies images of other sites (Ceph doc: RBD mirroring, "rbd-mirror daemon"). */
-export const rbdMirrorCapabilities = { mon: "profile rbd-mirror", osd: "profile rbd" } as const;
-
-/**
- * Of an NFS gateway: a client of every file system; which of their folders others see is for it to say. In `pool` it
- * keeps who may claim locks again.
- */
-export function nfsCapabilities(pool: string): Readonly<Record<string, string>> {
-  return { mon: "allow r", mds: "allow rw", osd: `allow rw tag cephfs *=*, allow rw pool=${pool}` };
-}
-
-/** Of the daemon that copies folders to other sites (Ceph doc: CephFS Snapshot Mirroring). */
-export const cephfsMirrorCapabilities = {
-  mon: "profile cephfs-mirror",
-  mds: "allow r",
-  osd: "allow rw tag cephfs metadata=*, allow r tag cephfs data=*",
-  mgr: "allow r",
-} as const;
-
-/** Of the daemons whose whole state is their key, and whose name is that of their host. */
-export const keyedCapabilities = {
-  mgr: mgrCapabilities,
-  mds: mdsCapabilities,
-  rgw: rgwCapabilities,
-  "rbd-mirror": rbdMirrorCapabilities,
-  "cephfs-mirror": cephfsMirrorCapabilities,
-} as const;
-
 const entityPattern = /^(mon|mgr|mds|osd|client)\.[A-Za-z0-9._-]{0,100}$/;
 const capabilityPattern = /^[A-Za-z0-9 *=,./_-]{1,300}$/;
 

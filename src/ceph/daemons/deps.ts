@@ -3,7 +3,7 @@ import type { Logger } from "pino";
 import { programEnvironment } from "../../process/program-environment.ts";
 import type { runProgram } from "../../process/run-program.ts";
 import { activeRuntime } from "../../process/runtime.ts";
-import type { CephDaemonType, CephPaths } from "../config/ceph-paths.ts";
+import type { CephPaths } from "../config/ceph-paths.ts";
 import type { WriteGuard } from "../disks/device-guard.ts";
 import type { Runner, UnitSpec } from "../runner/runner.ts";
 import { orDiskFull } from "./disk-full.ts";
@@ -23,7 +23,7 @@ export interface DaemonDeps {
 }
 
 /** Name of a daemon's unit: `mon.n1`, `osd.3`. */
-export function unitName(type: CephDaemonType, id: string | number): string {
+export function unitName(type: string, id: string | number): string {
   return `${type}.${id}`;
 }
 
@@ -38,7 +38,7 @@ export const skipBenchmark = "--default-osd-mclock-skip-benchmark=true";
 /** What runs a daemon in the foreground; the same arguments always give the same spec. */
 export function daemonSpec(
   paths: CephPaths,
-  type: CephDaemonType,
+  type: string,
   id: string | number,
   extra: readonly string[] = [],
   env: Readonly<Record<string, string>> = {},
@@ -54,11 +54,11 @@ export function daemonSpec(
 }
 
 /** Make the node's folders for Ceph; existing ones are left as they are. In this thread: most often all exist. */
-export async function ensureCephFolders(paths: CephPaths): Promise<void> {
+export async function ensureCephFolders(paths: CephPaths, services: readonly string[] = []): Promise<void> {
   for (const path of [paths.conf, paths.data, paths.run, paths.logs, paths.crash, paths.supervisors]) {
     mkdirSync(path, { recursive: true, mode: 0o755 });
   }
-  for (const type of ["mon", "mgr", "mds", "osd", "rgw", "nfs", "rbd-mirror", "cephfs-mirror", "ingress"]) {
+  for (const type of ["mon", "mgr", "mds", "osd", ...services]) {
     mkdirSync(`${paths.data}/${type}`, { recursive: true, mode: 0o755 });
   }
 }
@@ -66,7 +66,7 @@ export async function ensureCephFolders(paths: CephPaths): Promise<void> {
 /** Start a daemon, or adopt the running one. Idempotent; a running one is never restarted by this. */
 export async function startDaemon(
   deps: DaemonDeps,
-  type: CephDaemonType,
+  type: string,
   id: string | number,
   extra: readonly string[] = [],
   env: Readonly<Record<string, string>> = {},

@@ -1,20 +1,10 @@
 import { longestLeap } from "../../version/runtime-choice.ts";
 
-/** Daemons in the order in which an upgrade restarts them (Ceph's "Upgrading non-cephadm clusters"). */
-export const rollingOrder = [
-  "mon",
-  "mgr",
-  "osd",
-  "mds",
-  "rgw",
-  "rbd-mirror",
-  "cephfs-mirror",
-  "nfs",
-] as const;
-export type RollingType = (typeof rollingOrder)[number];
+/** Ceph's own daemons, in the order in which an upgrade restarts them (Ceph's "Upgrading non-cephadm clusters"). */
+export const coreOrder: readonly string[] = ["mon", "mgr", "osd", "mds"];
 
 export interface RunningDaemon {
-  readonly type: RollingType;
+  readonly type: string;
   /** Handle of its host, or the OSD's number. */
   readonly id: string;
   readonly host: string;
@@ -32,6 +22,8 @@ export interface RunningDaemon {
 
 export interface RollingFacts {
   readonly daemons: readonly RunningDaemon[];
+  /** The types of the services, in the order in which they are restarted after Ceph's own daemons. */
+  readonly services: readonly string[];
   /** What each host has installed; hosts that do not answer are absent. */
   readonly installed: ReadonlyMap<string, string>;
   /** Release that OSDs must have at least, as the OSD map says. */
@@ -39,7 +31,7 @@ export interface RollingFacts {
 }
 
 export interface RollingStep {
-  readonly type: RollingType;
+  readonly type: string;
   readonly id: string;
   readonly host: string;
   readonly running: string;
@@ -48,9 +40,10 @@ export interface RollingStep {
 
 /**
  * What is to be restarted so that it runs what its host has installed, in order: monitors, managers, OSDs host by host,
- * metadata servers, S3 gateways, mirrors, NFS gateways; what stands by before what is active. `all`: also what runs it already.
+ * metadata servers, services; what stands by before what is active. `all`: also what runs it already.
  */
 export function planRolling(facts: RollingFacts, all: boolean): RollingStep[] {
+  const order = [...coreOrder, ...facts.services];
   return facts.daemons
     .flatMap(({ active, down, outdated = false, ...daemon }) => {
       const installed = daemon.installed ?? facts.installed.get(daemon.host);
@@ -59,7 +52,7 @@ export function planRolling(facts: RollingFacts, all: boolean): RollingStep[] {
     })
     .sort(
       (a, b) =>
-        rollingOrder.indexOf(a.type) - rollingOrder.indexOf(b.type) ||
+        order.indexOf(a.type) - order.indexOf(b.type) ||
         Number(a.active) - Number(b.active) ||
         (a.host === b.host ? a.id.localeCompare(b.id, "en", { numeric: true }) : a.host < b.host ? -1 : 1),
     )
@@ -133,9 +126,9 @@ export function knowsNewerKeys(version: string): boolean {
 
 /** Who runs, or would run, what cannot read keys of the newer kind: one of them alone would be locked out by such. */
 export function withoutNewerKeys({ daemons, installed }: RollingFacts): string[] {
-  const running = daemons.flatMap(({ type, id, running: version, down }) =>
-    // What an NFS gateway runs is not Ceph's version.
-    type === "nfs" || down || knowsNewerKeys(version) ? [] : [`${type}.${id}`],
+  const running = daemons.flatMap(({ type, id, running: version, down, installed: ownProgram }) =>
+    // The version of a program that is not Ceph's says nothing about keys.
+    ownProgram !== undefined || down || knowsNewerKeys(version) ? [] : [`${type}.${id}`],
   );
   const hosts = [...installed].flatMap(([host, version]) => (knowsNewerKeys(version) ? [] : [host]));
   return [...running, ...hosts];

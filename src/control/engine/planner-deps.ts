@@ -5,6 +5,7 @@ import type { Json } from "../../ids/json.ts";
 import type { OsdRemoval } from "../../state/document/cluster-document.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import type { CrushChange, CrushEstimate } from "../crush/crush-estimate.ts";
+import type { KindRegistry } from "../services/registry.ts";
 
 /** A member as the planners see it. */
 export interface PlannedMember extends QuorumMember {
@@ -52,6 +53,7 @@ export interface PlannerDeps {
   readonly removals: () => Readonly<Record<string, OsdRemoval>>;
   /** Services that are wanted, by name, as the document has them. */
   readonly services: () => Readonly<Record<string, Json>>;
+  readonly kinds: KindRegistry;
   /** Members and former members by the name of their host bucket, with their zones. */
   readonly zones: () => {
     readonly members: ReadonlyMap<string, string | null>;

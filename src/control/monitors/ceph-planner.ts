@@ -228,7 +228,7 @@ export function cephPlanners(
     const placed = placedDaemons(deps.entries()).flatMap(({ type, handle, number, open }) =>
       (type === "mgr" || type === "mds") &&
       members.some((one) => one.handle === handle && one.admitted < number.revision)
-        ? [{ type, handle, open }]
+        ? [{ type, handle, open } as const]
         : [],
     );
     const most = { mgr: options.daemonLimit, mds: options.daemonLimit };

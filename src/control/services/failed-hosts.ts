@@ -3,14 +3,13 @@ import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { answersAt, greets, type Listens } from "../../ceph/daemons/listens.ts";
 import { hostOf } from "../../ceph/plan/moves.ts";
 import type { CountedDaemon } from "../../ceph/plan/service-daemons.ts";
-import { nfsUser } from "../../features/nfs/names.ts";
 import type { Handle } from "../../ids/ids.ts";
 import type { Planner } from "../engine/controller.ts";
 import type { PlannedMember, PlannerDeps } from "../engine/planner-deps.ts";
 import { evict } from "./cephfs-sessions.ts";
 import { failOver } from "./fail-over.ts";
 import { evictManager, reconnectMs } from "./manager-mounts.ts";
-import { placedDaemons } from "./placed-daemons.ts";
+import { deployedDaemons } from "./placed-daemons.ts";
 
 const callMs = 10_000;
 const lookMs = 1_000;
@@ -34,7 +33,10 @@ const serversSchema = z.object({
 const managerSchema = z.object({ active_name: name, active_addrs: addresses });
 
 export interface FailedHostsDeps
-  extends Pick<PlannerDeps, "ceph" | "entries" | "members" | "isAway" | "later" | "explain" | "now"> {
+  extends Pick<
+    PlannerDeps,
+    "ceph" | "kinds" | "entries" | "members" | "isAway" | "later" | "explain" | "now"
+  > {
   /** Whether a daemon answers there; default by trying. */
   readonly listens?: Listens;
 }
@@ -117,10 +119,7 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
     if (away.length === 0 || ceph === null) return [];
     const call = { deadlineMs: callMs, signal, urgent: true };
     for (const host of away) await tell(host, ceph, call);
-    const gateways = placedDaemons(deps.entries()).flatMap(({ nfs, handle, bind, port }) => {
-      const host = away.find((one) => one.handle === handle);
-      return nfs && host ? [{ user: nfsUser(nfs), address: bind ?? host.address, port }] : [];
-    });
+    const gateways = fileGatewaysOn(away, deps);
     const managers = [...awaited].filter(([, until]) => deps.now() < until).map(([host]) => host);
     if (gateways.length + managers.length === 0) return [];
     // Who had locked something there claims it from the gateway's next run.
@@ -134,4 +133,29 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
     if (unserved.length > 0) deps.later(lookMs);
     return [];
   };
+}
+
+interface FileGateway {
+  /** The Ceph user, without `client.`. */
+  readonly user: string;
+  readonly address: string | null;
+  readonly port: number;
+}
+
+/** The daemons on these hosts that serve CephFS to clients, and so hold sessions that a metadata server waits for. */
+function fileGatewaysOn(
+  hosts: readonly PlannedMember[],
+  { kinds, entries }: Pick<PlannerDeps, "kinds" | "entries">,
+): FileGateway[] {
+  return kinds.services
+    .filter(({ cephx }) => cephx?.mountsCephFs)
+    .flatMap((kind) =>
+      deployedDaemons(kind, entries()).flatMap(({ handle, body, config }) => {
+        const host = hosts.find((one) => one.handle === handle);
+        const entity = kind.cephx?.entity(body);
+        const { address = null, ports: [port] = [] } = kind.listensAt?.(config) ?? {};
+        if (host === undefined || !entity || port === undefined) return [];
+        return { user: entity.replace(/^client\./, ""), address: address ?? host.address, port };
+      }),
+    );
 }

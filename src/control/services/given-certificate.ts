@@ -1,8 +1,27 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
+import { z } from "zod";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import type { CertificatePair } from "../decisions.ts";
 import { derKind, type PemBlock, pemBlocks, pemText } from "./pem.ts";
+
+/** A certificate chain and its private key, both as PEM. */
+export const certificatePair = z.object({
+  certificate: z.string().min(1).max(65_536),
+  key: z.string().min(1).max(65_536),
+});
+export type CertificatePair = z.infer<typeof certificatePair>;
+
+/** The certificate and key of a request, not yet parsed; null if it has neither. Throws USAGE if it has only one. */
+export function givenPair(request: {
+  readonly ssl_certificate?: string | undefined;
+  readonly ssl_private_key?: string | undefined;
+}): CertificatePair | null {
+  const { ssl_certificate: certificate, ssl_private_key: key } = request;
+  if ((certificate === undefined) !== (key === undefined)) {
+    throw new MicrocephError("USAGE", "a certificate and its private key must be given together");
+  }
+  return certificate === undefined || key === undefined ? null : { certificate, key };
+}
 
 /** Characters of a chain, or of a key, that gateways are handed (`certificatePair`). */
 const longest = 65_536;

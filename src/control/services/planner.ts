@@ -1,160 +1,152 @@
-import { type GatewayPlan, planGateways } from "../../ceph/plan/gateways.ts";
+import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
+import { planGateways } from "../../ceph/plan/gateways.ts";
 import { minSizeFor } from "../../ceph/plan/pool-profile.ts";
 import { twoHostTarget } from "../../ceph/plan/two-hosts.ts";
-import { nfsParticulars } from "../../features/nfs/placement.ts";
 import type { Handle } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
+import { fieldsOf, type Json } from "../../ids/json.ts";
 import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
 import { liveOsds, poolDefault } from "../crush/crush-facts.ts";
 import { defaultRuleName, isLayoutChanging } from "../crush/pool-layout.ts";
 import { daemonBody, kinds } from "../decisions.ts";
 import type { Planner, Proposal } from "../engine/controller.ts";
 import type { PlannedMember, PlannerDeps } from "../engine/planner-deps.ts";
-import { type PlacedDaemon, placedDaemons, settingsOf } from "./placed-daemons.ts";
-import { ingressPorts, type PlacedService, type Spec, specFor, specOn } from "./placed-spec.ts";
+import { deployedDaemons } from "./placed-daemons.ts";
+import { desiredFingerprint, desiredSpec, type ServiceKind } from "./service-kind.ts";
 
-const callMs = 20_000;
-const lookMs = 5_000;
+const callTimeoutMs = 20_000;
+const pollIntervalMs = 5_000;
 const layoutPollMs = 1_000;
-/** How long a living host keeps its ingress without an address in that network. */
-const addressMs = 60_000;
+/** How long an online host keeps its daemon without an address in the network that the service requires. */
+const addressGraceMs = 60_000;
 
-/** Fields of a spec that say where a service goes or whom it serves, and not how its daemon is set. */
-const placing = ["targets", "count", "zone", "fronts"];
-
-/** A service where it is wanted: facts from the members and the journal in, proposals out. */
-export function servicePlanner(service: PlacedService, deps: PlannerDeps): Planner {
-  const ingressHosts = watchIngressHosts(deps);
+/** Proposes the deployments and removals that bring one service to its desired state. */
+export function servicePlanner(kind: ServiceKind, deps: PlannerDeps): Planner {
+  const { type } = kind;
+  const hostsIn = watchNetwork(deps);
   return async (signal) => {
     const ceph = deps.ceph();
     if (ceph === null) return [];
-    const spec = specFor(service, deps.services());
+    const spec = desiredSpec(kind, deps.services());
     const entries = deps.entries();
     const members = deps.members();
-    // What a former member of this name had is gone.
     const isHost = (handle: Handle, since: DecisionNumber): boolean =>
       members.some((member) => member.handle === handle && member.admitted < since.revision);
-    const placed = placedDaemons(entries).filter(
-      ({ type, handle, number }) => type === service && isHost(handle, number),
-    );
-    if (spec === null && placed.length === 0) return [];
-    const hosts = spec !== null && "vip" in spec ? ingressHosts(spec, members, placed) : members;
-    const nfs = service === "nfs" ? await nfsParticulars({ ...deps, members, placed, isHost }) : null;
+    const deployed = deployedDaemons(kind, entries).filter(({ handle, number }) => isHost(handle, number));
+    if (spec === null && deployed.length === 0) return [];
+
+    const placed = deployed.map(({ handle, open, config }) => ({
+      handle,
+      open,
+      settings: kind.fingerprint(config),
+    }));
+    const isUpToDate = ({ peer, handle }: PlannedMember): boolean =>
+      spec !== null &&
+      placed.some((one) => one.handle === handle && one.settings === desiredFingerprint(kind, spec, peer));
+    const network = spec === null ? undefined : kind.requiredNetwork?.(spec);
+    const hosts = network === undefined ? members : hostsIn(network, members, isUpToDate);
+    const refusals = (handle: Handle): number => refusalsOf(entries, type, handle);
+    const virtualIp = deps.kinds.virtualIp(deps.services());
+    const rules =
+      (await kind.placement?.({ ...deps, spec, members, deployed, entries, virtualIp, isHost, refusals })) ??
+      {};
     const plan = planGateways({
       spec: spec && {
-        ...{ settings: settingsOf(spec), targets: spec.targets, count: spec.count, zone: spec.zone },
-        offFirst: nfs !== null,
+        settings: desiredFingerprint(kind, spec, null),
+        targets: spec.targets,
+        count: spec.count,
+        zone: spec.zone,
+        offFirst: rules.removeFirst === true,
       },
       hosts: hosts.map(({ peer, handle, zone, alive, leaving, servicesLost }) => ({
-        ...{ peer, handle, zone, alive, leaving: leaving !== null },
-        lost: servicesLost || nfs?.lost.has(handle) === true,
-        refusals: refusalsOf(entries, service, handle),
-        ...(spec === null ? {} : { settings: settingsOf(specOn(spec, peer)) }),
+        peer,
+        handle,
+        zone,
+        alive,
+        leaving: leaving !== null,
+        lost: servicesLost || rules.lost?.has(handle) === true,
+        refusals: refusals(handle),
+        ...(spec === null ? {} : { settings: desiredFingerprint(kind, spec, peer) }),
       })),
       placed,
     });
-    const reasons = [...plan.reasons, ...(nfs?.reasons ?? [])];
-    let { place } = plan;
-    // Without an OSD a gateway would wait for its pools until it gives up.
-    if ((service === "rgw" || service === "nfs") && place.length > 0) {
-      const call = { deadlineMs: callMs, signal };
-      // With fewer its pools take nothing, and it would wait for them.
-      const size = await poolDefault(ceph, "osd_pool_default_size", call);
-      const isTwoHosts =
-        size === twoHostTarget.size && (await defaultRuleName(ceph, call)) === twoHostTarget.rule;
-      const least = isTwoHosts ? twoHostTarget.minSize : minSizeFor(size);
-      if (placed.length === 0 && (await isLayoutChanging(ceph, deps, call))) {
-        reasons.push("gateways are not placed until the layout of their pools has been chosen");
-        deps.later(layoutPollMs);
-        place = [];
-      } else if (liveOsds(await ceph.osdTree(call)).length < least) {
-        reasons.push(
-          `gateways are not placed until there ${least === 1 ? "is an OSD" : `are ${least} OSDs`}`,
-        );
-        deps.later(lookMs);
-        place = [];
-      }
-    }
-    if (spec !== null && "vip" in spec) place = oneRestarting(place, spec, entries);
-    deps.explain(service, reasons);
-    const lane = (handle: string): string => `${service}.${handle}`;
-    return [
-      ...place.flatMap(({ peer, handle, reason }): Proposal[] => {
-        const own = nfs === null ? {} : nfs.placing(handle);
-        if (spec === null || own === null) return [];
-        const told = Object.entries(specOn(spec, peer)).filter(([key]) => !placing.includes(key));
-        const body = { type: service, handle, ...Object.fromEntries(told), ...own } as Json;
-        return [{ kind: kinds.daemon, body, agent: peer, reason, lane: lane(handle) }];
-      }),
-      ...plan.remove.map(({ handle, reason }): Proposal => {
-        const body: Json = { type: service, handle, ...nfs?.removing(handle) };
-        return { kind: kinds.daemonOut, body, agent: null, reason, lane: lane(handle) };
-      }),
-    ];
+
+    const obstacle =
+      kind.poolApplication !== undefined && plan.place.length > 0
+        ? await storageObstacle(ceph, deps, deployed.length === 0, { deadlineMs: callTimeoutMs, signal })
+        : null;
+    deps.explain(type, [...plan.reasons, ...(rules.reasons ?? []), ...(obstacle === null ? [] : [obstacle])]);
+    const candidates = obstacle === null ? plan.place.map(({ handle }) => handle) : [];
+    const selected = rules.select?.(candidates) ?? candidates;
+    const deployments = plan.place.flatMap(({ peer, handle, reason }): Proposal[] => {
+      if (spec === null || !selected.includes(handle)) return [];
+      const fields = rules.deploymentFields === undefined ? {} : rules.deploymentFields(handle);
+      if (fields === null) return [];
+      const body = { type, handle, ...fieldsOf(kind.configFor(spec, peer) as Json), ...fields };
+      return [{ kind: kinds.daemon, body, agent: peer, reason, lane: `${type}.${handle}` }];
+    });
+    const removals = plan.remove.map(({ handle, reason }): Proposal => {
+      const body = { type, handle, ...rules.removalFields?.(handle) };
+      return { kind: kinds.daemonOut, body, agent: null, reason, lane: `${type}.${handle}` };
+    });
+    return [...deployments, ...removals];
   };
 }
 
+/** Why new pools would not accept writes yet; null if they would. A gateway would wait for them until it gives up. */
+async function storageObstacle(
+  ceph: CephCommands,
+  deps: PlannerDeps,
+  isFirstDaemon: boolean,
+  call: CallOptions,
+): Promise<string | null> {
+  const size = await poolDefault(ceph, "osd_pool_default_size", call);
+  const isTwoHosts =
+    size === twoHostTarget.size && (await defaultRuleName(ceph, call)) === twoHostTarget.rule;
+  const minSize = isTwoHosts ? twoHostTarget.minSize : minSizeFor(size);
+  if (isFirstDaemon && (await isLayoutChanging(ceph, deps, call))) {
+    deps.later(layoutPollMs);
+    return "gateways are not placed until the layout of their pools has been chosen";
+  }
+  if (liveOsds(await ceph.osdTree(call)).length >= minSize) return null;
+  deps.later(pollIntervalMs);
+  return `gateways are not placed until there ${minSize === 1 ? "is an OSD" : `are ${minSize} OSDs`}`;
+}
+
+type HostFilter = (
+  network: string,
+  members: readonly PlannedMember[],
+  hasDaemon: (member: PlannedMember) => boolean,
+) => PlannedMember[];
+
 /**
- * Only who is in the network of the common address can take it. A host whose cable is cut records that it has no address,
- * and the others read that once it is back: so one that has the ingress first counts as away.
+ * Selects the members that have an address in a network. A host whose cable is unplugged records that it has no
+ * address, and the others read that record only when the host is back. A host that already runs the daemon therefore
+ * counts as offline for a while, before it loses the daemon.
  */
-function watchIngressHosts(deps: PlannerDeps) {
+function watchNetwork(deps: Pick<PlannerDeps, "addressIn" | "now" | "later">): HostFilter {
   let outsideSince = new Map<Handle, number>();
-  return (
-    spec: Spec<"ingress">,
-    members: readonly PlannedMember[],
-    placed: readonly PlacedDaemon[],
-  ): PlannedMember[] => {
+  return (network, members, hasDaemon) => {
     const before = outsideSince;
     outsideSince = new Map();
     return members.flatMap((member) => {
-      const { handle, addresses, alive } = member;
-      if (deps.addressIn(addresses, `${spec.vip}/${spec.prefix}`) !== null) return member;
-      if (!placed.some((one) => one.handle === handle && one.settings === settingsOf(spec))) return [];
-      if (!alive) return member;
-      const since = before.get(handle) ?? deps.now();
-      outsideSince.set(handle, since);
-      if (deps.now() - since >= addressMs) return [];
-      deps.later(lookMs);
+      if (deps.addressIn(member.addresses, network) !== null) return member;
+      if (!hasDaemon(member)) return [];
+      if (!member.alive) return member;
+      const since = before.get(member.handle) ?? deps.now();
+      outsideSince.set(member.handle, since);
+      if (deps.now() - since >= addressGraceMs) return [];
+      deps.later(pollIntervalMs);
       return { ...member, alive: false };
     });
   };
 }
 
-/**
- * A gateway that has a port of the common address restarts when its host gets the ingress: one after the other, where it
- * was refused last.
- */
-function oneRestarting(
-  place: GatewayPlan["place"],
-  spec: Spec<"ingress">,
-  entries: readonly Entry[],
-): GatewayPlan["place"] {
-  const ports = ingressPorts(spec);
-  const daemons = placedDaemons(entries);
-  const sharing = new Set(
-    daemons.flatMap(({ type, handle, port, tlsPort }) =>
-      type === "rgw" && [port, tlsPort].some((one) => one !== null && ports.includes(one)) ? handle : [],
-    ),
-  );
-  const isUnderWay = daemons.some(
-    ({ type, handle, open }) => type === "ingress" && open && sharing.has(handle),
-  );
-  const refusals = (handle: Handle): number => refusalsOf(entries, "ingress", handle);
-  const [next] = place
-    .filter(({ handle }) => sharing.has(handle))
-    .sort((a, b) => refusals(a.handle) - refusals(b.handle));
-  return place.filter((one) => !sharing.has(one.handle) || (one === next && !isUnderWay));
-}
-
-/** How often placing one there was given up since it last worked. */
-function refusalsOf(entries: readonly Entry[], service: PlacedService, handle: string): number {
+function refusalsOf(entries: readonly Entry[], type: string, handle: Handle): number {
   let refusals = 0;
-  for (const { kind, body, state } of entries) {
-    if (kind !== kinds.daemon || state === "open") continue;
-    const asked = daemonBody.parse(body);
-    if (asked.type !== service || asked.handle !== handle) continue;
-    refusals = state === "done" ? 0 : refusals + 1;
+  for (const entry of entries) {
+    if (entry.kind !== kinds.daemon || entry.state === "open") continue;
+    const body = daemonBody.parse(entry.body);
+    if (body.type === type && body.handle === handle) refusals = entry.state === "done" ? 0 : refusals + 1;
   }
   return refusals;
 }

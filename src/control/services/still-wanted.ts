@@ -1,27 +1,28 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
 import type { DaemonBody } from "../decisions.ts";
-import { settingsOf } from "./placed-daemons.ts";
-import { specFor, specOn } from "./placed-spec.ts";
+import type { DesiredServices } from "./daemon-kind.ts";
+import type { KindRegistry } from "./registry.ts";
+import { desiredFingerprint, desiredSpec } from "./service-kind.ts";
 
-/** Milliseconds between looks at the document while a host works on a decision. */
-const lookMs = 500;
+const pollIntervalMs = 500;
 
-/** Whether a daemon that was decided on is wanted still, with these settings; managers and the like always are. */
+/** Whether the desired state still asks for this deployment. Managers and metadata servers are always wanted. */
 export function isStillWanted(
+  registry: KindRegistry,
   body: DaemonBody,
   host: PeerId | null,
-  services: Readonly<Record<string, Json>>,
+  services: DesiredServices,
 ): boolean {
-  if (body.type === "mgr" || body.type === "mds") return true;
-  const spec = specFor(body.type, services);
-  if (spec === null || settingsOf(host === null ? spec : specOn(spec, host)) !== settingsOf(body))
+  const kind = registry.services.find(({ type }) => type === body.type);
+  if (kind === undefined) return true;
+  const spec = desiredSpec(kind, services);
+  if (spec === null || desiredFingerprint(kind, spec, host) !== kind.fingerprint(kind.config.parse(body)))
     return false;
   return spec.count > 0 || host === null || spec.targets.includes(host);
 }
 
-/** Its result, or null as soon as it is no longer needed: then it is told to stop, and not waited for. */
+/** Returns the result of the work, or null as soon as the work is no longer wanted. It is then aborted and not awaited. */
 export async function whileWanted<T>(
   isWanted: () => boolean,
   work: (signal: AbortSignal) => Promise<T>,
@@ -30,7 +31,7 @@ export async function whileWanted<T>(
   const ended = new AbortController();
   const both = AbortSignal.any([signal, ended.signal]);
   const change = async (): Promise<null> => {
-    while (isWanted()) await pause(lookMs, undefined, { signal: both, ref: false });
+    while (isWanted()) await pause(pollIntervalMs, undefined, { signal: both, ref: false });
     return null;
   };
   const working = work(both).then((result) => ({ result }));

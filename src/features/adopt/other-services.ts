@@ -8,10 +8,11 @@ const serviceMap = z.object({
 /** Gateways and mirrors in the answer of `ceph service dump` that the cluster did not place: `rgw on n1`. */
 export function servicesOfOthers(
   answer: unknown,
+  types: readonly string[],
   placed: readonly { readonly type: string; readonly handle: string }[],
 ): string[] {
   const { services } = serviceMap.parse(answer);
-  const names = ["rgw", "rbd-mirror", "cephfs-mirror"].flatMap((type) => {
+  const names = types.flatMap((type) => {
     const ours = placed.flatMap((one) => (one.type === type ? [one.handle, `${type}.${one.handle}`] : []));
     // Beside the daemons stands a summary.
     return Object.values(services[type]?.daemons ?? {})

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import { tolerate } from "../../ceph/command/words.ts";
-import { keyedCapabilities } from "../../ceph/config/keyring.ts";
+import { mdsCapabilities, mgrCapabilities } from "../../ceph/config/keyring.ts";
 import { quorumSize } from "../../ceph/plan/quorum.ts";
 import { isOurRack, rackOf } from "../../ceph/plan/topology.ts";
 import { kinds } from "../../control/decisions.ts";
@@ -66,7 +66,10 @@ export async function planTakeOver(cluster: MemberContext, signal: AbortSignal):
   if (!isGuest(cluster.journal.entries())) return { obstacles: [], steps: [] };
   const { members, obstacles, monitors } = await inspect(cluster, signal);
   const map = await commandsOf(cluster).run(["service", "dump"], { deadlineMs: callMs, signal });
-  const others = servicesOfOthers(map, placedDaemons(cluster.journal.entries()));
+  const types = cluster.deps.cephNode.kinds.services.flatMap(({ type, cephx }) =>
+    cephx?.inServiceMap ? type : [],
+  );
+  const others = servicesOfOthers(map, types, placedDaemons(cluster.journal.entries()));
   const steps = [
     `the cluster keeps the number of monitors at ${quorumSize(members.length)} (now ${monitors.length}), and replaces lost ones`,
     "the cluster places managers and metadata servers, and sets the capabilities of their keys",
@@ -124,7 +127,7 @@ async function decide(
   for (const { id, zone } of members) if (zone !== null) document.setLabels(id, { zone });
   for (const type of standbyTypes) {
     // Ceph hands out an existing key only for the same words, and others write `allow profile` for `profile`.
-    const capabilities = Object.entries(keyedCapabilities[type]).flat();
+    const capabilities = Object.entries(type === "mgr" ? mgrCapabilities : mdsCapabilities).flat();
     for (const { handle } of members) {
       await ceph
         .run(["auth", "caps", `${type}.${handle}`, ...capabilities], { deadlineMs: callMs, signal })

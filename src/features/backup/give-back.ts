@@ -7,6 +7,7 @@ import { acceptOlderKeys } from "../../control/renew-key.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
 import type { Upkeep } from "../../node/member/upkeep-task.ts";
+import { placedKeys } from "../../node/services/placed-keys.ts";
 import type { LocalStore } from "../../state/store/local-store.ts";
 import { type CephRecords, cephRecords } from "./contents.ts";
 
@@ -27,23 +28,26 @@ export const giveRecordsBack: Upkeep = (member) => [
       if (cephNode.commands === null || !member.cephView.answers) return;
       const records = cephRecords.safeParse(store.get(recordsKey)).data;
       if (records === undefined) return;
-      const { given, refused } = await giveBack(cephNode.commands, records, signal);
+      const placed = placedKeys(member).map(({ entity }) => entity);
+      const { given, refused } = await giveBack(cephNode.commands, records, placed, signal);
       store.delete(recordsKey);
       log.info({ given, refused }, "restored the backup's Ceph keys and settings to the monitors");
     },
   },
 ];
 
-/** Entities that are made by their own nodes, or by the decision that made the monitors. */
-const ours = /^(?:mon\.|client\.admin$|osd\.|mgr\.|mds\.|client\.rgw\.)/;
+/** The keys of Ceph's own daemons come from their nodes, or from the decision that created the monitors. */
+const ours = /^(?:mon\.|client\.admin$|osd\.|mgr\.|mds\.)/;
 
 /**
  * Tell monitors that were made anew what a backup knew: keys of users, settings, the key store. What they know by now
  * is left as it is. Run again it goes on. @returns what was given back, and what Ceph would not take
+ * @param placed the Ceph users of placed daemons. Their hosts register the current keys, which may be newer than the backup.
  */
 export async function giveBack(
   ceph: CephCommands,
   { auth, settings, keyStore }: CephRecords,
+  placed: readonly string[],
   signal: AbortSignal,
 ): Promise<{ readonly given: number; readonly refused: readonly string[] }> {
   const call = { deadlineMs: callMs, signal };
@@ -62,7 +66,9 @@ export async function giveBack(
     if ((await ceph.secret(key, call)) !== undefined) continue;
     await unlessRefused(`config-key ${key}`, () => ceph.setSecret(key, value, call));
   }
-  const clients = auth.filter(({ entity, key }) => !ours.test(entity) && isCephKey(key));
+  const clients = auth.filter(
+    ({ entity, key }) => !ours.test(entity) && !placed.includes(entity) && isCephKey(key),
+  );
   // Monitors that were made anew take the newer kind only.
   if (clients.some(({ key }) => cephKeyKind(key) === olderKind)) await acceptOlderKeys(ceph, call);
   for (const { entity, key, caps } of clients) {

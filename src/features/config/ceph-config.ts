@@ -3,7 +3,6 @@ import type { Shape } from "../../api/contract/shape.ts";
 import { configuredFor } from "../../ceph/command/status-schemas.ts";
 import { isRefusal } from "../../ceph/command/words.ts";
 import { optionsOfCephConf } from "../../ceph/config/ceph-conf.ts";
-import { type RollingType, rollingOrder } from "../../ceph/plan/rolling.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { byteSize } from "../../ids/byte-size.ts";
 import { untilCephAnswers } from "../../node/ceph-wait.ts";
@@ -15,6 +14,7 @@ import { changeNetworks, checkNetworksChange, showNetworks } from "../networks/c
 import { rollingKinds } from "../upgrade/restart-turn.ts";
 import { restartInTurn } from "../upgrade/upgrade.ts";
 import { type ConfigReply, type ConfigRow, configChange, type configReset } from "./contract.ts";
+import { readersOf } from "./option-readers.ts";
 
 const callMs = 30_000;
 
@@ -168,10 +168,12 @@ export const changeConfigJob = defineJob({
         });
       }
     }
-    const types = readersOf(key, section);
-    // Gateways read nearly all of theirs at their start, whatever is said of it.
-    const needed =
-      (!runtime || (types.length === 1 && types[0] === "rgw")) && (!isSame || tools.memory !== null);
+    const { services } = tools.daemon.kinds;
+    const types = readersOf(key, section, services);
+    const readsAtStart =
+      types.length === 1 &&
+      services.some(({ type, cephx }) => type === types[0] && cephx?.readsOptionsAtStart);
+    const needed = (!runtime || readsAtStart) && (!isSame || tools.memory !== null);
     const { restarted } =
       needed && !skip_restart
         ? await restartInTurn({ types, all: true, force: false }, tools)
@@ -184,32 +186,4 @@ export const changeConfigJob = defineJob({
 export function sizeValue(value: string): string {
   if (/^[-+]?[0-9]+(?:[KMGTPE][iB]?|B)?$/.test(value)) return value;
   return String(byteSize(value) ?? value);
-}
-
-/** Whose daemons read an option. */
-export function readersOf(key: string, section: string): RollingType[] {
-  const [told = ""] = section.split(".");
-  const named = rollingOrder.find((type) => type === told);
-  if (named !== undefined) return [named];
-  const prefixes: Record<RollingType, RegExp> = {
-    mon: /^(?:mon|paxos)_/,
-    mgr: /^mgr_/,
-    osd: /^(?:osd|bluestore|bluefs|bdev|rocksdb)_/,
-    mds: /^mds_/,
-    rgw: /^rgw_/,
-    "rbd-mirror": /^rbd_mirror_/,
-    "cephfs-mirror": /^cephfs_mirror_/,
-    nfs: /^(?!)/,
-  };
-  const by = rollingOrder.filter((type) => prefixes[type].test(key));
-  if (by.length > 0) return by;
-  // Both mount file systems by Ceph's library for that.
-  const mounting = ["cephfs-mirror", "nfs"] as const;
-  if (told === "client") {
-    const isOf = (type: RollingType): boolean => `${section}.`.startsWith(`client.${type}.`);
-    const readers = key.startsWith("client_") ? mounting : (["rgw", "rbd-mirror", ...mounting] as const);
-    return readers.filter((type) => section === told || isOf(type));
-  }
-  if (key.startsWith("client_")) return [...mounting];
-  return key.startsWith("rbd_") ? [] : [...rollingOrder];
 }

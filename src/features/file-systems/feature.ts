@@ -1,5 +1,4 @@
 import type { Feature } from "../../node/feature.ts";
-import { refuseExported } from "../nfs/nfs.ts";
 import { fileSystemEndpoints } from "./contract.ts";
 import { createFolder } from "./create-folder.ts";
 import {
@@ -18,7 +17,6 @@ export const feature: Feature<typeof fileSystemEndpoints> = {
     createFileSystem: (request, { cluster, signal }) => createFileSystem(cluster, request, signal),
     createFolder: (asked, { ceph, signal }) => createFolder(ceph, asked, signal),
     removeFileSystem: async ({ name, confirmed }, { cluster, signal, start }) => {
-      refuseExported(cluster, name);
       return start(removeFileSystemJob, await checkFileSystemRemoval(cluster, name, confirmed, signal));
     },
   },

@@ -1,44 +1,55 @@
-import { type Panel, panelPorts } from "../../ceph/plan/panels.ts";
-import { placedDaemons } from "../../control/services/placed-daemons.ts";
-import { specFor } from "../../control/services/placed-spec.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
+import { panelPorts, panels } from "../../ceph/plan/panels.ts";
+import type { ClusterState } from "../../control/services/daemon-kind.ts";
+import { type PlacedDaemon, placedDaemons } from "../../control/services/placed-daemons.ts";
+import { desiredSpec } from "../../control/services/service-kind.ts";
+import { nfsKind } from "../nfs/kind.ts";
 import { nfsRanks } from "../nfs/ranks.ts";
+import { isBehindVirtualIp } from "../nfs/spec.ts";
+import { s3Kind } from "../s3/kind.ts";
 import type { Backend, Front } from "./daemon-config.ts";
 
-/** What stands behind the common address: gateways that are placed, and managers that have something to show. */
-export function frontOf(member: MemberContext): Front {
-  const members = [...member.journal.members()];
-  const { services } = member.document.view();
-  const ingress = specFor("ingress", services);
-  const isFronted = (what: "rgw" | "dashboard"): boolean => ingress?.fronts?.includes(what) ?? true;
-  const { dashboard, prometheus } = isFronted("dashboard") ? panelPorts(services) : {};
-  const entries = member.journal.entries();
-  const placed = placedDaemons(entries);
-  const backends = placed.flatMap(({ type, handle, port, tlsPort, nfs, bind }): Backend[] => {
-    const peer = members.find(([, member]) => member.handle === handle)?.[0];
-    const address = peer === undefined ? null : member.publicAddress(peer);
+/** What haproxy forwards to: the deployed gateways, and the managers if they serve the dashboard or Prometheus. */
+export function frontOf({ services, entries, virtualIp, addressOf }: ClusterState): Front {
+  const isFronted = (service: string): boolean => virtualIp?.services.includes(service) ?? true;
+  const servesNfs = isBehindVirtualIp(virtualIp);
+  const managerPorts = isFronted("dashboard") ? panelPorts(services) : {};
+
+  function backendsOf({ type, handle, body }: PlacedDaemon): Backend[] {
+    const address = addressOf(handle);
     if (address === null) return [];
-    if (type === "rgw") return isFronted("rgw") ? [{ handle, address, port, tlsPort }] : [];
-    if (nfs !== null && ingress?.nfsPort !== undefined) {
-      return [{ handle, address: bind ?? address, port, tlsPort, rank: nfs.rank }];
+    if (type === s3Kind.type && isFronted(type)) {
+      const { port, tls } = s3Kind.config.parse(body);
+      return [{ handle, address, port, tlsPort: tls?.port ?? null }];
+    }
+    if (type === nfsKind.type && servesNfs) {
+      const { bind, port, rank = null } = nfsKind.config.parse(body);
+      return rank === null ? [] : [{ handle, address: bind ?? address, port, tlsPort: null, rank }];
     }
     if (type !== "mgr") return [];
-    const shown = (panel: Panel, at: number | undefined): Backend[] => {
-      if (at === undefined) return [];
-      const isPlain = panel === "prometheus";
-      return [{ handle, address, port: isPlain ? at : null, tlsPort: isPlain ? null : at, panel }];
-    };
-    return [...shown("dashboard", dashboard), ...shown("prometheus", prometheus)];
-  });
-  const isCertified = placed.some(({ certificate }) => certificate !== null);
-  const used = backends.flatMap(({ rank }) => rank ?? []);
-  const spec = specFor("nfs", services);
-  const wanted = spec === null ? 0 : Math.max(spec.count, spec.targets.length);
+    return panels.flatMap((panel) => {
+      const port = managerPorts[panel];
+      if (port === undefined) return [];
+      return {
+        handle,
+        address,
+        ...(panel === "prometheus" ? { port, tlsPort: null } : { port: null, tlsPort: port }),
+        panel,
+      };
+    });
+  }
+
+  const placed = placedDaemons(entries);
+  const backends = placed.flatMap(backendsOf);
+  const nfs = desiredSpec(nfsKind, services);
+  const nfsCount = nfs === null ? 0 : Math.max(nfs.count, nfs.targets.length);
+  const hasTls = placed.some(
+    ({ type, body }) => type === s3Kind.type && s3Kind.config.parse(body).tls !== undefined,
+  );
   return {
     backends,
-    s3: isFronted("rgw"),
-    ranks: ingress?.nfsPort === undefined ? [] : nfsRanks(new Set(used), wanted),
-    // The common one: that of a single gateway need not name the common address.
-    certificate: isCertified ? (specFor("rgw", services)?.tls?.certificate ?? null) : null,
+    s3: isFronted(s3Kind.type),
+    ranks: servesNfs ? nfsRanks(new Set(backends.flatMap(({ rank }) => rank ?? [])), nfsCount) : [],
+    // Only the common certificate is used, because that of a single gateway may not cover the virtual IP.
+    certificate: hasTls ? (desiredSpec(s3Kind, services)?.tls?.certificate ?? null) : null,
   };
 }

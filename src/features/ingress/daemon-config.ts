@@ -5,18 +5,8 @@ import { configText, written } from "../../ceph/config/config-text.ts";
 import type { Panel } from "../../ceph/plan/panels.ts";
 import { hostPort } from "../../ids/host-port.ts";
 import type { Handle } from "../../ids/ids.ts";
-
-/** A common address before the gateways. */
-export interface IngressSettings {
-  readonly vip: string;
-  /** Bits of its network. */
-  readonly prefix: number;
-  readonly port: number;
-  /** Where it speaks TLS for the gateways that speak it; 443 when it is left out. */
-  readonly tlsPort?: number | undefined;
-  /** Where NFS gateways are reached; undefined: not here. */
-  readonly nfsPort?: number | undefined;
-}
+import { defaultTlsPort } from "../s3/spec.ts";
+import type { IngressConfig } from "./spec.ts";
 
 export interface Backend {
   readonly handle: Handle;
@@ -31,8 +21,6 @@ export interface Backend {
 
 /** Of a network interface: Linux takes more, but nothing that means something to keepalived. */
 export const interfaceName = z.string().regex(/^[A-Za-z0-9._@:-]{1,32}$/);
-
-const defaultTlsPort = 443;
 
 /** What stands behind the common address, and the digest of the certificate with which it speaks TLS. */
 export interface Front {
@@ -56,7 +44,7 @@ export interface IngressPaths {
  * while it is not here, and TLS is passed on as it is.
  */
 export function haproxyConfig(
-  { vip, port, tlsPort = defaultTlsPort, nfsPort }: IngressSettings,
+  { vip, port, tlsPort = defaultTlsPort, nfsPort }: IngressConfig,
   { backends, s3, ranks }: Omit<Front, "certificate">,
   { socket, certificate }: Pick<IngressPaths, "socket"> & { readonly certificate: string | null },
   nobody: boolean,
@@ -207,7 +195,7 @@ export function heldPrefix(vip: string): number {
 
 /** keepalived's configuration: the address goes to one of those whose haproxy runs (VRRP, RFC 5798). */
 export function keepalivedConfig(
-  { vip }: Pick<IngressSettings, "vip">,
+  { vip }: Pick<IngressConfig, "vip">,
   handle: Handle,
   networkInterface: string,
   { check }: Pick<IngressPaths, "check">,

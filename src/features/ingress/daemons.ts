@@ -1,7 +1,7 @@
 import { mkdir, readdir, readFile, rm } from "node:fs/promises";
 import { isIPv6 } from "node:net";
 import { join } from "node:path";
-import { z } from "zod";
+import type { z } from "zod";
 import type { CephPaths } from "../../ceph/config/ceph-paths.ts";
 import { configText } from "../../ceph/config/config-text.ts";
 import { type DaemonDeps, daemonEnvironment, unitName } from "../../ceph/daemons/deps.ts";
@@ -10,7 +10,6 @@ import { readKept } from "../../ceph/daemons/kept-settings.ts";
 import { listens } from "../../ceph/daemons/listens.ts";
 import { type WaitOptions, waitUntil } from "../../ceph/daemons/wait-until.ts";
 import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
-import { ipAddress } from "../../ids/address.ts";
 import type { Handle } from "../../ids/ids.ts";
 import {
   checkScript,
@@ -19,20 +18,13 @@ import {
   haproxyConfig,
   heldPrefix,
   type IngressPaths,
-  type IngressSettings,
   interfaceName,
   keepalivedConfig,
 } from "./daemon-config.ts";
 import { haproxyDescription } from "./haproxy-socket.ts";
+import { type IngressConfig, ingressConfig } from "./spec.ts";
 
-const keptSchema = z.object({
-  vip: ipAddress,
-  prefix: z.int().min(1).max(128),
-  port: z.int().min(1).max(65_535),
-  tlsPort: z.int().min(1).max(65_535).optional(),
-  nfsPort: z.int().min(1).max(65_535).optional(),
-  interface: interfaceName,
-});
+const keptSchema = ingressConfig.extend({ interface: interfaceName });
 export type KeptIngress = z.infer<typeof keptSchema>;
 
 const programMs = 20_000;
@@ -62,7 +54,7 @@ export async function ingressSettings(
 export async function prepareIngress(
   deps: DaemonDeps,
   handle: Handle,
-  settings: IngressSettings & { readonly interface: string },
+  settings: IngressConfig & { readonly interface: string },
 ): Promise<void> {
   const { folder, settings: path } = files(deps.paths, handle);
   await mkdir(folder, { recursive: true, mode: 0o700 });

@@ -5,7 +5,7 @@ import { subnetOf } from "../../mesh/membership/cidr.ts";
 import { addressIn } from "../../node/interface-facts.ts";
 
 /** A common address, and the bits of its network. */
-export interface CommonAddress {
+export interface AddressWithPrefix {
   readonly vip: string;
   readonly prefix: number;
 }
@@ -14,11 +14,11 @@ export interface CommonAddress {
  * What is meant by `192.0.2.10/24`, or by the address alone: then it keeps the bits that it had, or has those of the
  * first of these networks (CIDR, each may be a comma list) that it lies in. Throws USAGE.
  */
-export function commonAddress(
+export function parseVirtualIp(
   text: string,
-  before: CommonAddress | null,
+  before: AddressWithPrefix | null,
   networks: readonly string[],
-): CommonAddress {
+): AddressWithPrefix {
   const [given = "", bits] = text.split("/");
   const vip = canonicalAddress(given);
   if (bits === undefined) {
@@ -35,7 +35,7 @@ export function commonAddress(
 }
 
 /** Throws USAGE for an address that no host may have in its network. */
-function hostAddress(vip: string, bits: string): CommonAddress {
+function hostAddress(vip: string, bits: string): AddressWithPrefix {
   const text = `${vip}/${bits}`;
   const subnet = subnetOf(text);
   // Networks of one or two addresses have none for themselves (RFC 3021).

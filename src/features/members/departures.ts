@@ -2,7 +2,6 @@ import { z } from "zod";
 import type { CallOptions } from "../../ceph/command/commands.ts";
 import { runConfirmed } from "../../ceph/command/confirmed.ts";
 import { tolerate } from "../../ceph/command/words.ts";
-import { entityOf, keyedDaemons } from "../../ceph/daemons/keyed-daemon.ts";
 import { type DeparturePlan, planDepartures } from "../../ceph/plan/departure.ts";
 import type { QuorumMember } from "../../ceph/plan/quorum.ts";
 import type { Executor, Planner } from "../../control/engine/controller.ts";
@@ -19,7 +18,6 @@ import type { HolderContext, MemberContext } from "../../node/member/member-cont
 import { callOffRemoval, returnedMembers } from "../../node/member/returned-members.ts";
 import type { ClusterDocument, OsdRemoval } from "../../state/document/cluster-document.ts";
 import { removeKind } from "../../state/journal/members.ts";
-import { nfsUser } from "../nfs/names.ts";
 import type { DepartingMember } from "./kernel-keys.ts";
 
 const removeBody = z.object({
@@ -138,9 +136,9 @@ export function departuresOf(
     for (const type of ["mgr", "mds"].filter(isOurs)) {
       await runConfirmed(ceph, [type, "fail", handle], call()).catch(tolerate("ENOENT", "EINVAL"));
     }
-    for (const type of keyedDaemons.filter(isOurs)) await ceph.authRemove(entityOf(type, handle), call());
-    for (const { nfs } of placed) {
-      if (nfs !== null) await ceph.authRemove(`client.${nfsUser(nfs)}`, call());
+    for (const { type, cephx } of member.deps.cephNode.kinds.daemons.filter((kind) => isOurs(kind.type))) {
+      const entity = cephx?.entity(placed.find((one) => one.type === type)?.body ?? { type, handle });
+      if (entity) await ceph.authRemove(entity, call());
     }
   }
 

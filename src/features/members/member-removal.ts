@@ -150,19 +150,17 @@ function outline(cluster: MemberContext, request: RemovalRequest): RemovalPlan {
   return { name, handle, dead, osds, steps, left };
 }
 
-const gateways = { rgw: "S3 gateway", nfs: "NFS gateway", ingress: "host of the virtual IP" } as const;
-
 /** What becomes of its gateways. `ceph orch host rm` matches "the last ". */
 function gatewaySteps(cluster: MemberContext, peer: PeerId): string[] {
-  return (["rgw", "nfs", "ingress"] as const).flatMap((service) => {
-    const spec = specOf(cluster, service);
-    if (spec === null || !hostsOf(cluster, service).includes(peer)) return [];
+  return cluster.deps.cephNode.kinds.services.flatMap((kind) => {
+    if (kind.listensAt === undefined) return [];
+    const spec = specOf(cluster, kind);
+    if (spec === null || !hostsOf(cluster, kind).includes(peer)) return [];
     const named = spec.targets.filter((one) => one !== peer).length;
-    const own = service === "ingress" ? service : gateways[service];
-    if (spec.count > named) return `move its ${own} to another member, if one is available`;
-    if (named > 0) return `remove its ${own} without a replacement`;
+    if (spec.count > named) return `move its ${kind.title} to another member, if one is available`;
+    if (named > 0) return `remove its ${kind.title} without a replacement`;
     if (!spec.targets.includes(peer)) return [];
-    return `the last ${gateways[service]} is removed with it; to keep the service, first run \`microceph enable ${service} --target\` with another member`;
+    return `the last ${kind.title} is removed with it; to keep the service, first run \`microceph enable ${kind.type} --target\` with another member`;
   });
 }
 

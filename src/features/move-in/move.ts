@@ -110,7 +110,7 @@ async function moveService(
   report(40, `starting ${name} from a copy of its data`);
   if (type !== "mon") {
     await handOver(theirs, ours);
-    await cephNode[type].start();
+    await cephNode.daemons.of(cephNode.kinds.daemon(type)).start(signal);
     await waitUntil(
       `${name} to start`,
       async () => (await answersOnSocket(deps, type, handle)) || undefined,

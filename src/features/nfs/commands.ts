@@ -1,12 +1,15 @@
+import type { PlacedReport } from "../../api/contract/services.ts";
 import { type CliCommand, command } from "../../cli/command.ts";
 import { collect } from "../../cli/option-values.ts";
 import type { Table } from "../../cli/render/table.ts";
 import { remindOfAdmission } from "../mesh/admission-reminder.ts";
-import type { PlacedReport } from "../services/contract.ts";
 import type { NfsExportRow } from "./contract.ts";
 import { mountCommand } from "./mount-command.ts";
+import { serviceCommands } from "./service-commands.ts";
 
 export const commands: CliCommand[] = [
+  ...serviceCommands,
+
   command("nfs", "Share file systems over NFS"),
 
   command("nfs export", "Manage NFS exports"),

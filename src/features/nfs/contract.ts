@@ -1,11 +1,11 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
+import { disableServiceRequest, placedReport, placementRequest } from "../../api/contract/services.ts";
 import type { Shape } from "../../api/contract/shape.ts";
 import { ipAddress } from "../../ids/address.ts";
-import { disableServiceRequest, enableGatewayRequest, placedReport } from "../services/contract.ts";
 import { nfsClient, nfsClusterId, nfsPath, nfsSquash, typedNfsClient, typedNfsPath } from "./names.ts";
 
-export const enableNfsRequest = enableGatewayRequest.pick({ targets: true, count: true, zone: true }).extend({
+export const enableNfsRequest = placementRequest.extend({
   cluster_id: nfsClusterId.describe(
     "a name of your choice for the NFS cluster; a host can run the gateway of only one NFS cluster",
   ),

@@ -1,9 +1,9 @@
-import { servicePlanner } from "../../control/services/planner.ts";
 import type { Feature } from "../../node/feature.ts";
-import { placedReport } from "../../node/services/placed-report.ts";
+import { clusterState, placedReport } from "../../node/services/placed-report.ts";
 import { serviceJob } from "../../node/services/service-job.ts";
 import { assertPackages } from "../../node/services/service-packages.ts";
 import { nfsEndpoints } from "./contract.ts";
+import { nfsKind } from "./kind.ts";
 import { missingConditions } from "./missing-conditions.ts";
 import {
   configureNfsGateways,
@@ -11,6 +11,7 @@ import {
   disableNfsGateways,
   exportConditions,
   listExports,
+  refuseExported,
   removeExport,
 } from "./nfs.ts";
 import { nfsUpkeep } from "./upkeep.ts";
@@ -18,16 +19,20 @@ import { nfsUpkeep } from "./upkeep.ts";
 /** NFS gateways, and what they show. */
 export const feature: Feature<typeof nfsEndpoints> = {
   endpoints: nfsEndpoints,
-  conditions: ({ cluster }, { members }) => {
-    const { services = {}, nodes = {} } = cluster?.document.view() ?? {};
-    return [...exportConditions(services), ...missingConditions(members, nodes)];
-  },
+  services: [nfsKind],
+  conditions: ({ cluster }, { members }) =>
+    cluster === null
+      ? []
+      : [
+          ...exportConditions(clusterState(cluster)),
+          ...missingConditions(members, cluster.document.view().nodes),
+        ],
   upkeep: nfsUpkeep,
-  decisions: (_, holder) => ({ planners: { nfs: servicePlanner("nfs", holder) } }),
+  guards: { removeFileSystem: ({ name }, { cluster }) => refuseExported(cluster, name) },
   handlers: {
-    nfs: (_, { cluster }) => placedReport(cluster, "nfs"),
+    nfs: (_, { cluster }) => placedReport(cluster, nfsKind),
     enableNfs: async (request, { cluster, daemon, signal, start }) => {
-      await assertPackages(cluster, "nfs", request, signal);
+      await assertPackages(cluster, nfsKind, request, signal);
       return start(serviceJob, configureNfsGateways(daemon, request));
     },
     disableNfs: (request, { daemon, start }) => start(serviceJob, disableNfsGateways(daemon, request)),

@@ -1,12 +1,12 @@
-import type { CephCommands } from "../../ceph/command/commands.ts";
-import { type DaemonDeps, unitName } from "../../ceph/daemons/deps.ts";
+import { unitName } from "../../ceph/daemons/deps.ts";
 import type { WaitOptions } from "../../ceph/daemons/wait-until.ts";
 import { endSessions, untilServed } from "../../control/services/cephfs-sessions.ts";
+import type { Deployment, LocalDaemon, LocalNode, Restart } from "../../control/services/daemon-kind.ts";
 import { assertPortFreeOn } from "../../control/services/free-port-of.ts";
-import { settingsOf } from "../../control/services/placed-daemons.ts";
-import { PlacedHere, type PlacedMemory } from "../../control/services/placed-here.ts";
+import { PlacedHere } from "../../control/services/placed-here.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import type { Handle } from "../../ids/ids.ts";
+import type { NodeFacts } from "../../state/document/cluster-document.ts";
+import { mostOfFacts } from "../../state/document/entry-schemas.ts";
 import type { DecisionNumber } from "../../state/journal/types.ts";
 import {
   checkNfsProgram,
@@ -14,6 +14,7 @@ import {
   followExports,
   type KeptNfs,
   keptNfs,
+  nfsKey,
   prepareNfs,
   removeNfs,
   runsNfs,
@@ -21,8 +22,12 @@ import {
   waitNfsClaimed,
   waitNfsServing,
 } from "./ganesha.ts";
-import type { NfsExport, NfsSettings } from "./ganesha-config.ts";
+import { type NfsExport, nfsSettings } from "./ganesha-config.ts";
+import { type NfsProgram, nfsProgram } from "./ganesha-program.ts";
+import { missingExports } from "./missing-exports.ts";
 import { nfsUser } from "./names.ts";
+import { type NfsConfig, nfsFingerprint } from "./spec.ts";
+import { shownExports } from "./stored-exports.ts";
 
 /** Milliseconds that metadata servers get to serve what it exports; after a boot the whole cluster may be starting. */
 const servedMs = { placed: 180_000, booted: 600_000 };
@@ -35,48 +40,35 @@ const userOf = ({ settings, rank }: KeptNfs): string => nfsUser({ cluster: setti
 const exportedBy = ({ exports }: KeptNfs): ReadonlySet<string> => new Set(exports.map(({ fs }) => fs));
 
 /** This node's NFS gateway. */
-export class NodeNfs {
-  readonly #handle: Handle;
-  readonly #deps: DaemonDeps;
+export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
+  readonly #node: LocalNode;
   readonly #here: PlacedHere;
-  readonly #commands: () => CephCommands | null;
   readonly #sessionsMs: number;
 
-  /** `sessionsMs`: to end what it left behind, which takes as long as a metadata server takes over. */
-  constructor(
-    handle: Handle,
-    deps: DaemonDeps & { readonly memory: PlacedMemory },
-    commands: () => CephCommands | null,
-    { sessionsMs = 60_000 } = {},
-  ) {
+  /** `sessionsMs` is the time for closing former CephFS sessions, which takes as long as a metadata server's takeover. */
+  constructor(node: LocalNode, { sessionsMs = 60_000 } = {}) {
+    this.#node = node;
     this.#sessionsMs = sessionsMs;
-    this.#handle = handle;
-    this.#deps = deps;
-    this.#commands = commands;
-    this.#here = new PlacedHere(deps.memory, "ceph/nfs-decision");
+    this.#here = new PlacedHere(node.memory, "ceph/nfs-decision");
   }
 
-  /** Make it serve these exports. Throws MISSING_PROGRAM, PORT_IN_USE before anything is changed; DEADLINE_EXCEEDED. */
-  place(order: {
-    readonly key: string;
-    readonly settings: NfsSettings;
-    readonly rank: number;
-    readonly exports: readonly NfsExport[];
-    readonly by: DecisionNumber;
-    readonly confirm: () => Promise<void>;
-    readonly signal: AbortSignal;
-  }): Promise<void> {
-    return this.#here.inOrder(async () => {
-      const { key, settings, rank, exports, by, confirm, signal } = order;
-      const deps = this.#deps;
-      const handle = this.#handle;
+  /** Throws MISSING_PROGRAM and PORT_IN_USE before anything is changed, and DEADLINE_EXCEEDED. */
+  async deploy({ key, config, cluster, by, confirm, signal }: Deployment<NfsConfig>): Promise<void> {
+    const rank = config.rank ?? null;
+    if (rank === null)
+      throw new MicrocephError("STALE_DECISION", "the decision gives the NFS gateway no rank");
+    const settings = nfsSettings.parse(config);
+    const exports = shownExports(cluster);
+    await this.#here.inOrder(async () => {
+      const deps = this.#node;
+      const handle = this.#node.handle;
       await checkNfsProgram(deps);
       const before = await keptNfs(deps, handle);
       const own = before !== null && (await runsNfs(deps, handle)) ? before.settings.port : null;
       if (settings.port !== own) await assertPortFreeOn(handle, settings.port);
       await confirm();
-      this.#here.placed(by, before !== null && settingsOf(before.settings) !== settingsOf(settings));
-      await prepareNfs(deps, { handle, key, told: { settings, rank, exports: [...exports] } });
+      this.#here.placed(by, before !== null && nfsFingerprint(before.settings) !== nfsFingerprint(settings));
+      await prepareNfs(deps, { handle, key, told: { settings, rank, exports } });
       // No other one still has this rank: a decision took it off first.
       await this.#untilServed("all", { deadlineMs: servedMs.placed, signal });
       // That may have taken minutes.
@@ -91,9 +83,9 @@ export class NodeNfs {
    * Restart it, with the program that is installed now; it serves once it listens and its former clients have claimed
    * their locks again, or ganesha stops waiting for them. Throws NOT_FOUND, DEADLINE_EXCEEDED, CANCELLED.
    */
-  async restart(report: (text: string) => void, signal: AbortSignal): Promise<void> {
-    const deps = this.#deps;
-    const handle = this.#handle;
+  async restart({ report, signal }: Restart): Promise<void> {
+    const deps = this.#node;
+    const handle = this.#node.handle;
     let since = 0;
     await this.#here.inOrder(async () => {
       const kept = await keptNfs(deps, handle);
@@ -114,13 +106,13 @@ export class NodeNfs {
    * server would keep their capabilities for five minutes, and block every client that needs one.
    */
   async #endFormerSessions(kept: KeptNfs, signal: AbortSignal): Promise<void> {
-    const ceph = this.#commands();
-    const pid = (await this.#deps.runner.status(unitName("nfs", this.#handle)))?.pid ?? null;
+    const ceph = this.#node.commands();
+    const pid = (await this.#node.runner.status(unitName("nfs", this.#node.handle)))?.pid ?? null;
     if (ceph === null || pid === null) return;
     const wait = { deadlineMs: this.#sessionsMs, signal };
     await endSessions(ceph, userOf(kept), exportedBy(kept), wait, pid).catch((error: unknown) => {
       signal.throwIfAborted();
-      this.#deps.log.warn(
+      this.#node.log.warn(
         { error: messageOf(error) },
         "could not close the former CephFS sessions of the NFS gateway",
       );
@@ -128,13 +120,13 @@ export class NodeNfs {
   }
 
   /** Take back a placing that does not work out; one that runs already, or changed another, has taken effect. */
-  undo(asked: NfsSettings & { readonly rank: number }): Promise<boolean> {
+  undo(config: NfsConfig): Promise<boolean> {
     return this.#here.inOrder(async () => {
-      const kept = await keptNfs(this.#deps, this.#handle);
-      if (kept === null || kept.rank !== asked.rank) return true;
-      if (settingsOf(kept.settings) !== settingsOf(asked)) return true;
-      if (this.#here.isChanged || (await runsNfs(this.#deps, this.#handle))) return false;
-      await removeNfs(this.#deps, this.#handle);
+      const kept = await keptNfs(this.#node, this.#node.handle);
+      if (kept === null || kept.rank !== config.rank) return true;
+      if (nfsFingerprint(kept.settings) !== nfsFingerprint(config)) return true;
+      if (this.#here.isChanged || (await runsNfs(this.#node, this.#node.handle))) return false;
+      await removeNfs(this.#node, this.#node.handle);
       this.#here.forget();
       return true;
     });
@@ -146,20 +138,20 @@ export class NodeNfs {
   }
 
   /** The exports are these now. @returns whether that was news */
-  follow(exports: readonly NfsExport[]): Promise<boolean> {
-    return this.#here.inOrder(() => followExports(this.#deps, this.#handle, exports));
+  updateExports(exports: readonly NfsExport[]): Promise<boolean> {
+    return this.#here.inOrder(() => followExports(this.#node, this.#node.handle, exports));
   }
 
   /** It was removed from this node by that decision. @returns whether it was there */
-  drop(by: DecisionNumber): Promise<boolean> {
+  remove(by: DecisionNumber): Promise<boolean> {
     return this.#here.drop(by, async () => {
-      const kept = await keptNfs(this.#deps, this.#handle);
-      await removeNfs(this.#deps, this.#handle);
-      const ceph = this.#commands();
+      const kept = await keptNfs(this.#node, this.#node.handle);
+      await removeNfs(this.#node, this.#node.handle);
+      const ceph = this.#node.commands();
       if (ceph === null || kept === null) return;
       await endSessions(ceph, userOf(kept), exportedBy(kept), { deadlineMs: this.#sessionsMs }).catch(
         (error: unknown) =>
-          this.#deps.log.warn(
+          this.#node.log.warn(
             { error: messageOf(error) },
             "could not close the CephFS sessions of the NFS gateway; they expire in five minutes",
           ),
@@ -172,20 +164,20 @@ export class NodeNfs {
     // Another one may have its rank, and this node not know it yet.
     await this.#untilServed("own", { deadlineMs: servedMs.booted, signal });
     if (signal.aborted) return;
-    await this.#here.inOrder(() => startNfs(this.#deps, this.#handle));
+    await this.#here.inOrder(() => startNfs(this.#node, this.#node.handle));
   }
 
   /** One that runs has nothing to wait for; one file system that nobody serves does not keep it from the others. */
   async #untilServed(of: "own" | "all", wait: WaitOptions): Promise<void> {
-    const kept = await keptNfs(this.#deps, this.#handle);
-    if (kept === null || (await runsNfs(this.#deps, this.#handle))) return;
-    this.#deps.log.info({ rank: kept.rank }, "the NFS gateway starts once its file systems are served");
+    const kept = await keptNfs(this.#node, this.#node.handle);
+    if (kept === null || (await runsNfs(this.#node, this.#node.handle))) return;
+    this.#node.log.info({ rank: kept.rank }, "the NFS gateway starts once its file systems are served");
     const exported = async (): Promise<ReadonlySet<string>> => {
-      const now = await keptNfs(this.#deps, this.#handle);
+      const now = await keptNfs(this.#node, this.#node.handle);
       return now?.rank === kept.rank ? exportedBy(now) : new Set();
     };
-    await untilServed(this.#commands, userOf(kept), of, exported, wait).catch((error: unknown) =>
-      this.#deps.log.warn(
+    await untilServed(this.#node.commands, userOf(kept), of, exported, wait).catch((error: unknown) =>
+      this.#node.log.warn(
         { error: messageOf(error) },
         "stopped waiting for the file systems of the NFS gateway",
       ),
@@ -194,5 +186,18 @@ export class NodeNfs {
 
   forget(): void {
     this.#here.forget();
+  }
+
+  storedKey(): ReturnType<LocalDaemon["storedKey"]> {
+    return nfsKey(this.#node, this.#node.handle);
+  }
+
+  async faults(): Promise<Partial<NodeFacts>> {
+    const missing = await missingExports(this.#node, this.#node.handle);
+    return missing.length === 0 ? {} : { missingExports: missing.slice(0, mostOfFacts.missingExports) };
+  }
+
+  program(): Promise<NfsProgram | null> {
+    return nfsProgram(this.#node, this.#node.handle);
   }
 }

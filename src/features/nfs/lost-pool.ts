@@ -1,7 +1,8 @@
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { UpkeepTask } from "../../node/member/upkeep-task.ts";
-import { ensureNfsPool } from "../s3/gateway-pools.ts";
 import { nfsPool } from "./ganesha-config.ts";
+import { nfsKind } from "./kind.ts";
+import { ensureNfsPool } from "./pool.ts";
 
 const callTimeoutMs = 15_000;
 
@@ -11,6 +12,7 @@ const callTimeoutMs = 15_000;
  */
 export function replaceLostPool(member: MemberContext): UpkeepTask {
   const { cephNode, log } = member.deps;
+  const gateway = cephNode.daemons.of(nfsKind);
   let checkedChanges: number | null = null;
   /** The id of the pool that the gateway uses; null if that pool is gone. */
   let poolInUse: number | null | undefined;
@@ -21,9 +23,8 @@ export function replaceLostPool(member: MemberContext): UpkeepTask {
     run: async (signal) => {
       const ceph = cephNode.commands;
       const changes = member.cephChanges;
-      if (!cephNode.nfs.isHere) poolInUse = undefined;
-      if (!cephNode.nfs.isHere || ceph === null || !member.cephView.answers || changes === checkedChanges)
-        return;
+      if (!gateway.isHere) poolInUse = undefined;
+      if (!gateway.isHere || ceph === null || !member.cephView.answers || changes === checkedChanges) return;
       const call = { deadlineMs: callTimeoutMs, signal };
       const pool = (await ceph.pools(call)).find(({ name }) => name === nfsPool);
       if (pool === undefined) {
@@ -35,7 +36,7 @@ export function replaceLostPool(member: MemberContext): UpkeepTask {
       const isReplaced = poolInUse !== undefined && poolInUse !== pool.id;
       poolInUse = pool.id;
       checkedChanges = changes;
-      if (isReplaced) await cephNode.nfs.restart(() => undefined, signal);
+      if (isReplaced) await gateway.restart({ report: () => undefined, signal });
     },
   };
 }

@@ -1,6 +1,6 @@
-import type { Spec } from "../../control/services/placed-spec.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
+import type { NfsSpec } from "./spec.ts";
 
 export interface AddressedMember {
   readonly id: PeerId;
@@ -8,7 +8,7 @@ export interface AddressedMember {
   readonly addresses: readonly string[];
 }
 
-type Binds = Pick<Spec<"nfs">, "bind" | "binds">;
+type Binds = Pick<NfsSpec, "bind" | "binds">;
 const anyAddress: readonly string[] = ["0.0.0.0", "::"];
 
 /**

@@ -1,13 +1,13 @@
-import { type NfsCluster, nfsClusterOn, type Spec } from "../../control/services/placed-spec.ts";
 import type { PeerId } from "../../ids/ids.ts";
+import { type NfsCluster, type NfsSpec, nfsClusterOn } from "./spec.ts";
 
 /** The NFS cluster of each member that is named in the spec. */
-export function clustersOf(spec: Spec<"nfs"> | null): Map<PeerId, NfsCluster> {
+export function clustersOf(spec: NfsSpec | null): Map<PeerId, NfsCluster> {
   return new Map(spec?.targets.map((peer) => [peer, nfsClusterOn(spec, peer)]));
 }
 
 /** All NFS clusters, by id. Gateways that are placed by number belong to the spec's own. */
-export function clustersById(spec: Spec<"nfs"> | null): Map<string, NfsCluster> {
+export function clustersById(spec: NfsSpec | null): Map<string, NfsCluster> {
   const all = [...clustersOf(spec).values(), ...(spec !== null && spec.count > 0 ? [spec] : [])];
   return new Map(all.map((one) => [one.cluster, one]));
 }
@@ -17,10 +17,10 @@ export function clustersById(spec: Spec<"nfs"> | null): Map<string, NfsCluster> 
  * older versions read it for as long as it has a gateway.
  */
 export function withCluster(
-  before: Spec<"nfs"> | null,
+  before: NfsSpec | null,
   asked: NfsCluster,
   targets: readonly PeerId[],
-): NfsCluster & Pick<Spec<"nfs">, "others"> {
+): NfsCluster & Pick<NfsSpec, "others"> {
   const had = clustersOf(before);
   const all = targets.map((peer) => {
     const own = had.get(peer);

@@ -3,7 +3,7 @@ import { z } from "zod";
 import type { Shape } from "../../api/contract/shape.ts";
 import type { CephCommands } from "../../ceph/command/commands.ts";
 import { isRefusal } from "../../ceph/command/words.ts";
-import { ingressPorts, isNfsFronted } from "../../control/services/placed-spec.ts";
+import type { ClusterState } from "../../control/services/daemon-kind.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
@@ -12,22 +12,19 @@ import type { MemberContext } from "../../node/member/member-context.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
-import { type FollowedService, namesOf, specOf } from "../../node/services/placed-report.ts";
-import {
-  disablePlaced,
-  putSpec,
-  refusePort,
-  targetsOf,
-  zoneOf,
-} from "../../node/services/placed-services.ts";
+import type { FollowedService } from "../../node/services/follow-service.ts";
+import { namesOf, specOf, virtualIpOf } from "../../node/services/placed-report.ts";
+import { disablePlaced, putSpec, targetsOf, zoneOf } from "../../node/services/placed-services.ts";
 import type { FileSystemRow } from "../file-systems/contract.ts";
 import { listFileSystems } from "../file-systems/file-systems.ts";
 import { warning } from "../status/condition.ts";
 import type { Condition } from "../status/contract.ts";
 import type { disableNfsRequest, enableNfsRequest, NfsExportRow, nfsExportRequest } from "./contract.ts";
 import type { NfsExport } from "./ganesha-config.ts";
+import { nfsKind } from "./kind.ts";
 import { nfsBinds } from "./nfs-binds.ts";
 import { clustersById, clustersOf, withCluster } from "./nfs-clusters.ts";
+import { defaultNfsPort, isBehindVirtualIp, refuseVirtualPort } from "./spec.ts";
 import {
   exportId,
   exportKey,
@@ -37,7 +34,6 @@ import {
   shownExports,
 } from "./stored-exports.ts";
 
-const defaultPort = 2049;
 const defaultMinVersion = 1;
 
 /** Configure NFS gateways. Throws NOT_FOUND, AMBIGUOUS_NODE, NAME_TAKEN, USAGE. @returns what the job waits for */
@@ -46,14 +42,15 @@ export function configureNfsGateways(
   asked: Shape<typeof enableNfsRequest>,
 ): FollowedService {
   const cluster = runtimeOf(daemon);
-  const before = specOf(cluster, "nfs");
+  const before = specOf(cluster, nfsKind);
   const { cluster_id: id } = asked;
   const present = clustersById(before);
   const ids = [...present.keys()];
   // Both move gateways and clients between hosts, which would mix the clusters.
   if (asked.count !== undefined || (before?.count ?? 0) > 0)
     refuseOthers(ids, id, " when --count places the gateways");
-  if (isNfsFronted(cluster.document.view().services)) refuseOthers(ids, id, " behind the virtual IP");
+  const virtualIp = virtualIpOf(cluster);
+  if (isBehindVirtualIp(virtualIp)) refuseOthers(ids, id, " behind the virtual IP");
   const hosts = hostsMeant(cluster, asked.targets);
   refuseTakenHosts(cluster, hosts, id);
   const targets = targetsOf(cluster, asked, before ?? { targets: [], count: 0 });
@@ -69,10 +66,10 @@ export function configureNfsGateways(
       only: targets.length === 1 && count <= 1 ? targets[0] : undefined,
     },
   );
-  const port = asked.bind_port ?? present.get(id)?.port ?? defaultPort;
-  refusePort(port, ingressPorts(specOf(cluster, "ingress")));
+  const port = asked.bind_port ?? present.get(id)?.port ?? defaultNfsPort;
+  refuseVirtualPort(port, virtualIp?.ports ?? []);
   const minVersion = asked.v4_min_version ?? present.get(id)?.minVersion ?? defaultMinVersion;
-  return putSpec(cluster, "nfs", {
+  return putSpec(cluster, nfsKind, {
     ...withCluster(before, { cluster: id, port, minVersion }, targets),
     ...binds,
     targets,
@@ -87,13 +84,13 @@ export function disableNfsGateways(
   asked: Shape<typeof disableNfsRequest>,
 ): FollowedService {
   const cluster = runtimeOf(daemon);
-  const before = specOf(cluster, "nfs");
+  const before = specOf(cluster, nfsKind);
   const { cluster_id: id } = asked;
-  if (id === undefined) return disablePlaced(daemon, "nfs", asked);
+  if (id === undefined) return disablePlaced(daemon, nfsKind, asked);
   const ids = [...clustersById(before).keys()];
   if (ids.length <= 1) {
     refuseOthers(ids, id, "");
-    return disablePlaced(daemon, "nfs", asked);
+    return disablePlaced(daemon, nfsKind, asked);
   }
   const own = [...clustersOf(before)].flatMap(([peer, one]) => (one.cluster === id ? [peer] : []));
   if (own.length === 0) {
@@ -102,7 +99,7 @@ export function disableNfsGateways(
       `there is no NFS cluster ${id}; the NFS clusters are ${ids.join(" and ")}`,
     );
   }
-  if (asked.all) return disablePlaced(daemon, "nfs", { all: false, targets: own });
+  if (asked.all) return disablePlaced(daemon, nfsKind, { all: false, targets: own });
   const wrong = hostsMeant(cluster, asked.targets).filter((peer) => !own.includes(peer));
   if (wrong.length > 0) {
     throw new MicrocephError(
@@ -110,7 +107,7 @@ export function disableNfsGateways(
       `the NFS cluster ${id} has no gateway on ${namesOf(cluster, wrong).join(", ")}; its gateways are on ${namesOf(cluster, own).join(", ")}`,
     );
   }
-  return disablePlaced(daemon, "nfs", asked);
+  return disablePlaced(daemon, nfsKind, asked);
 }
 
 /** Those that are named; without a name, this node. */
@@ -122,7 +119,7 @@ function hostsMeant(cluster: MemberContext, named: readonly string[]): PeerId[] 
 
 /** As in MicroCeph, a host has the gateway of one NFS cluster. Throws NAME_TAKEN. */
 function refuseTakenHosts(cluster: MemberContext, hosts: readonly PeerId[], id: string): void {
-  for (const [peer, one] of clustersOf(specOf(cluster, "nfs"))) {
+  for (const [peer, one] of clustersOf(specOf(cluster, nfsKind))) {
     if (hosts.includes(peer)) {
       refuseOthers(
         [one.cluster],
@@ -159,7 +156,7 @@ export async function createExport(
 ): Promise<NfsExportRow> {
   const { pseudo_path: pseudo, fs, path, read_only: readOnly, squash } = asked;
   const clients = asked.clients.includes("*") ? [] : asked.clients;
-  if (isNfsFronted(cluster.document.view().services)) refuseHiddenClients([{ pseudo, clients }]);
+  if (isBehindVirtualIp(virtualIpOf(cluster))) refuseHiddenClients([{ pseudo, clients }]);
   const known = (await listFileSystems(cluster, signal)).find(({ name }) => name === fs);
   if (known === undefined) {
     throw new MicrocephError("NOT_FOUND", `there is no file system ${fs}`, {
@@ -227,14 +224,14 @@ export function removeExport(cluster: MemberContext, pseudo: string): NfsExportR
 }
 
 /** What clients ask for in vain, although it was exported. */
-export function exportConditions(services: Readonly<Record<string, Json>>): Condition[] {
-  const shown = shownExports(services);
+export function exportConditions(state: Pick<ClusterState, "services" | "virtualIp">): Condition[] {
+  const shown = shownExports(state);
   const reasons = [
     ...hiddenExports(shown).map(({ pseudo, behind }) => ({
       pseudo,
       why: `it has the same export ID as ${behind}, which was created at the same time; remove it and create it again with \`microceph nfs export\``,
     })),
-    ...exportsOf(services)
+    ...exportsOf(state.services)
       .filter(({ pseudo }) => !shown.some((one) => one.pseudo === pseudo))
       .map(({ pseudo }) => ({
         pseudo,

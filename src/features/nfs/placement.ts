@@ -1,54 +1,60 @@
+import { z } from "zod";
 import { listens } from "../../ceph/daemons/listens.ts";
-import type { PlannedMember, PlannerDeps } from "../../control/engine/planner-deps.ts";
-import { nfsIdentities, type PlacedDaemon } from "../../control/services/placed-daemons.ts";
-import { isNfsFronted, type Spec, specFor } from "../../control/services/placed-spec.ts";
+import type { DaemonBody } from "../../control/decisions.ts";
+import { lastDaemonDecisions } from "../../control/services/placed-daemons.ts";
+import type { PlacementRound, PlacementRules, PlacementSpec } from "../../control/services/service-kind.ts";
 import type { Handle } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
-import type { DecisionNumber } from "../../state/journal/types.ts";
-import type { NfsIdentity } from "./names.ts";
+import { type NfsIdentity, nfsClusterId, nfsRank } from "./names.ts";
 import { nfsRanks } from "./ranks.ts";
+import { isBehindVirtualIp, type NfsConfig, type NfsSpec } from "./spec.ts";
 
-const lookMs = 5_000;
+const pollIntervalMs = 5_000;
 
-/** What the placing of NFS gateways has that others have not. */
-export interface Particulars {
-  /** Whose daemon another takes over at once, although it has not been away for long. */
-  readonly lost: ReadonlySet<Handle>;
-  readonly reasons: readonly string[];
-  /** What the decision says beside what is wanted; null: none can be placed on that host now. */
-  readonly placing: (handle: Handle) => Readonly<Record<string, Json>> | null;
-  readonly removing: (handle: Handle) => Readonly<Record<string, Json>>;
+type Round = PlacementRound<NfsSpec, NfsConfig>;
+
+const identity = z.object({ cluster: nfsClusterId, rank: nfsRank });
+
+/** The gateway that a decision is about. A deployment has the fields at its top level, and a removal below `nfs`. */
+export function identityOf(body: DaemonBody): NfsIdentity | null {
+  return identity.safeParse(body.nfs ?? body).data ?? null;
 }
 
-export interface NfsFacts extends Pick<PlannerDeps, "entries" | "services" | "later" | "listens"> {
-  readonly members: readonly PlannedMember[];
-  readonly placed: readonly PlacedDaemon[];
-  /** Whether a member of this name is the one that a decision was about. */
-  readonly isHost: (handle: Handle, since: DecisionNumber) => boolean;
-}
-
-/** NFS gateways: each has a rank, which no two may have, and behind a common address it moves at once. */
-export async function nfsParticulars(facts: NfsFacts): Promise<Particulars> {
-  const { members, placed, services, later } = facts;
-  const spec = specFor("nfs", services());
-  const isFronted = isNfsFronted(services());
-  const silent = isFronted ? await silentGateways(facts) : null;
-  if (silent?.answering) later(lookMs);
-  const identities = nfsIdentities(facts.entries(), facts.isHost);
+/** No two gateways may have the same rank. Behind the virtual IP, the rank of a failed host moves at once. */
+export async function nfsPlacement(round: Round): Promise<PlacementRules> {
+  const { spec } = round;
+  const isFronted = isBehindVirtualIp(round.virtualIp);
+  const silent = isFronted ? await silentGateways(round) : null;
+  if (silent?.answering) round.later(pollIntervalMs);
+  const identities = identitiesInUse(round);
   const rankOf = spec === null ? null : ranksFor(spec, identities);
   return {
+    removeFirst: true,
     lost: silent?.handles ?? new Set(),
-    reasons: isFronted && spec !== null ? waiting(spec, members, placed) : [],
-    placing: (handle) => {
+    reasons: isFronted && spec !== null ? failoverWarnings(spec, round) : [],
+    deploymentFields: (handle) => {
       const rank = rankOf?.(handle);
-      // All are in use until one that is removed is gone.
+      // All ranks are in use until a removal is done.
       return rank === undefined ? null : { rank };
     },
-    removing: (handle) => {
+    removalFields: (handle) => {
       const nfs = identities.get(handle);
       return nfs === undefined ? {} : { nfs: { ...nfs } };
     },
   };
+}
+
+/** The gateways whose ranks are not free, by handle: those that are deployed, being deployed, or being removed. */
+export function identitiesInUse({
+  entries,
+  isHost,
+}: Pick<Round, "entries" | "isHost">): Map<Handle, NfsIdentity> {
+  const identities = new Map<Handle, NfsIdentity>();
+  for (const { entry, body, removes } of lastDaemonDecisions(entries)) {
+    if (body.type !== "nfs" || (removes && entry.state !== "open")) continue;
+    const own = identityOf(body);
+    if (own !== null && isHost(body.handle, entry.openedNumber)) identities.set(body.handle, own);
+  }
+  return identities;
 }
 
 /**
@@ -57,29 +63,25 @@ export async function nfsParticulars(facts: NfsFacts): Promise<Particulars> {
  */
 async function silentGateways({
   members,
-  placed,
+  deployed,
   listens: isListening = listens,
-}: NfsFacts): Promise<{ readonly handles: ReadonlySet<Handle>; readonly answering: boolean }> {
+}: Round): Promise<{ readonly handles: ReadonlySet<Handle>; readonly answering: boolean }> {
   const handles = new Set<Handle>();
   let answering = false;
-  for (const { handle, port: at, bind } of placed) {
+  for (const { handle, config } of deployed) {
     const host = members.find((member) => member.handle === handle);
-    const address = bind ?? host?.address ?? null;
-    if (host === undefined || host.alive || address === null || at === null) continue;
-    if (await isListening({ host: address, port: at })) answering = true;
+    const address = config.bind ?? host?.address ?? null;
+    if (host === undefined || host.alive || address === null) continue;
+    if (await isListening({ host: address, port: config.port })) answering = true;
     else handles.add(handle);
   }
   return { handles, answering };
 }
 
 /** Whose clients wait when the host of their gateway dies, since nobody may take it over. */
-function waiting(
-  { targets }: Pick<Spec<"nfs">, "targets">,
-  members: readonly PlannedMember[],
-  placed: readonly PlacedDaemon[],
-): string[] {
-  const isSpare = ({ handle, alive, leaving }: PlannedMember): boolean =>
-    alive && leaving === null && !placed.some((one) => one.handle === handle);
+function failoverWarnings({ targets }: PlacementSpec, { members, deployed }: Round): string[] {
+  const isSpare = ({ handle, alive, leaving }: Round["members"][number]): boolean =>
+    alive && leaving === null && !deployed.some((one) => one.handle === handle);
   if (!members.some(isSpare))
     return [
       "no spare member is available: if a gateway's host fails, its clients wait until the host returns",
@@ -94,7 +96,7 @@ function waiting(
 
 /** The rank of a gateway that is to run on a host: that which it has, or one that nobody has; undefined: none is left. */
 function ranksFor(
-  spec: Pick<Spec<"nfs">, "count" | "targets">,
+  spec: PlacementSpec,
   identities: ReadonlyMap<Handle, NfsIdentity>,
 ): (handle: Handle) => number | undefined {
   const used = new Set([...identities.values()].map(({ rank }) => rank));

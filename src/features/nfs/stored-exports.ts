@@ -1,8 +1,9 @@
 import { createHash } from "node:crypto";
-import { isNfsFronted } from "../../control/services/placed-spec.ts";
+import type { ClusterState } from "../../control/services/daemon-kind.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
 import { type NfsExport, nfsExport } from "./ganesha-config.ts";
+import { isBehindVirtualIp } from "./spec.ts";
 
 const prefix = "nfs-export.";
 
@@ -22,10 +23,13 @@ export function exportsOf(services: Readonly<Record<string, Json>>): NfsExport[]
 }
 
 /** What gateways show: nothing that is for some clients only, where they cannot tell who asks. */
-export function shownExports(services: Readonly<Record<string, Json>>): NfsExport[] {
+export function shownExports({
+  services,
+  virtualIp,
+}: Pick<ClusterState, "services" | "virtualIp">): NfsExport[] {
   const isForAll = ({ clients }: NfsExport): boolean => clients.length === 0;
   const exports = exportsOf(services);
-  return isNfsFronted(services) ? exports.filter(isForAll) : exports;
+  return isBehindVirtualIp(virtualIp) ? exports.filter(isForAll) : exports;
 }
 
 /**

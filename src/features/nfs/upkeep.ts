@@ -1,8 +1,11 @@
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { Upkeep, UpkeepTask } from "../../node/member/upkeep-task.ts";
+import { clusterState } from "../../node/services/placed-report.ts";
 import { reloadNfs } from "./ganesha.ts";
+import { nfsKind } from "./kind.ts";
 import { replaceLostPool } from "./lost-pool.ts";
 import { missingExports } from "./missing-exports.ts";
+import { shownExports } from "./stored-exports.ts";
 
 /** Milliseconds between two tries to mount an export, at first and in the end: its folder may be gone for good. */
 const pauseMs = { first: 5_000, last: 120_000 };
@@ -20,8 +23,10 @@ function followExports(member: MemberContext): UpkeepTask {
     trouble: "could not update the exports of the NFS gateway yet",
     run: async () => {
       const { cephNode, log } = member.deps;
-      if (!cephNode.nfs.isHere) return;
-      if (await cephNode.nfs.follow(member.exports())) log.info("updated the exports of the NFS gateway");
+      const gateway = cephNode.daemons.of(nfsKind);
+      if (!gateway.isHere) return;
+      if (await gateway.updateExports(shownExports(clusterState(member))))
+        log.info("updated the exports of the NFS gateway");
     },
   };
 }
@@ -29,12 +34,13 @@ function followExports(member: MemberContext): UpkeepTask {
 /** It tries again what it could not mount, and the others learn what it lacks meanwhile. */
 function mountMissing(member: MemberContext): UpkeepTask {
   const { cephNode, log, steadyNow } = member.deps;
+  const gateway = cephNode.daemons.of(nfsKind);
   let next = { at: 0, pause: pauseMs.first };
   return {
     follows: ["journal"],
     trouble: "could not check whether the NFS gateway serves all exports",
     run: async () => {
-      if (!cephNode.nfs.isHere) return;
+      if (!gateway.isHere) return;
       const missing = await missingExports(cephNode.deps, member.handle);
       const told = member.document.view().nodes[member.self]?.missingExports ?? [];
       // Before the next try: while that runs, the log names nothing.

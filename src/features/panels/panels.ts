@@ -7,8 +7,8 @@ import { listens } from "../../ceph/daemons/listens.ts";
 import { waitUntil } from "../../ceph/daemons/wait-until.ts";
 import { panelPorts } from "../../ceph/plan/panels.ts";
 import { failOver, managers } from "../../control/services/fail-over.ts";
-import { parseCertificate } from "../../control/services/given-certificate.ts";
-import { specFor } from "../../control/services/placed-spec.ts";
+import { givenPair, parseCertificate } from "../../control/services/given-certificate.ts";
+import { desiredSpec } from "../../control/services/service-kind.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { hostPort } from "../../ids/host-port.ts";
 import type { Call } from "../../node/call.ts";
@@ -17,9 +17,8 @@ import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { finishOn } from "../../node/member-job.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
-import { placedReport } from "../../node/services/placed-report.ts";
-import { givenPair } from "../../node/services/placed-services.ts";
-import { assertInstalled, missingOn } from "../../node/services/service-packages.ts";
+import { activeVirtualIp } from "../../node/services/placed-report.ts";
+import { assertInstalled, managerModules, missingOn } from "../../node/services/service-packages.ts";
 import type { PanelReport } from "./contract.ts";
 
 type Panel = "dashboard" | "prometheus";
@@ -47,13 +46,11 @@ export async function panelReport(panel: Panel, { ceph, cluster, signal }: Call)
   const address = await activeAddress(cluster, call);
   const scheme = panel === "dashboard" ? "https" : "http";
   const path = panel === "dashboard" ? "/" : "/metrics";
-  const ingress = specFor("ingress", cluster.document.view().services);
-  const vip = ingress?.fronts?.includes("dashboard") === false ? null : (ingress?.vip ?? null);
-  const hasIngress = placedReport(cluster, "ingress").nodes.some(({ state }) => state === "placed");
+  const virtualIp = activeVirtualIp(cluster);
+  const vip = virtualIp?.services.includes("dashboard") ? virtualIp.address : null;
   const url = (host: string | null, at: number): string[] =>
     host === null ? [] : [`${scheme}://${hostPort(host, at)}${path}`];
-  const urls =
-    !enabled || port === null ? [] : [...url(hasIngress ? vip : null, port + 1), ...url(address, port)];
+  const urls = !enabled || port === null ? [] : [...url(vip, port + 1), ...url(address, port)];
   return { enabled, port: enabled ? port : null, urls, user: null, password: null };
 }
 
@@ -155,7 +152,7 @@ async function haveModule(cluster: MemberContext, panel: Panel, signal: AbortSig
   const without = await managersWithout(ceph, panel, call);
   if (without.length === 0) return;
   const members = namedMembers(cluster).filter(({ handle }) => without.includes(handle));
-  await assertInstalled(panel, { members, ask: ({ id }) => missingOn(cluster, id, signal) });
+  await assertInstalled(managerModules[panel], { members, ask: ({ id }) => missingOn(cluster, id, signal) });
   for (const handle of without) {
     const member = members.find((one) => one.handle === handle);
     if (member === undefined) continue;
@@ -180,10 +177,11 @@ async function enable(
   const { services } = cluster.document.view();
   const before = panelPorts(services)[panel];
   const port = asked ?? before ?? (panel === "dashboard" ? 8443 : 9283);
-  const gateways = specFor("rgw", services);
-  const ingress = specFor("ingress", services);
   const others = [
-    ...[gateways?.port, gateways?.tls?.port, ingress?.port, ingress?.tlsPort, ingress?.nfsPort],
+    ...cluster.deps.cephNode.kinds.services.flatMap((kind) => {
+      const spec = desiredSpec(kind, services);
+      return (spec && kind.listensAt?.(kind.configFor(spec, null)).ports) ?? [];
+    }),
     ...Object.entries(panelPorts(services)).flatMap(([name, one]) => (name === panel ? [] : [one, one + 1])),
   ];
   const taken = [port, port + 1].find((one) => others.includes(one));

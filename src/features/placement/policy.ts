@@ -16,6 +16,7 @@ import {
   followCounted,
   followedCounted,
 } from "../../node/services/counted-services.ts";
+import { identityOf } from "../nfs/placement.ts";
 import { type PlacementPolicy, type PlacementStatus, placementPolicy } from "./contract.ts";
 import { controlDaemons, planControl } from "./control-plan.ts";
 
@@ -112,7 +113,7 @@ export function placementStatus(cluster: MemberContext): PlacementStatus {
         member: name,
         control: hasMonitor || here.some(({ type }) => type === "mgr" || type === "mds"),
         rgw: here.some(({ type }) => type === "rgw"),
-        nfs: here.flatMap(({ nfs }) => nfs?.cluster ?? []),
+        nfs: here.flatMap(({ body }) => (body.type === "nfs" ? (identityOf(body)?.cluster ?? []) : [])),
       };
     }),
     bootstrap_state: fsidOf(entries) === null ? waiting : "bootstrapped",

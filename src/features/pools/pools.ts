@@ -1,7 +1,7 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { isCephsOwn } from "../../control/crush/crush-facts.ts";
-import { specFor } from "../../control/services/placed-spec.ts";
+import { desiredSpec } from "../../control/services/service-kind.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { defineJob } from "../../node/define-job.ts";
 import type { JobTools } from "../../node/jobs.ts";
@@ -79,10 +79,15 @@ export async function checkPoolRemoval(
   const { fileSystems } = await ceph.mdsStat(call);
   // By the names that ours and Ceph's own command give them; a pool may have been added by hand.
   const own = fileSystems.filter((fileSystem) => name.startsWith(`cephfs.${fileSystem}.`));
+  const service = cluster.deps.cephNode.kinds.services.find(
+    (kind) =>
+      pool.applications.includes(kind.poolApplication ?? "") &&
+      desiredSpec(kind, cluster.document.view().services) !== null,
+  );
   const user = isCephsOwn(name, pool.applications)
     ? "Ceph itself"
-    : pool.applications.includes("rgw") && specFor("rgw", cluster.document.view().services) !== null
-      ? "the S3 gateways"
+    : service !== undefined
+      ? `the ${service.title}s`
       : pool.applications.includes("cephfs") && fileSystems.length > 0
         ? `a file system (${(own.length > 0 ? own : fileSystems).join(", ")})`
         : null;

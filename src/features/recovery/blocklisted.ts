@@ -1,7 +1,6 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { parseAnswer } from "../../ceph/command/schemas.ts";
-import { unitName } from "../../ceph/daemons/deps.ts";
 import { hostOf } from "../../ceph/plan/moves.ts";
 import type { CephNode } from "../../control/ceph-node.ts";
 import { type OwnKey, ownServiceKeys } from "../../control/own-keys.ts";
@@ -31,10 +30,10 @@ interface Watched {
   checks: number;
 }
 
-const isGateway = (type: Service): boolean => type === "nfs" || type === "rgw";
-
 export interface BlocklistDeps {
   readonly services: () => Promise<readonly Pick<OwnKey, "type" | "entity">[]>;
+  /** Whether a daemon of this type never recovers from the blocklist by itself. */
+  readonly needsRestart: (service: Service) => boolean;
   readonly hasAddress: (address: string) => boolean;
   readonly restart: (service: Service, signal: AbortSignal) => Promise<void>;
   /** Milliseconds of a monotonic clock. */
@@ -55,7 +54,7 @@ export class BlocklistWatch {
 
   /** @param monitors those in quorum. @returns whether no check is needed until Ceph's maps change */
   async check(ceph: CephCommands, monitors: readonly string[], signal: AbortSignal): Promise<boolean> {
-    const { services, hasAddress, restart, now } = this.#deps;
+    const { services, needsRestart, hasAddress, restart, now } = this.#deps;
     const call = { deadlineMs: callTimeoutMs, signal };
     const own = await services();
     if (own.length === 0) return true;
@@ -66,7 +65,7 @@ export class BlocklistWatch {
     );
     const firstSeen = (address: string): Watched => this.#watched.get(address) ?? { since: now(), checks: 0 };
     this.#watched = new Map(here.map((address) => [address, firstSeen(address)]));
-    const schedule = own.some(({ type }) => isGateway(type)) ? gatewayChecksMs : [selfRecoveryMs];
+    const schedule = own.some(({ type }) => needsRestart(type)) ? gatewayChecksMs : [selfRecoveryMs];
     const due = new Map(
       [...this.#watched].filter(([, { since, checks }]) => now() - since >= (schedule[checks] ?? Infinity)),
     );
@@ -75,7 +74,7 @@ export class BlocklistWatch {
       for (const { type, entity } of own) {
         const blocked = (sessions.get(entity) ?? [])
           .flatMap((address) => due.get(address) ?? [])
-          .filter(({ since }) => isGateway(type) || now() - since >= selfRecoveryMs);
+          .filter(({ since }) => needsRestart(type) || now() - since >= selfRecoveryMs);
         for (const entry of blocked) entry.checks = Infinity;
         if (blocked.length > 0) await restart(type, signal);
       }
@@ -110,14 +109,17 @@ async function readSessions(
 
 async function restartService(node: CephNode, service: Service, signal: AbortSignal): Promise<void> {
   node.deps.log.warn({ service }, "Ceph has blocklisted a daemon of this node, so it is restarted");
-  if (service === "nfs") await node.nfs.restart(() => undefined, signal);
-  else await node.deps.runner.restart(unitName(service, node.handle));
+  await node.daemons.of(node.kinds.daemon(service)).restart({ report: () => undefined, signal });
 }
 
 export const restartBlocklisted: Upkeep = (member) => {
   const { cephNode, steadyNow } = member.deps;
   const watch = new BlocklistWatch({
     services: () => ownServiceKeys(cephNode),
+    needsRestart: (service) =>
+      cephNode.kinds.services.some(
+        ({ type, cephx }) => type === service && cephx?.survivesBlocklist === false,
+      ),
     hasAddress: cephNode.deps.hasAddress,
     restart: (service, signal) => restartService(cephNode, service, signal),
     now: steadyNow,

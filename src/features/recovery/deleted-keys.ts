@@ -5,11 +5,10 @@ import { adminCapabilities, type KeyringEntry, renderKeyring } from "../../ceph/
 import { monState } from "../../ceph/daemons/mon.ts";
 import { isGuest } from "../../control/monitors/origin.ts";
 import { importKeys, ownOsdKeys, ownServiceKeys } from "../../control/own-keys.ts";
-import { placedDaemons } from "../../control/services/placed-daemons.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { leavingNow } from "../../node/member/member-labels.ts";
 import type { Upkeep, UpkeepTask } from "../../node/member/upkeep-task.ts";
-import { nfsUser } from "../nfs/names.ts";
+import { placedKeys } from "../../node/services/placed-keys.ts";
 
 const callTimeoutMs = 15_000;
 /** A running daemon needs its key again only when its tickets expire, after an hour. */
@@ -43,14 +42,8 @@ function restoreDaemonKeys(member: MemberContext): UpkeepTask {
       if (services.length + osds.length > 0) {
         // The cluster deletes the key of a daemon that it removes, and records that decision first.
         if (!(await catchUpWithLeader(member, signal))) return;
-        const placed = placedDaemons(member.journal.entries()).filter(
-          ({ handle }) => handle === member.handle,
-        );
-        const wanted = services.filter(({ type, entity }) =>
-          placed.some(
-            (one) => one.type === type && (one.nfs === null || `client.${nfsUser(one.nfs)}` === entity),
-          ),
-        );
+        const placed = placedKeys(member).filter(({ host }) => host === member.handle);
+        const wanted = services.filter(({ entity }) => placed.some((one) => one.entity === entity));
         // `osd purge` deletes the key too, and may have run since the map was read.
         const mapped = (await ownOsdKeys(cephNode, ceph)).filter(({ entity }) =>
           osds.some((one) => one.entity === entity),

@@ -5,6 +5,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { RemoteRow, ReplicatedPool, SiteReply } from "./contract.ts";
 import { fileCommands } from "./file-commands.ts";
 import { imageData, poolData, poolsData, remoteData } from "./replication-data.ts";
+import { serviceCommands } from "./service-commands.ts";
 
 /** Its description is that of its verb, too. */
 const ofImages = (path: string, description: string) =>
@@ -22,6 +23,8 @@ const turnSite = (verb: "promote" | "demote", role: string, confirmation: string
     );
 
 export const commands: CliCommand[] = [
+  ...serviceCommands,
+
   command("cluster export", "Create a token that lets another site mirror images and files with this one")
     .argument("<remote>", "a name of your choice for the remote site")
     .option("--json", "print the decoded contents of the token")

@@ -1,5 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
+import { disableServiceRequest, placedReport, placementRequest } from "../../api/contract/services.ts";
 import { flag, type Shape, text } from "../../api/contract/shape.ts";
 import { plainName } from "../../ids/label.ts";
 
@@ -131,6 +132,32 @@ const replicatedFileSystem = z.object({
 export type ReplicatedFileSystem = Shape<typeof replicatedFileSystem>;
 
 export const replicationEndpoints = {
+  mirrors: {
+    summary: "Configured rbd-mirror daemons, and where they run",
+    reply: placedReport,
+  },
+  enableMirror: {
+    summary:
+      "Enable daemons that copy images of other sites; the job ends when they run, with a PlacedReport",
+    body: placementRequest,
+  },
+  disableMirror: {
+    summary: "Stop rbd-mirror on these members; the job ends when they have stopped, with a PlacedReport",
+    body: disableServiceRequest,
+  },
+  fileMirrors: {
+    summary: "Configured cephfs-mirror daemons, and where they run",
+    reply: placedReport,
+  },
+  enableFileMirror: {
+    summary:
+      "Enable daemons that copy folders to other sites; the job ends when they run, with a PlacedReport",
+    body: placementRequest,
+  },
+  disableFileMirror: {
+    summary: "Stop cephfs-mirror on these members; the job ends when they have stopped, with a PlacedReport",
+    body: disableServiceRequest,
+  },
   exportCluster: {
     summary: "Create a token that lets another site mirror images and files with this one",
     body: z.strictObject({

@@ -2,6 +2,12 @@ import type { Routes } from "../../api/route.ts";
 import type { replicationEndpoints } from "./contract.ts";
 
 export const routes: Routes<typeof replicationEndpoints> = {
+  mirrors: { method: "GET", path: "/1.0/services/rbd-mirror" },
+  enableMirror: { method: "PUT", path: "/1.0/services/rbd-mirror", deadline: "ceph" },
+  disableMirror: { method: "DELETE", path: "/1.0/services/rbd-mirror" },
+  fileMirrors: { method: "GET", path: "/1.0/services/cephfs-mirror" },
+  enableFileMirror: { method: "PUT", path: "/1.0/services/cephfs-mirror", deadline: "ceph" },
+  disableFileMirror: { method: "DELETE", path: "/1.0/services/cephfs-mirror" },
   fileReplication: { method: "GET", path: "/1.0/replication/cephfs", deadline: "minutes" },
   fileProgress: { method: "GET", path: "/1.0/replication/cephfs/progress", deadline: "ceph" },
   enableFileReplication: { method: "POST", path: "/1.0/replication/cephfs/enable", deadline: "minutes" },

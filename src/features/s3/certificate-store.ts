@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
-import { type CertificatePair, certificatePair } from "../../control/decisions.ts";
+import { type CertificatePair, certificatePair } from "../../control/services/given-certificate.ts";
 
 /** Certificates of gateways are kept in the monitors' key store, each under its digest. */
 const nameOf = (digest: string): string => `microceph/rgw-certificate/${digest}`;

@@ -4,9 +4,12 @@ import { bytes as bytesText } from "../../cli/render/words.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { remindOfAdmission } from "../mesh/admission-reminder.ts";
 import type { S3Bucket, S3UserRow } from "./contract.ts";
+import { serviceCommands } from "./service-commands.ts";
 import { s3UserText } from "./user-text.ts";
 
 export const commands: CliCommand[] = [
+  ...serviceCommands,
+
   command("s3", "Manage S3 users and buckets"),
 
   command("s3 user", "Manage S3 users and their keys"),

@@ -1,6 +1,13 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
-import { flag, type Shape, text } from "../../api/contract/shape.ts";
+import {
+  certificateFields,
+  disableServiceRequest,
+  placedReport,
+  placementRequest,
+  port,
+} from "../../api/contract/services.ts";
+import { flag, nodeReference, type Shape, text } from "../../api/contract/shape.ts";
 import { bucketName } from "./bucket-name.ts";
 
 /** Whatever gateways take: `a@b.c`, `TENANT$USER`, with blanks and letters of any script. */
@@ -33,7 +40,34 @@ export type S3UserRow = Shape<typeof s3UserRow>;
 const s3Bucket = z.object({ name: text, owner: text, objects: z.int(), bytes: z.int() });
 export type S3Bucket = Shape<typeof s3Bucket>;
 
+export const enableGatewayRequest = placementRequest.extend({
+  port: port
+    .optional()
+    .describe("HTTP port; omitted: unchanged, initially 80, or no HTTP if a certificate is given"),
+  ssl_port: port.optional().describe("HTTPS port; omitted: unchanged, initially 443"),
+  ...certificateFields.partial().shape,
+});
+export const certificateRequest = certificateFields.extend({
+  node: nodeReference.optional().describe("member whose gateway gets the certificate (default: all)"),
+});
+
 export const s3Endpoints = {
+  gateways: {
+    summary: "Configured S3 gateways, and where they run",
+    reply: placedReport,
+  },
+  enableGateway: {
+    summary: "Enable S3 gateways; the job ends when they serve, with a PlacedReport",
+    body: enableGatewayRequest,
+  },
+  disableGateway: {
+    summary: "Stop S3 gateways on these members; the job ends when they have stopped, with a PlacedReport",
+    body: disableServiceRequest,
+  },
+  setGatewayCertificate: {
+    summary: "Replace the certificate of the gateways, one at a time. Job result: PlacedReport",
+    body: certificateRequest,
+  },
   s3Users: {
     summary: "S3 users",
     reply: z.array(s3UserRow),

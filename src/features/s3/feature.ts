@@ -1,13 +1,38 @@
+import { deployedDaemons } from "../../control/services/placed-daemons.ts";
 import type { Feature } from "../../node/feature.ts";
+import { placedReport } from "../../node/services/placed-report.ts";
+import { disablePlaced } from "../../node/services/placed-services.ts";
+import { serviceJob } from "../../node/services/service-job.ts";
+import { assertPackages } from "../../node/services/service-packages.ts";
+import { publishedPrograms } from "../upgrade/member-programs.ts";
+import { gatewayFaultConditions } from "../upgrade/version-conditions.ts";
+import { configureGateways, setCertificate } from "./configure-gateways.ts";
 import { s3Endpoints } from "./contract.ts";
 import { createBucket } from "./create-bucket.ts";
+import { s3Kind } from "./kind.ts";
 import { removeS3UserJob, s3UsersOf } from "./s3-users.ts";
 
-/** Who has buckets. */
+/** The S3 gateways, their users and their buckets. */
 export const feature: Feature<typeof s3Endpoints> = {
   endpoints: s3Endpoints,
   jobs: [removeS3UserJob],
+  services: [s3Kind],
+  conditions: ({ cluster }) => {
+    if (cluster === null) return [];
+    const hosts = deployedDaemons(s3Kind, cluster.journal.entries()).map(({ handle }) => handle);
+    return gatewayFaultConditions(
+      publishedPrograms(cluster).filter(({ handle }) => hosts.some((host) => host === handle)),
+    );
+  },
   handlers: {
+    gateways: (_, { cluster }) => placedReport(cluster, s3Kind),
+    enableGateway: async (request, { cluster, daemon, signal, start }) => {
+      await assertPackages(cluster, s3Kind, request, signal);
+      return start(serviceJob, await configureGateways(daemon, request, signal));
+    },
+    setGatewayCertificate: async (request, { daemon, signal, start }) =>
+      start(serviceJob, await setCertificate(daemon, request, signal)),
+    disableGateway: (request, { daemon, start }) => start(serviceJob, disablePlaced(daemon, s3Kind, request)),
     s3Users: (_, call) => s3UsersOf(call).list(),
     createS3User: ({ name, display_name, swift }, call) =>
       s3UsersOf(call).create(name, display_name ?? name, swift),

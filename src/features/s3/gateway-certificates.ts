@@ -1,10 +1,10 @@
 import { X509Certificate } from "node:crypto";
-import type { Spec } from "../../control/services/placed-spec.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
+import type { GatewaySpec } from "./spec.ts";
 
 /** The common certificate, which the ingress shows, too, and those of single gateways. */
-type Certificates = Pick<Spec<"rgw">, "tls" | "certificates">;
+type Certificates = Pick<GatewaySpec, "tls" | "certificates">;
 
 export interface GivenCertificate {
   readonly digest: string;

@@ -1,5 +1,7 @@
 import type { CallOptions, CephCommands, Pool } from "../../ceph/command/commands.ts";
-import { nfsPool } from "../nfs/ganesha-config.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import { counted } from "../../ids/counted.ts";
+import { roomOf, tooFewGroupsText } from "../../node/pool-places.ts";
 
 interface GatewayPool {
   readonly name: string;
@@ -40,9 +42,14 @@ export async function ensureGatewayPools(ceph: CephCommands, call: CallOptions):
   }
 }
 
-/** Where NFS gateways keep who may claim locks again. Idempotent. */
-export async function ensureNfsPool(ceph: CephCommands, call: CallOptions): Promise<void> {
-  const pool = (await ceph.pools(call)).find(({ name }) => name === nfsPool);
-  if (pool === undefined) await ceph.createPool(nfsPool, { ...call, pgNum: 1, fixed: true });
-  if (pool?.applications.includes("nfs") !== true) await ceph.enableApplication(nfsPool, "nfs", call);
+/** Throws OSD_NEEDED unless Ceph's limit of placement groups leaves enough for all pools of the gateways. */
+export async function checkGatewayCapacity(ceph: CephCommands, call: CallOptions): Promise<void> {
+  const missing = missingGatewayPools(await ceph.pools(call));
+  const { osds, room, usualSize } = await roomOf(ceph, call);
+  const copies = missing.reduce((sum, { pgNum }) => sum + pgNum * usualSize, 0);
+  if (copies <= room) return;
+  throw new MicrocephError(
+    "OSD_NEEDED",
+    `S3 gateways need ${counted(missing.length, "more pool")}: ${tooFewGroupsText(osds, room, copies)}`,
+  );
 }

@@ -1,20 +1,16 @@
-import { type DaemonDeps, unitName } from "../../ceph/daemons/deps.ts";
-import type { CertificatePair } from "../../control/decisions.ts";
+import { unitName } from "../../ceph/daemons/deps.ts";
+import type { Deployment, LocalDaemon, LocalNode, Restart } from "../../control/services/daemon-kind.ts";
 import { assertPortFreeOn } from "../../control/services/free-port-of.ts";
-import { settingsOf } from "../../control/services/placed-daemons.ts";
-import { PlacedHere, type PlacedMemory } from "../../control/services/placed-here.ts";
-import { ingressPorts } from "../../control/services/placed-spec.ts";
+import { certificatePair } from "../../control/services/given-certificate.ts";
+import { storedHostKey } from "../../control/services/key-only-daemon.ts";
+import { PlacedHere } from "../../control/services/placed-here.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { Handle } from "../../ids/ids.ts";
 import type { DecisionNumber } from "../../state/journal/types.ts";
-import { ingressSettings } from "../ingress/daemons.ts";
 import {
   forgetOtherCertificates,
-  type GatewaySettings,
   type KeptGateway,
   keepRgwSettings,
   loopback,
-  portsOf,
   prepareRgw,
   removeRgw,
   rgwSettings,
@@ -22,133 +18,125 @@ import {
   startRgw,
   waitRgwServing,
 } from "./radosgw.ts";
+import { type GatewayConfig, gatewayFingerprint, portsOf } from "./spec.ts";
 
-/** The first gateway of a cluster makes its pools before it listens; on a slow machine that takes its time. */
-const servingMs = 120_000;
+/** The first gateway of a cluster initialises its pools before it listens, which takes long on a slow machine. */
+const startTimeoutMs = 120_000;
 
-export interface GatewayDeps extends DaemonDeps {
-  readonly memory: PlacedMemory;
-  /** Of this host, where clients and the ingress reach the gateway; null while it has none. */
-  readonly ownAddress: () => string | null;
+function isSame(one: GatewayConfig | null, other: GatewayConfig): boolean {
+  return one !== null && gatewayFingerprint(one) === gatewayFingerprint(other);
 }
 
 /**
- * This node's S3 gateway. It listens at all addresses, and beside an ingress that has the same port at its host's own
- * alone: no journal says so, since each host knows it.
+ * This node's S3 gateway. It listens on all addresses, unless the virtual IP uses one of its ports on this node: then it
+ * listens on the host's own address only. The journal does not record that choice, because each host makes it locally.
  */
-export class NodeGateway {
-  readonly #handle: Handle;
-  readonly #deps: GatewayDeps;
+export class LocalS3Gateway implements LocalDaemon<GatewayConfig> {
+  readonly #node: LocalNode;
   readonly #here: PlacedHere;
 
-  constructor(handle: Handle, deps: GatewayDeps) {
-    this.#handle = handle;
-    this.#deps = deps;
-    this.#here = new PlacedHere(deps.memory, "ceph/rgw-decision");
+  constructor(node: LocalNode) {
+    this.#node = node;
+    this.#here = new PlacedHere(node.memory, "ceph/rgw-decision");
   }
 
-  /**
-   * Make it serve at this port. Throws PORT_IN_USE and ADDRESS_UNAVAILABLE before anything is changed,
-   * DEADLINE_EXCEEDED.
-   */
-  place(order: {
-    readonly key: string;
-    readonly settings: GatewaySettings;
-    /** Certificate and key, where it speaks TLS. */
-    readonly pair: CertificatePair | undefined;
-    readonly by: DecisionNumber;
-    readonly confirm: () => Promise<void>;
-    readonly signal: AbortSignal;
-  }): Promise<void> {
+  /** Throws PORT_IN_USE and ADDRESS_UNAVAILABLE before anything is changed, and DEADLINE_EXCEEDED. */
+  deploy({ key, config, secrets, by, confirm, signal }: Deployment<GatewayConfig>): Promise<void> {
     return this.#here.inOrder(async () => {
-      const { key, settings, pair, by, confirm, signal } = order;
-      const deps = this.#deps;
-      const handle = this.#handle;
-      const before = await rgwSettings(deps, handle);
-      const own = before !== null && (await runsRgw(deps, handle)) ? portsOf(before) : [];
-      const told = await this.#told(settings, before);
-      const at = told.address === undefined ? undefined : [told.address, loopback];
-      for (const port of portsOf(settings).filter((one) => !own.includes(one))) {
-        await assertPortFreeOn(handle, port, at);
+      const node = this.#node;
+      const { handle } = node;
+      const pair = certificatePair.optional().parse(secrets.tls);
+      const before = await rgwSettings(node, handle);
+      const ownPorts = before !== null && (await runsRgw(node, handle)) ? portsOf(before) : [];
+      const settings = await this.#withAddress(config, before);
+      const addresses = settings.address === undefined ? undefined : [settings.address, loopback];
+      for (const port of portsOf(config).filter((one) => !ownPorts.includes(one))) {
+        await assertPortFreeOn(handle, port, addresses);
       }
       await confirm();
-      this.#here.placed(by, before !== null && settingsOf(before) !== settingsOf(settings));
-      await prepareRgw(deps, { handle, key, settings: told, pair });
-      await startRgw(deps, handle);
-      await waitRgwServing(deps, handle, { deadlineMs: servingMs, signal });
+      this.#here.placed(by, before !== null && !isSame(before, config));
+      await prepareRgw(node, { handle, key, settings, pair });
+      await startRgw(node, handle);
+      await waitRgwServing(node, handle, { deadlineMs: startTimeoutMs, signal });
       this.#here.serves(by);
-      await forgetOtherCertificates(deps, handle, settings);
+      await forgetOtherCertificates(node, handle, config);
     });
   }
 
-  /** Take back a placing that does not work out; one that runs already, or changed another, has taken effect. */
-  undo(asked: GatewaySettings): Promise<boolean> {
+  /** A deployment has taken effect if its gateway runs, or if it has replaced the settings of an earlier one. */
+  undo(config: GatewayConfig): Promise<boolean> {
     return this.#here.inOrder(async () => {
-      const kept = await rgwSettings(this.#deps, this.#handle);
-      if (kept === null || settingsOf(kept) !== settingsOf(asked)) return true;
-      if (this.#here.isChanged || (await runsRgw(this.#deps, this.#handle))) return false;
-      await removeRgw(this.#deps, this.#handle);
+      const node = this.#node;
+      if (!isSame(await rgwSettings(node, node.handle), config)) return true;
+      if (this.#here.isChanged || (await runsRgw(node, node.handle))) return false;
+      await removeRgw(node, node.handle);
       this.#here.forget();
       return true;
     });
   }
 
-  /** It was removed from this node by that decision. @returns whether it was there */
-  drop(by: DecisionNumber): Promise<boolean> {
-    return this.#here.drop(by, () => removeRgw(this.#deps, this.#handle));
-  }
-
-  /** Start it, or adopt it, at boot. */
   start(): Promise<void> {
     return this.#here.inOrder(async () => {
-      await this.#keepAddress();
-      await startRgw(this.#deps, this.#handle);
+      await this.#updateAddress();
+      await startRgw(this.#node, this.#node.handle);
     });
   }
 
-  /**
-   * Its host has another address, or its ingress other ports: it listens where it is to now, and serves there when this
-   * resolves. Throws DEADLINE_EXCEEDED.
-   */
-  follow(): Promise<void> {
+  async restart({ signal }: Restart): Promise<void> {
+    const node = this.#node;
+    await node.runner.restart(unitName("rgw", node.handle));
+    await waitRgwServing(node, node.handle, { deadlineMs: startTimeoutMs, signal });
+  }
+
+  /** Throws DEADLINE_EXCEEDED. */
+  rebind(): Promise<void> {
     return this.#here.inOrder(async () => {
-      if (!(await this.#keepAddress())) return;
-      const deps = this.#deps;
-      // One that was stopped is told at its next start.
-      if ((await deps.runner.status(unitName("rgw", this.#handle)))?.state === "stopped") return;
-      await startRgw(deps, this.#handle);
-      await waitRgwServing(deps, this.#handle, { deadlineMs: servingMs });
+      if (!(await this.#updateAddress())) return;
+      const node = this.#node;
+      // A gateway that was stopped uses the new address at its next start.
+      if ((await node.runner.status(unitName("rgw", node.handle)))?.state === "stopped") return;
+      await startRgw(node, node.handle);
+      await waitRgwServing(node, node.handle, { deadlineMs: startTimeoutMs });
     });
   }
 
-  /** @returns whether it is to listen elsewhere from its next start on */
-  async #keepAddress(): Promise<boolean> {
-    const kept = await rgwSettings(this.#deps, this.#handle);
-    if (kept === null) return false;
-    // At boot the host's address may come later.
-    const told = await this.#told(kept, kept).catch(() => kept);
-    if (told.address === kept.address) return false;
-    await keepRgwSettings(this.#deps, this.#handle, told);
-    return true;
-  }
-
-  /** These settings with the address at which it listens. Throws ADDRESS_UNAVAILABLE. */
-  async #told({ port, tls }: GatewaySettings, before: KeptGateway | null): Promise<KeptGateway> {
-    const settings = { port, ...(tls === undefined ? {} : { tls }) };
-    const ingress = await ingressSettings(this.#deps, this.#handle);
-    const isShared = portsOf(settings).some((one) => ingressPorts(ingress).includes(one));
-    // It stays there: an ingress that is told another port has the former one until it serves there.
-    const isThere = before?.address !== undefined && settingsOf(before) === settingsOf(settings);
-    if (ingress === null || !(isShared || isThere)) return settings;
-    const address = this.#deps.ownAddress() ?? before?.address;
-    if (address !== undefined) return { ...settings, address };
-    throw new MicrocephError(
-      "ADDRESS_UNAVAILABLE",
-      `${this.#handle} has no address in Ceph's public network`,
-    );
+  remove(by: DecisionNumber): Promise<boolean> {
+    return this.#here.drop(by, () => removeRgw(this.#node, this.#node.handle));
   }
 
   forget(): void {
     this.#here.forget();
+  }
+
+  storedKey(): ReturnType<LocalDaemon["storedKey"]> {
+    return storedHostKey(this.#node, "rgw");
+  }
+
+  /** Stores the address on which the gateway should listen. @returns whether that address has changed */
+  async #updateAddress(): Promise<boolean> {
+    const stored = await rgwSettings(this.#node, this.#node.handle);
+    if (stored === null) return false;
+    // At boot the host may not have its address yet.
+    const settings = await this.#withAddress(stored, stored).catch(() => stored);
+    if (settings.address === stored.address) return false;
+    await keepRgwSettings(this.#node, this.#node.handle, settings);
+    return true;
+  }
+
+  /** Adds the address on which the gateway listens, unless it listens on all. Throws ADDRESS_UNAVAILABLE. */
+  async #withAddress({ port, tls }: GatewayConfig, before: KeptGateway | null): Promise<KeptGateway> {
+    const config = { port, ...(tls === undefined ? {} : { tls }) };
+    const virtualPorts = await this.#node.virtualPorts();
+    if (virtualPorts === null) return config;
+    const sharesPort = portsOf(config).some((one) => virtualPorts.includes(one));
+    // When the virtual IP moves to another port, the former port is in use until the new one serves.
+    const isAlreadyBound = before?.address !== undefined && isSame(before, config);
+    if (!sharesPort && !isAlreadyBound) return config;
+    const address = this.#node.publicAddress() ?? before?.address;
+    if (address !== undefined) return { ...config, address };
+    throw new MicrocephError(
+      "ADDRESS_UNAVAILABLE",
+      `${this.#node.handle} has no address in Ceph's public network`,
+    );
   }
 }

@@ -1,6 +1,6 @@
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { z } from "zod";
+import type { z } from "zod";
 import type { CephPaths } from "../../ceph/config/ceph-paths.ts";
 import { type DaemonDeps, daemonEnvironment, unitName } from "../../ceph/daemons/deps.ts";
 import { orDiskFull } from "../../ceph/daemons/disk-full.ts";
@@ -13,26 +13,14 @@ import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
 import { ipAddress } from "../../ids/address.ts";
 import { hostPort } from "../../ids/host-port.ts";
 import type { Handle } from "../../ids/ids.ts";
+import { type GatewayConfig, gatewayConfig, portsOf } from "./spec.ts";
 
-/** What a gateway is told; kept beside its key, so that it starts at boot from local disk alone. */
-const port = z.int().min(1).max(65_535);
-const gatewaySettings = z.object({
-  /** Null: only with TLS. */
-  port: port.nullable(),
-  tls: z.object({ port, certificate: z.string().regex(/^[0-9a-f]{64}$/) }).optional(),
-});
 /** `address`: the one at which it listens, where the common one has the same port; undefined: at all. */
-const keptSettings = gatewaySettings.extend({ address: ipAddress.optional() });
-export type GatewaySettings = z.infer<typeof gatewaySettings>;
+const keptSettings = gatewayConfig.extend({ address: ipAddress.optional() });
 export type KeptGateway = z.infer<typeof keptSettings>;
 
 /** Where it listens besides; its node looks there whether it serves. */
 export const loopback = "127.0.0.1";
-
-/** Ports at which it listens. */
-export function portsOf({ port, tls }: GatewaySettings): number[] {
-  return [port ?? [], tls?.port ?? []].flat();
-}
 
 /**
  * Seconds that it may take to end. It hangs up on its clients at once; that of Ceph 20.2 then waits for a thread that
@@ -135,7 +123,7 @@ export async function waitRgwServing(deps: DaemonDeps, handle: Handle, wait: Wai
 export async function forgetOtherCertificates(
   deps: Pick<DaemonDeps, "paths">,
   handle: Handle,
-  { tls }: GatewaySettings,
+  { tls }: GatewayConfig,
 ): Promise<void> {
   const folder = deps.paths.dataDir("rgw", handle);
   const kept = tls === undefined ? [] : Object.values(certificateFiles(deps.paths, handle, tls.certificate));

@@ -2,6 +2,15 @@ import type { Routes } from "../../api/route.ts";
 import type { s3Endpoints } from "./contract.ts";
 
 export const routes: Routes<typeof s3Endpoints> = {
+  gateways: { method: "GET", path: "/1.0/services/rgw" },
+  enableGateway: { method: "PUT", path: "/1.0/services/rgw", deadline: "ceph" },
+  disableGateway: { method: "DELETE", path: "/1.0/services/rgw" },
+  setGatewayCertificate: {
+    method: "PUT",
+    path: "/1.0/services/rgw/certificate",
+    deadline: "ceph",
+    aliases: ["/1.0/certificates/rgw"],
+  },
   s3Users: { method: "GET", path: "/1.0/s3/users", deadline: "minutes" },
   createS3User: { method: "POST", path: "/1.0/s3/users", deadline: "minutes" },
   s3User: { method: "GET", path: "/1.0/s3/users/{user}", deadline: "minutes" },

@@ -4,9 +4,11 @@ import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.t
 import type { Call } from "../../node/call.ts";
 import { defineJob } from "../../node/define-job.ts";
 import type { JobTools } from "../../node/jobs.ts";
-import { endpoints, placedReport } from "../../node/services/placed-report.ts";
+import type { MemberContext } from "../../node/member/member-context.ts";
+import { activeVirtualIp, placedReport } from "../../node/services/placed-report.ts";
 import { runProgram } from "../../process/run-program.ts";
 import type { S3Bucket, S3User, S3UserRow } from "./contract.ts";
+import { s3Kind } from "./kind.ts";
 
 const callMs = 100_000;
 /** Of one bucket with all that is in it; then what is left is counted, and it goes on where it was. */
@@ -180,7 +182,7 @@ export class S3Users {
 /** Throws GATEWAY_NEEDED at each use where no gateway is placed. */
 export function s3UsersOf({ cluster, signal }: Pick<Call, "cluster" | "signal">): S3Users {
   const run: AskGateways = async (words, deadlineMs) => {
-    const { nodes } = placedReport(cluster, "rgw");
+    const { nodes } = placedReport(cluster, s3Kind);
     // Without one the program would make the pools itself, and wait for OSDs that are not there.
     if (nodes.every(({ state }) => state !== "placed")) {
       throw new MicrocephError("GATEWAY_NEEDED", "no S3 gateway is running yet");
@@ -219,4 +221,12 @@ function refusal(error: unknown, user: string): MicrocephError | null {
     return new MicrocephError("NAME_TAKEN", `the S3 user ${user} already exists`);
   if (/must specify purge data/.test(said)) return hasBuckets(user);
   return null;
+}
+
+/** The URLs at which S3 is served: that of the virtual IP if there is one, then those of the gateways. */
+export function endpoints(cluster: MemberContext): string[] {
+  const nodes = [...(activeVirtualIp(cluster)?.nodes ?? []), ...placedReport(cluster, s3Kind).nodes];
+  return [
+    ...new Set(nodes.flatMap(({ url, state }) => (url?.startsWith("http") && state === "placed" ? url : []))),
+  ];
 }

@@ -1,46 +1,15 @@
-import { daemonOffBy } from "../../control/services/placed-daemons.ts";
-import type { Upkeep, UpkeepTask } from "../../node/member/upkeep-task.ts";
+import { daemonRemovedBy } from "../../control/services/placed-daemons.ts";
+import type { Upkeep } from "../../node/member/upkeep-task.ts";
 
-/** Daemons that were removed from this node end, and its ingress stands before the gateways that are placed now. */
-export const serviceUpkeep: Upkeep = (member) => {
-  const { journal, deps, handle } = member;
-  const { cephNode, log } = deps;
-  /** Gateways that the ingress was told of. */
-  let told = "";
-  const services = [
-    ["rgw", cephNode.gateway],
-    ["ingress", cephNode.ingress],
-    ["nfs", cephNode.nfs],
-    ["mgr", cephNode.mgr],
-    ["mds", cephNode.mds],
-    ["rbd-mirror", cephNode.mirror],
-    ["cephfs-mirror", cephNode.fileMirror],
-  ] as const;
-  return [
-    // Each by itself: an NFS gateway may take a minute.
-    ...services.map(
-      ([service, placed]): UpkeepTask => ({
-        follows: ["journal"],
-        trouble: `could not clean up ${service} yet`,
-        run: async () => {
-          const off = daemonOffBy(journal.entries(), service, handle);
-          if (off === null || !(await placed.drop(off))) return;
-          log.info({ service }, "a service was removed from this node");
-          member.upkeep.publishFacts();
-        },
-      }),
-    ),
-    {
-      follows: ["journal", "document"],
-      trouble: "could not update the ingress configuration yet",
-      run: async () => {
-        if (!cephNode.ingress.isHere) return;
-        const front = member.front();
-        const text = JSON.stringify(front);
-        if (text === told) return;
-        await cephNode.ingress.follow(front);
-        told = text;
-      },
+/** Stops the daemons that decisions have removed from this node. Each kind has its own task, because one may take a minute. */
+export const removeDaemons: Upkeep = (member) =>
+  member.deps.cephNode.daemons.all().map(({ kind: { type }, daemon }) => ({
+    follows: ["journal"],
+    trouble: `could not clean up ${type} yet`,
+    run: async () => {
+      const decision = daemonRemovedBy(member.journal.entries(), type, member.handle);
+      if (decision === null || !(await daemon.remove(decision))) return;
+      member.deps.log.info({ service: type }, "a service was removed from this node");
+      member.upkeep.publishFacts();
     },
-  ];
-};
+  }));

@@ -1,6 +1,6 @@
 import { deferredText, isDeferred } from "../../control/monitors/origin.ts";
-import { nfsClusterOn } from "../../control/services/placed-spec.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import { peerId } from "../../ids/ids.ts";
 import type { Feature } from "../../node/feature.ts";
 import { configuredDisks } from "../../node/member/cluster-report.ts";
 import { limitVoters, settingsOf, votersSetting } from "../../node/member/electorate.ts";
@@ -112,12 +112,17 @@ function readiness(daemon: NodeContext): Readiness {
 }
 
 function services(daemon: NodeContext, cluster: MemberContext | null): Service[] {
-  // In MicroCeph gateways of NFS are a group with the service's name.
-  const nfs = cluster === null ? null : specOf(cluster, "nfs");
+  const groupOf = (type: string, peer: string): string => {
+    const kind = daemon.kinds.services.find((one) => one.type === type);
+    const spec = kind === undefined || cluster === null ? null : specOf(cluster, kind);
+    return (spec && kind?.group?.(kind.configFor(spec, peerId(peer)))) ?? "";
+  };
   return meshStatusOf(daemon).members.flatMap((member) =>
     member.services.map((service) => ({
-      ...{ service, location: member.name, info: "" },
-      group_id: service === "nfs" && nfs !== null ? nfsClusterOn(nfs, member.id).cluster : "",
+      service,
+      location: member.name,
+      info: "",
+      group_id: groupOf(service, member.id),
     })),
   );
 }

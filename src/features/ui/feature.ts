@@ -1,10 +1,9 @@
 import type { Shape } from "../../api/contract/shape.ts";
-import { parseCertificate } from "../../control/services/given-certificate.ts";
+import { givenPair, parseCertificate } from "../../control/services/given-certificate.ts";
 import { hostPort } from "../../ids/host-port.ts";
 import type { Feature } from "../../node/feature.ts";
 import type { NodeContext } from "../../node/node-context.ts";
-import { placedReport, specOf } from "../../node/services/placed-report.ts";
-import { givenPair } from "../../node/services/placed-services.ts";
+import { activeVirtualIp } from "../../node/services/placed-report.ts";
 import { warning } from "../status/condition.ts";
 import { type openPageRequest, type PageLinks, uiEndpoints } from "./contract.ts";
 import { PageHost } from "./page-host.ts";
@@ -43,9 +42,8 @@ async function openPage(daemon: NodeContext, asked: Shape<typeof openPageRequest
   const given = givenPair(asked);
   const port = await host.open(asked.port, given && parseCertificate(given, daemon.now()));
 
-  const ingress = cluster === null ? [] : placedReport(cluster, "ingress").nodes;
-  const holders = ingress.filter(({ state }) => state === "placed").map(({ node }) => node);
-  const common = cluster === null || holders.length === 0 ? undefined : specOf(cluster, "ingress")?.vip;
+  const virtualIp = cluster && activeVirtualIp(cluster);
+  const holders = virtualIp?.nodes.map(({ node }) => node) ?? [];
   const own = cluster?.publicAddress(cluster.self) ?? host.addresses()[0] ?? "localhost";
   const answers = await Promise.allSettled(
     [undefined, ...holders].map((node) => host.api.withTarget(node).within(askMs).pageCertificate()),
@@ -55,7 +53,9 @@ async function openPage(daemon: NodeContext, asked: Shape<typeof openPageRequest
   const { code, until } = host.logins.issue();
   return {
     // Browsers keep the fragment out of requests, and so out of logs and link previews.
-    links: [common ?? [], own].flat().map((address) => `https://${hostPort(address, port)}/#login=${code}`),
+    links: [virtualIp?.address ?? [], own]
+      .flat()
+      .map((address) => `https://${hostPort(address, port)}/#login=${code}`),
     until: new Date(until).toISOString(),
     certificates: [...new Map(certificates.map((one) => [one.node, one])).values()],
   };

@@ -1,6 +1,6 @@
 import { X509Certificate } from "node:crypto";
 import { z } from "zod";
-import type { CertificatePair } from "../../control/decisions.ts";
+import type { CertificatePair } from "../../control/services/given-certificate.ts";
 import { parseCertificate } from "../../control/services/given-certificate.ts";
 import type { Json } from "../../ids/json.ts";
 import { runProgram } from "../../process/run-program.ts";

@@ -2,7 +2,7 @@ import { randomUUID, X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { ApiClient } from "../../api/client.ts";
 import { Exclusive } from "../../ceph/disks/exclusive.ts";
-import type { CertificatePair } from "../../control/decisions.ts";
+import type { CertificatePair } from "../../control/services/given-certificate.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import { interfaceFacts, reachableAddresses } from "../../node/interface-facts.ts";

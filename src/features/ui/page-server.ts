@@ -5,7 +5,7 @@ import fastify, { type FastifyRequest } from "fastify";
 import { z } from "zod";
 import { nodeReference } from "../../api/contract/shape.ts";
 import { codedError, errorReply, syncReply } from "../../api/envelopes.ts";
-import type { CertificatePair } from "../../control/decisions.ts";
+import type { CertificatePair } from "../../control/services/given-certificate.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { ConnectionLimits } from "./connection-limits.ts";
 import { loginCode } from "./contract.ts";

@@ -1,6 +1,5 @@
 import { cephKeyKind } from "../../ceph/config/keyring.ts";
 import { newerKind } from "../../ceph/plan/key-renewal.ts";
-import { placedDaemons } from "../../control/services/placed-daemons.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { placedKeys } from "../../node/services/placed-keys.ts";
 import { chosenOlderKeys } from "../config/older-keys.ts";
@@ -9,7 +8,7 @@ import type { Condition } from "../status/contract.ts";
 import { keyConditions } from "./key-conditions.ts";
 import { publishedPrograms } from "./member-programs.ts";
 import { mixedReleaseConditions } from "./mixed-releases.ts";
-import { gatewayFaultConditions, tooOldConditions, versionConditions } from "./version-conditions.ts";
+import { tooOldConditions, versionConditions } from "./version-conditions.ts";
 
 /** Versions that are due, and keys of the older kind. */
 export function upgradeConditions(node: NodeContext): Condition[] {
@@ -25,10 +24,6 @@ export function upgradeConditions(node: NodeContext): Condition[] {
   const programs = publishedPrograms(cluster);
   found.push(...versionConditions(programs, node.now()));
   found.push(...mixedReleaseConditions(programs));
-  const gateways = placedDaemons(cluster.journal.entries()).filter(({ type }) => type === "rgw");
-  found.push(
-    ...gatewayFaultConditions(programs.filter(({ handle }) => gateways.some((one) => one.handle === handle))),
-  );
   if (cephKeyKind(cluster.deps.cephNode.access?.adminKey) === newerKind)
     found.push(...tooOldConditions(programs));
   const { olderKeys } = cluster.cephView;

@@ -4,15 +4,25 @@ import { flag, name, type Shape, text } from "../../api/contract/shape.ts";
 import { disconnectClients } from "../config/contract.ts";
 import { osdParams } from "../disks/contract.ts";
 
-export const restartParams = z.strictObject({
-  service: z.enum(["mon", "mgr", "mds", "rgw", "rbd-mirror", "cephfs-mirror", "nfs"]),
-});
-/** A monitor has the key that all monitors have. */
-const rekeyParams = z.strictObject({ service: restartParams.shape.service.exclude(["mon"]) });
-export const restartInTurnRequest = z.strictObject({
-  service: z.enum([...restartParams.shape.service.options, "osd"]),
-});
+/** The daemons that connect to Ceph. */
+const cephDaemon = z.enum(["mon", "mgr", "mds", "rgw", "rbd-mirror", "cephfs-mirror", "nfs"]);
+export const restartParams = z.strictObject({ service: z.enum([...cephDaemon.options, "ingress"]) });
+/** All monitors share one key, which `cluster rotate-keys` replaces. */
+const rekeyParams = z.strictObject({ service: cephDaemon.exclude(["mon"]) });
+export const restartInTurnRequest = z.strictObject({ service: z.enum([...cephDaemon.options, "osd"]) });
 const restartRequest = z.strictObject({});
+
+const ownProgram = z
+  .object({
+    installed: text,
+    replaced: z
+      .boolean()
+      .describe("the running gateway was started before the installed version was installed"),
+  })
+  .nullable()
+  .default(null);
+/** The programs of the services that Ceph's maps do not list, by type; null if the service does not run on the node. */
+export const ownPrograms = z.object({ nfs: ownProgram });
 
 /** What a node's disk has now, which its running daemons need not be. */
 export const installedPrograms = z.object({
@@ -29,16 +39,7 @@ export const installedPrograms = z.object({
     .describe("running daemons, such as `osd.3`, whose binaries are from an earlier package"),
   etcd: z.string(),
   product: z.string(),
-  /** Of the NFS gateway, which Ceph does not list; null where none runs. */
-  nfs: z
-    .object({
-      installed: text,
-      replaced: z
-        .boolean()
-        .describe("the running gateway was started before the installed version was installed"),
-    })
-    .nullable()
-    .default(null),
+  ...ownPrograms.shape,
   missing_packages: z
     .array(z.string())
     .default([])
@@ -149,14 +150,9 @@ export const upgradeEndpoints = {
     params: rekeyParams,
     body: restartRequest,
   },
-  restartIngress: {
-    summary:
-      "Restart this node's haproxy and keepalived; another ingress takes over the virtual IP meanwhile",
-    body: restartRequest,
-  },
   restartService: {
     summary:
-      "Restart this node's monitor, manager, metadata server, gateway or mirror. The job ends when the daemon is serving and, for NFS, when clients have reclaimed their locks",
+      "Restart this node's monitor, manager, metadata server, gateway, mirror or ingress. The job ends when the daemon is serving and, for NFS, when clients have reclaimed their locks",
     params: restartParams,
     body: restartRequest,
   },

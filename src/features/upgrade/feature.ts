@@ -5,10 +5,8 @@ import { cephBuild, etcdVersion } from "../../node/program-versions.ts";
 import { missingPackages } from "../../node/services/service-packages.ts";
 import { productVersion } from "../../version/version.ts";
 import { checkUnused, connectedClients } from "../config/connected-clients.ts";
-import { nfsProgram } from "../nfs/ganesha-program.ts";
 import { upgradeConditions } from "./conditions.ts";
-import { upgradeEndpoints } from "./contract.ts";
-import { restartIngressJob } from "./ingress-restart.ts";
+import { ownPrograms, upgradeEndpoints } from "./contract.ts";
 import { rotationJob } from "./key-rotation.ts";
 import { liveOsdKeyJob } from "./live-osd-key.ts";
 import { publishedPrograms } from "./member-programs.ts";
@@ -21,7 +19,7 @@ import { planUpgrade, restartInTurnJob, upgradeJob } from "./upgrade.ts";
 /** Daemons run what is installed, and have keys of its kind. */
 export const feature: Feature<typeof upgradeEndpoints> = {
   endpoints: upgradeEndpoints,
-  jobs: [upgradeJob, restartInTurnJob, rotationJob, liveOsdKeyJob, restartServiceJob, restartIngressJob],
+  jobs: [upgradeJob, restartInTurnJob, rotationJob, liveOsdKeyJob, restartServiceJob],
   resident: RuntimeSwitch,
   conditions: (node) => [...upgradeConditions(node), ...node.resident(RuntimeSwitch).conditions()],
   guards: {
@@ -37,15 +35,28 @@ export const feature: Feature<typeof upgradeEndpoints> = {
     programs: async (_, { daemon }) => {
       const node = daemon.cluster?.deps.cephNode;
       const { pending } = daemon.cephRuntime;
-      const [ceph, etcd, nfs, pending_ceph, outdated_units] = await Promise.all([
+      const [ceph, etcd, own, pending_ceph, outdated_units] = await Promise.all([
         cephBuild(),
         etcdVersion(),
-        node === undefined ? null : nfsProgram(node.deps, node.handle),
+        Promise.all(
+          (node?.daemons.all() ?? []).map(async ({ kind, daemon: local }) => [
+            kind.type,
+            await local.program?.(),
+          ]),
+        ),
         pending === null ? "" : cephBuild(pending.runtime),
         node === undefined ? [] : outdatedUnits(node.deps, pending?.runtime),
       ]);
-      const missing_packages = missingPackages();
-      return { ceph, pending_ceph, outdated_units, etcd, product: productVersion, nfs, missing_packages };
+      const missing_packages = missingPackages(daemon.kinds.services);
+      return {
+        ceph,
+        pending_ceph,
+        outdated_units,
+        etcd,
+        product: productVersion,
+        ...ownPrograms.parse(Object.fromEntries(own)),
+        missing_packages,
+      };
     },
     planUpgrade,
     upgrade: async (request, call) => {
@@ -59,7 +70,6 @@ export const feature: Feature<typeof upgradeEndpoints> = {
         checkUnused(await connectedClients(call.cluster, call.signal), "client.admin");
       return call.start(rotationJob, request);
     },
-    restartIngress: (_, { start }) => start(restartIngressJob, {}),
     rekeyOsdLive: ({ osdid }, { cluster, join }) => {
       if (!osdsOf(cluster, cluster.self).some(({ osd }) => osd === osdid)) {
         throw new MicrocephError("NOT_FOUND", `osd.${osdid} is not on this node`, { data: { osd: osdid } });

@@ -9,7 +9,7 @@ import { peerId } from "../../ids/ids.ts";
 import { defineJob, type MemberWork } from "../../node/define-job.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import { finishOn } from "../../node/member-job.ts";
-import { placedKeys } from "../../node/services/placed-keys.ts";
+import { type PlacedKey, placedKeys } from "../../node/services/placed-keys.ts";
 import { checkUnused, connectedClients, describeUse } from "../config/connected-clients.ts";
 import { replaceOwnKeys } from "../members/revocation.ts";
 import { recordUnrotated, unrotatedFor } from "../members/unrotated-keys.ts";

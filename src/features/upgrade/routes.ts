@@ -9,6 +9,5 @@ export const routes: Routes<typeof upgradeEndpoints> = {
   rekeyOsdLive: { method: "POST", path: "/1.0/disks/{osdid}/rekey-live" },
   rekeyService: { method: "POST", path: "/1.0/services/{service}/rekey", deadline: "ceph" },
   restartService: { method: "POST", path: "/1.0/services/{service}/restart", deadline: "ceph" },
-  restartIngress: { method: "POST", path: "/1.0/ingress/restart" },
   restartInTurn: { method: "POST", path: "/1.0/cluster/restart" },
 };

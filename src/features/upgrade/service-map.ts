@@ -5,25 +5,20 @@ const entry = z.object({
   metadata: z.object({ id: z.string(), ceph_version: z.string().default("") }),
 });
 
-/** The latest run of each daemon: one that was killed stays in the map for minutes beside the next. */
-const latestRuns = z
+const serviceMap = z.object({ services: z.record(z.string(), z.unknown()).default({}) });
+const service = z
   .object({ daemons: z.record(z.string(), z.union([z.string(), entry])).default({}) })
-  .prefault({})
-  .transform(({ daemons }) => {
-    const runs = Object.values(daemons)
-      .filter((one) => typeof one !== "string")
-      .sort((a, b) => a.start_epoch - b.start_epoch);
-    const versions = new Map(
-      runs.map(({ metadata }) => [metadata.id.replace(/^rgw\./, ""), metadata.ceph_version]),
-    );
-    return [...versions].map(([name, ceph_version]) => ({ name, ceph_version }));
-  });
+  .prefault({});
 
-/** What `ceph service dump` says of the versions of gateways and mirrors. */
-export const serviceMap = z
-  .object({
-    services: z
-      .object({ rgw: latestRuns, "rbd-mirror": latestRuns, "cephfs-mirror": latestRuns })
-      .prefault({}),
-  })
-  .transform(({ services }) => services);
+/**
+ * The version of each daemon of one type, from the answer of `ceph service dump`. Only a daemon's latest run counts,
+ * because a run that was killed stays in the map for minutes.
+ */
+export function serviceVersions(dump: unknown, type: string): { name: string; ceph_version: string }[] {
+  const runs = Object.values(service.parse(serviceMap.parse(dump).services[type]).daemons)
+    .filter((one) => typeof one !== "string")
+    .sort((a, b) => a.start_epoch - b.start_epoch);
+  const nameOf = (id: string): string => (id.startsWith(`${type}.`) ? id.slice(type.length + 1) : id);
+  const versions = new Map(runs.map(({ metadata }) => [nameOf(metadata.id), metadata.ceph_version]));
+  return [...versions].map(([name, ceph_version]) => ({ name, ceph_version }));
+}

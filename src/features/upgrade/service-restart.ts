@@ -1,25 +1,21 @@
 import { z } from "zod";
 import type { Job } from "../../api/contract/jobs.ts";
 import { unitName } from "../../ceph/daemons/deps.ts";
-import { answersOnSocket, startKeyedDaemon } from "../../ceph/daemons/keyed-daemon.ts";
-import { mgrPid } from "../../ceph/daemons/mgr.ts";
 import { waitMonInQuorum } from "../../ceph/daemons/mon.ts";
-import { waitUntil } from "../../ceph/daemons/wait-until.ts";
-import type { RollingType } from "../../ceph/plan/rolling.ts";
 import { renewKey } from "../../control/renew-key.ts";
-import { evictRestartedManager } from "../../control/services/manager-mounts.ts";
-import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Call } from "../../node/call.ts";
 import { defineJob } from "../../node/define-job.ts";
-import { waitRgwServing } from "../s3/radosgw.ts";
 import { restartParams } from "./contract.ts";
 
-export type RestartedService = Exclude<RollingType, "osd">;
+const quorumTimeoutMs = 120_000;
 
-const servingMs = 120_000;
-
-/** Throws NOT_FOUND where this node has no such daemon. */
-export async function startRestart(service: RestartedService, rekey: boolean, call: Call): Promise<Job> {
+/** Throws NOT_FOUND if this node has no such daemon. */
+export async function startRestart(
+  service: z.infer<typeof restartParams>["service"],
+  rekey: boolean,
+  call: Call,
+): Promise<Job> {
   const { cephNode } = call.cluster.deps;
   const unit = unitName(service, cephNode.handle);
   if ((await cephNode.deps.runner.status(unit)) === undefined) {
@@ -28,45 +24,26 @@ export async function startRestart(service: RestartedService, rekey: boolean, ca
   return call.start(restartServiceJob, { service, rekey });
 }
 
-/** The job that restarts one of this node's daemons, with the program that is installed now, and waits for it. */
+/** Restarts one of this node's daemons with the installed binaries, and waits until the daemon serves. */
 export const restartServiceJob = defineJob({
   kind: "service.restart",
   request: restartParams.extend({ rekey: z.boolean().default(false) }),
   needs: "member",
   run: async ({ service, rekey }, tools) => {
-    const { cluster } = tools;
+    const { cluster, signal } = tools;
     const { cephNode } = cluster.deps;
     const { handle, deps } = cephNode;
-    const unit = unitName(service, handle);
-    tools.report(10, `${unit} is restarted`);
-    const restart = async (): Promise<void> => {
-      // The former key opens nothing from here on; killed now, this job gives it another one again.
-      if (rekey && service !== "mon") await renewKey(cephNode, service, tools.signal);
-      if (service === "nfs") {
-        await cephNode.nfs.restart((text) => tools.report(50, text), tools.signal);
-        return;
-      }
-      if (service === "mgr") {
-        // What modules there are, and where, is found out anew.
-        await deps.runner.stop(unit);
-        await startKeyedDaemon(deps, service, handle);
-      } else await deps.runner.restart(unit);
-      const wait = { deadlineMs: servingMs, signal: tools.signal };
-      if (service === "mon") await waitMonInQuorum(deps, handle, wait);
-      else if (service === "rgw") await waitRgwServing(deps, handle, wait);
-      // It serves nobody: images wait for it, wherever one of the others does not copy them meanwhile.
-      else if (service !== "rbd-mirror") {
-        const look = async (): Promise<true | undefined> =>
-          (await answersOnSocket(deps, service, handle)) ? true : undefined;
-        await waitUntil(`${unit} to answer`, look, wait);
-      }
-    };
-    await (service === "mon" ? cephNode.inOrder(restart) : restart());
-    if (service === "mgr") {
-      const mounts = { ceph: () => cephNode.commands, pid: () => mgrPid(deps, handle), signal: tools.signal };
-      await evictRestartedManager(handle, mounts).catch((error: unknown) =>
-        deps.log.warn({ error: messageOf(error) }, "the mounts of the manager's former run stay"),
-      );
+    tools.report(10, `restarting ${unitName(service, handle)}`);
+    if (service === "mon") {
+      await cephNode.inOrder(async () => {
+        await deps.runner.restart(unitName(service, handle));
+        await waitMonInQuorum(deps, handle, { deadlineMs: quorumTimeoutMs, signal });
+      });
+    } else {
+      // The former key is invalid from here on. If the job is killed now, its next run replaces the key again.
+      if (rekey) await renewKey(cephNode, service, signal);
+      const daemon = cephNode.daemons.of(cephNode.kinds.daemon(service));
+      await daemon.restart({ report: (text) => tools.report(50, text), signal });
     }
     await cluster.upkeep.settleFacts();
     return { service };

@@ -5,16 +5,14 @@ import {
   nextRelease,
   planRolling,
   type RollingFacts,
-  type RollingType,
   type RunningDaemon,
   refusedLeap,
   releaseWarnings,
-  rollingOrder,
   shortVersion,
   withoutNewerKeys,
 } from "../../ceph/plan/rolling.ts";
 import { managers } from "../../control/services/fail-over.ts";
-import { daemonOffBy } from "../../control/services/placed-daemons.ts";
+import { daemonRemovedBy } from "../../control/services/placed-daemons.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Handle } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
@@ -25,20 +23,21 @@ import type { MemberContext } from "../../node/member/member-context.ts";
 import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
 import {
   type InstalledPrograms,
+  ownPrograms,
   restartInTurnRequest,
   type UpgradePlan,
   type UpgradeReply,
   upgradeRequest,
 } from "./contract.ts";
-import { outdatedIngresses, restartIngresses } from "./ingress-restart.ts";
 import { keysFromPercent, olderKeys, renewKeys } from "./key-renewal.ts";
 import { type MemberInstallation, programsOfMembers } from "./member-programs.ts";
 import { severalRanks } from "./metadata-ranks.ts";
+import { outdatedOtherServices, restartOtherServices } from "./other-services.ts";
 import { restartObstacle } from "./restart-obstacle.ts";
 import { rollingKinds, untilTurn } from "./restart-turn.ts";
 import { rollingOf } from "./rolling-restart.ts";
 import { approveRelease, pendingRelease, refusedApproval } from "./runtime-approval.ts";
-import { serviceMap } from "./service-map.ts";
+import { serviceVersions } from "./service-map.ts";
 
 const callMs = 30_000;
 
@@ -83,10 +82,12 @@ export const planUpgrade: Handler<"planUpgrade"> = async ({ all }, { cluster, si
     );
   }
   return {
-    steps: [...steps, ...outdatedIngresses(facts.members)].map(({ type, id, host, running, installed }) => ({
-      ...{ daemon: `${type}.${id}`, node: facts.names.get(host)?.name ?? host },
-      ...{ running: shortVersion(running), installed: shortVersion(installed) },
-    })),
+    steps: [...steps, ...outdatedOtherServices(cluster.deps.cephNode.kinds, facts.members)].map(
+      ({ type, id, host, running, installed }) => ({
+        ...{ daemon: `${type}.${id}`, node: facts.names.get(host)?.name ?? host },
+        ...{ running: shortVersion(running), installed: shortVersion(installed) },
+      }),
+    ),
     nodes: facts.nodes,
     release: nextRelease(facts),
     older_keys: older.ours,
@@ -98,14 +99,14 @@ export const planUpgrade: Handler<"planUpgrade"> = async ({ all }, { cluster, si
 };
 
 const memorySchema = z.object({
-  steps: z.array(z.object({ type: z.enum(rollingOrder), id: z.string(), host: z.string() })),
+  steps: z.array(z.object({ type: z.string(), id: z.string(), host: z.string() })),
   done: z.array(z.string()),
   warnings: z.array(z.string()),
 });
 
 interface InTurn {
   /** Kinds of daemons; null: all. */
-  readonly types: readonly RollingType[] | null;
+  readonly types: readonly string[] | null;
   /** Also those that run what is installed. */
   readonly all: boolean;
   readonly force: boolean;
@@ -169,7 +170,7 @@ export const upgradeJob = defineJob({
     const restarts = { ...tools, report };
     const { restarted, warnings } = await restartInTurn({ ...asked, types: null, upgrades: true }, restarts);
     const facts = await gather(tools.cluster, tools.signal);
-    restarted.push(...(await restartIngresses(facts.members, restarts)));
+    restarted.push(...(await restartOtherServices(facts.members, restarts)));
     const release = await requireRelease(facts, tools);
     const behind = withoutNewerKeys(facts);
     const keys = behind.length === 0 ? await renewKeys(asked, tools, warnings) : {};
@@ -221,6 +222,7 @@ async function gather(cluster: MemberContext, signal: AbortSignal, withPending =
   const ceph = commandsOf(cluster);
   const call = { deadlineMs: callMs, signal };
   const members = namedMembers(cluster);
+  const { kinds } = cluster.deps.cephNode;
   const [mons, mgrs, mdss, osds, active, mds, services, dump, nodes] = await Promise.all([
     ceph.run(["mon", "metadata"], call).then((said) => monMetadata.parse(said)),
     ceph.run(["mgr", "metadata"], call).then((said) => monMetadata.parse(said)),
@@ -228,7 +230,7 @@ async function gather(cluster: MemberContext, signal: AbortSignal, withPending =
     ceph.run(["osd", "metadata"], call).then((said) => osdMetadata.parse(said)),
     managers(ceph, call),
     ceph.mdsStat(call),
-    ceph.run(["service", "dump"], call).then((said) => serviceMap.parse(said)),
+    ceph.run(["service", "dump"], call),
     ceph.run(["osd", "dump"], call).then((said) => osdMap.parse(said)),
     programsOfMembers(cluster, signal),
   ]);
@@ -238,10 +240,10 @@ async function gather(cluster: MemberContext, signal: AbortSignal, withPending =
     ),
   );
   // The service map keeps a daemon for a minute after it was removed (mgr_service_beacon_grace).
-  const isOff = (type: keyof typeof services, host: string): boolean =>
+  const isOff = (type: string, host: string): boolean =>
     members.some(({ handle }) => handle === host) &&
-    daemonOffBy(cluster.journal.entries(), type, host as Handle) !== null;
-  const mapped = (type: keyof typeof services) => services[type].filter(({ name }) => !isOff(type, name));
+    daemonRemovedBy(cluster.journal.entries(), type, host as Handle) !== null;
+  const mapped = (type: string) => serviceVersions(services, type).filter(({ name }) => !isOff(type, name));
   const named = (
     type: RunningDaemon["type"],
     daemons: readonly { readonly name: string; readonly ceph_version: string }[],
@@ -264,8 +266,8 @@ async function gather(cluster: MemberContext, signal: AbortSignal, withPending =
       }),
     ),
     ...named("mds", mdss, mds.active),
-    ...(["rgw", "rbd-mirror", "cephfs-mirror"] as const).flatMap((type) => named(type, mapped(type))),
-    ...nodes.flatMap(({ handle, programs }) => gatewayOf(handle, programs)),
+    ...kinds.services.flatMap(({ type, cephx }) => (cephx?.inServiceMap ? named(type, mapped(type)) : [])),
+    ...nodes.flatMap(({ handle, programs }) => unlistedDaemons(handle, programs)),
   ]
     .filter((one) => one.running !== "")
     .map((one) => ({ ...one, outdated: outdated.has(`${one.type}.${one.id}`) }));
@@ -276,6 +278,7 @@ async function gather(cluster: MemberContext, signal: AbortSignal, withPending =
   );
   return {
     daemons,
+    services: kinds.services.map(({ type }) => type),
     installed,
     members: nodes,
     requiredRelease: dump.require_osd_release,
@@ -291,11 +294,12 @@ async function gather(cluster: MemberContext, signal: AbortSignal, withPending =
   };
 }
 
-/** A node's NFS gateway: Ceph's maps do not have it, so its host says whether it runs what is installed. */
-function gatewayOf(handle: string, programs: InstalledPrograms | null): RunningDaemon[] {
-  const { nfs = null } = programs ?? {};
-  if (nfs === null) return [];
-  const { installed, replaced } = nfs;
-  const running = replaced ? "an earlier one" : installed;
-  return [{ type: "nfs", id: handle, host: handle, running, installed, active: false, down: false }];
+/** The daemons of a node that Ceph's maps do not list. Their host reports whether they run what is installed. */
+function unlistedDaemons(handle: string, programs: InstalledPrograms | null): RunningDaemon[] {
+  return Object.entries(ownPrograms.parse(programs ?? {})).flatMap(([type, program]) => {
+    if (program === null) return [];
+    const { installed, replaced } = program;
+    const running = replaced ? "an earlier one" : installed;
+    return { type, id: handle, host: handle, running, installed, active: false, down: false };
+  });
 }

@@ -25,13 +25,25 @@ const latest = 10;
 
 /** What is planned, by its name; a member that is called so is asked for by its PeerId. */
 const planned = [
-  ...["seats", "departures", "removals", "hosts", "failure-domain", "topology", "pool-profile"],
-  ...["monitor-quorum", "rgw", "nfs", "ingress", "rbd-mirror", "cephfs-mirror"],
+  "seats",
+  "departures",
+  "removals",
+  "hosts",
+  "failure-domain",
+  "topology",
+  "pool-profile",
+  "monitor-quorum",
 ];
 
-const daemonTypes = ["mon", "mgr", "mds", "rgw", "nfs", "ingress", "rbd-mirror", "cephfs-mirror"];
+const daemonTypes = ({ deps }: Pick<MemberContext, "deps">): string[] => [
+  "mon",
+  ...deps.cephNode.kinds.daemons.map(({ type }) => type),
+];
 
-const isPlanned = (subject: string): boolean => planned.includes(subject) || subject.startsWith("ceph.");
+function isPlanned({ deps }: Pick<MemberContext, "deps">, subject: string): boolean {
+  const isService = deps.cephNode.kinds.services.some(({ type }) => type === subject);
+  return isService || planned.includes(subject) || subject.startsWith("ceph.");
+}
 
 /**
  * Why something is as it is: a member, an OSD or another daemon, a pool or a CRUSH rule, by what was decided; or what is
@@ -47,7 +59,7 @@ export async function explain(
   if (subject === "mon" && memberNamed(cluster, subject) === undefined) {
     return { ...(await plannedReasons(cluster, holder, "seats", signal)), subject };
   }
-  const reasons = isPlanned(subject)
+  const reasons = isPlanned(cluster, subject)
     ? null
     : (osdReasons(cluster, subject) ??
       daemonReasons(cluster, subject) ??
@@ -99,7 +111,7 @@ function osdReasons(cluster: MemberContext, subject: string): string[] | null {
 /** `mon.n1`: all that was decided about it, the latest last. */
 function daemonReasons(cluster: MemberContext, subject: string): string[] | null {
   const [, type = "", on = ""] = /^([a-z-]+)\.(.+)$/.exec(subject) ?? [];
-  if (!daemonTypes.includes(type)) return null;
+  if (!daemonTypes(cluster).includes(type)) return null;
   const member = memberNamed(cluster, on);
   if (member === undefined) return null;
   const decisions = daemonDecisions(cluster.journal.entries(), member, type);
@@ -109,7 +121,7 @@ function daemonReasons(cluster: MemberContext, subject: string): string[] | null
 
 /** `mgr`, `mds`: the last decision about each of them. */
 function typeReasons(cluster: MemberContext, type: string): string[] | null {
-  if (!daemonTypes.includes(type)) return null;
+  if (!daemonTypes(cluster).includes(type)) return null;
   const entries = cluster.journal.entries().filter(({ state }) => state !== "abandoned");
   return namedMembers(cluster).flatMap((member) =>
     daemonDecisions(entries, member, type).slice(-1).map(told),
@@ -122,7 +134,7 @@ function suggestion(cluster: MemberContext, subject: string): string {
   const near = closest(/^\d+$/.test(subject) ? `osd.${subject}` : subject, [
     ...members,
     ...configuredDisks(cluster).map(({ osd }) => `osd.${osd}`),
-    ...daemonTypes.flatMap((type) => [type, ...members.map((name) => `${type}.${name}`)]),
+    ...daemonTypes(cluster).flatMap((type) => [type, ...members.map((name) => `${type}.${name}`)]),
   ]);
   return near === undefined ? "" : `; did you mean ${near}?`;
 }
@@ -182,7 +194,7 @@ async function plannedReasons(
   const reasons = known.get(subject);
   if (reasons === undefined) {
     const subjects = [...known.keys()].map(shownSubject).sort().join(", ") || "nothing yet";
-    const text = isPlanned(subject)
+    const text = isPlanned(cluster, subject)
       ? `nothing is planned for ${shownSubject(subject)}; there are plans for: ${subjects}`
       : `nothing is called ${subject}: specify a member, a daemon (osd.3, mon.n1), a pool, a CRUSH rule, or a planned subject (${subjects})${suggestion(cluster, subject)}`;
     throw new MicrocephError("NOT_FOUND", text);
@@ -218,7 +230,7 @@ export function decisionsOf(cluster: MemberContext, subject: string | undefined)
   if (whole !== undefined) return entries.filter((entry) => partOf(entry, whole) !== undefined);
   const [, type = "", on] = /^([a-z-]+)(?:\.(.+))?$/.exec(subject) ?? [];
   const hosts = on === undefined ? namedMembers(cluster) : [memberNamed(cluster, on) ?? []].flat();
-  if (hosts.length === 0 || ![...daemonTypes, "voter", "member"].includes(type)) {
+  if (hosts.length === 0 || ![...daemonTypes(cluster), "voter", "member"].includes(type)) {
     throw new MicrocephError(
       "NOT_FOUND",
       `there are no decisions about ${subject}: specify a member, a daemon (osd.3, mon.n1) or a service (rgw)${suggestion(cluster, subject)}`,

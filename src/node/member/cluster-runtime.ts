@@ -4,10 +4,6 @@ import type { CephAccess } from "../../control/decisions.ts";
 import { Agent } from "../../control/engine/agent.ts";
 import { decidedMonitors } from "../../control/monitors/ceph-planner.ts";
 import { cephSteps, cephUndo } from "../../control/steps.ts";
-import { frontOf } from "../../features/ingress/backends.ts";
-import type { Front } from "../../features/ingress/daemon-config.ts";
-import type { NfsExport } from "../../features/nfs/ganesha-config.ts";
-import { shownExports } from "../../features/nfs/stored-exports.ts";
 import type { Handle, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { maxGossipBytes } from "../../mesh/host/gossip.ts";
@@ -24,6 +20,7 @@ import { CephView } from "../ceph-view.ts";
 import { ClusterEvents } from "../events/cluster-events.ts";
 import type { EventRelay } from "../events/event-relay.ts";
 import { nodeSigner, nodeVerifier } from "../node-signature.ts";
+import { clusterState } from "../services/placed-report.ts";
 import type { CertificateRenewal } from "./certificate-renewal.ts";
 import { confirmSomewhere } from "./confirm.ts";
 import { expelledBy } from "./expulsions.ts";
@@ -124,8 +121,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
       steps: {
         ...cephSteps(deps.cephNode, {
           gather: mapGatherer(this),
-          front: () => this.front(),
-          exports: () => this.exports(),
+          cluster: () => clusterState(this),
         }),
         ...this.voter.steps(),
       },
@@ -261,16 +257,6 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
   tellVote(lost: boolean): void {
     this.#news.voteHeard(this.self, { lost });
     this.mesh.publish("seats", { lost }).catch(() => undefined);
-  }
-
-  /** What stands behind the common address. */
-  front(): Front {
-    return frontOf(this);
-  }
-
-  /** What NFS gateways show. */
-  exports(): NfsExport[] {
-    return shownExports(this.document.view().services);
   }
 
   /** Someone proved itself in a lobby by certificate: whether it is a member says the journal, which may have news. */

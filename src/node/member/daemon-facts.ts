@@ -1,8 +1,6 @@
 import type { UnitStatus } from "../../ceph/runner/runner.ts";
 import type { CephNode } from "../../control/ceph-node.ts";
-import { missingExports } from "../../features/nfs/missing-exports.ts";
 import type { NodeFacts } from "../../state/document/cluster-document.ts";
-import { mostOfFacts } from "../../state/document/entry-schemas.ts";
 
 export interface DaemonFacts {
   readonly facts: Pick<NodeFacts, "osds" | "services" | "failing" | "missingExports">;
@@ -17,8 +15,14 @@ const probationMs = 10_000;
 export async function readDaemonFacts(cephNode: CephNode, now: number): Promise<DaemonFacts> {
   const osds = await cephNode.osds();
   const units = await cephNode.deps.runner.list();
-  const failing = kindsOf(units.filter((unit) => isFailing(unit, now)));
-  const missing = kindsOf(units).includes("nfs") ? await missingExports(cephNode.deps, cephNode.handle) : [];
+  const typesOf = (some: readonly UnitStatus[]): string[] =>
+    [...new Set(some.map(({ unit }) => cephNode.kinds.typeOfUnit(unit)))].sort();
+  const services = typesOf(units);
+  const failing = typesOf(units.filter((unit) => isFailing(unit, now)));
+  const faults: Partial<NodeFacts> = {};
+  for (const { kind, daemon } of cephNode.daemons.all()) {
+    if (services.includes(kind.type)) Object.assign(faults, await daemon.faults?.());
+  }
   const allRun = [...units, ...osds].every(({ state }) => state === "running");
   return {
     facts: {
@@ -26,22 +30,18 @@ export async function readDaemonFacts(cephNode: CephNode, now: number): Promise<
         ...{ osd, path, uuid, state },
         ...(reason === null ? {} : { reason: reason.slice(0, 500) }),
       })),
-      services: kindsOf(units),
+      services,
       failing,
-      ...(missing.length > 0 && { missingExports: missing.slice(0, mostOfFacts.missingExports) }),
+      ...faults,
     },
-    isWell: allRun && failing.length + missing.length === 0 && osds.every(({ reason }) => reason === null),
+    isWell:
+      allRun &&
+      failing.length + Object.keys(faults).length === 0 &&
+      osds.every(({ reason }) => reason === null),
   };
 }
 
 /** A daemon in a crash loop runs for a moment at each turn, which is no news for the document. */
 function isFailing({ state, restarts, since }: UnitStatus, now: number): boolean {
   return state === "waiting" || (state === "running" && restarts > 1 && Math.abs(now - since) < probationMs);
-}
-
-/** mon, mgr, mds, rgw, nfs, rbd-mirror, cephfs-mirror, ingress, osd. */
-function kindsOf(units: readonly UnitStatus[]): string[] {
-  const kinds = units.map(({ unit }) => unit.split(".")[0] ?? unit);
-  // What keeps the common address is part of the ingress.
-  return [...new Set(kinds.map((kind) => kind.replace(/^ingress-.*/, "ingress")))].sort();
 }

@@ -1,5 +1,5 @@
 import { networkInterfaces } from "node:os";
-import { sharedAddresses } from "../../features/ingress/local-ingress.ts";
+import { virtualAddresses } from "../../control/services/virtual-addresses.ts";
 import type { HeldVirtualIp } from "../../state/document/cluster-document.ts";
 
 /** The virtual IPs that keepalived has assigned to this host. Those that it held before keep their dates. */
@@ -8,7 +8,7 @@ export function heldVirtualIps(
   before: readonly HeldVirtualIp[],
   now: number,
 ): HeldVirtualIp[] {
-  const shared = [...sharedAddresses(memory)];
+  const shared = [...virtualAddresses(memory)];
   if (shared.length === 0) return [];
   const assigned = Object.values(networkInterfaces()).flatMap((list = []) =>
     list.map(({ address }) => address),

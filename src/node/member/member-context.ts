@@ -6,8 +6,6 @@ import type { Agent } from "../../control/engine/agent.ts";
 import type { Planner } from "../../control/engine/controller.ts";
 import type { Executors } from "../../control/engine/executor-deps.ts";
 import type { PlannerDeps } from "../../control/engine/planner-deps.ts";
-import type { Front } from "../../features/ingress/daemon-config.ts";
-import type { NfsExport } from "../../features/nfs/ganesha-config.ts";
 import type { ClusterId, EntryId, Fsid, Handle, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { MeshHost } from "../../mesh/host/mesh-host.ts";
@@ -113,10 +111,6 @@ export interface MemberContext {
   publicAddress(peer: PeerId): string | null;
   /** All addresses that a member says are its own. */
   addressesOf(peer: PeerId): readonly string[];
-  /** What stands behind the common address. */
-  front(): Front;
-  /** What NFS gateways show. */
-  exports(): NfsExport[];
   /** Whether a member does not answer, and not because it is maintained. */
   isGone(peer: PeerId): boolean;
   /** Whether the mesh lets it in. */

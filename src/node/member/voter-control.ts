@@ -116,6 +116,7 @@ export class VoterControl {
       setting: (name) => runtime.document.view().settings[name],
       removals: () => wantedRemovals(runtime),
       services: () => runtime.document.view().services,
+      kinds: deps.cephNode.kinds,
       zones: () => zonesOf(runtime),
       estimate: async (change, call) => {
         const { placement } = deps.cephNode;

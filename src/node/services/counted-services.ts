@@ -1,4 +1,5 @@
 import { z } from "zod";
+import { emptySummary, type PlacedReport } from "../../api/contract/services.ts";
 import type { Shape } from "../../api/contract/shape.ts";
 import { quorumSize } from "../../ceph/plan/quorum.ts";
 import type { CountedDaemon, CountedSpec } from "../../ceph/plan/service-daemons.ts";
@@ -8,7 +9,6 @@ import { isGuest } from "../../control/monitors/origin.ts";
 import { countedSpec } from "../../control/services/counted-spec.ts";
 import { type PlacedDaemon, placedDaemons } from "../../control/services/placed-daemons.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { PlacedReport } from "../../features/services/contract.ts";
 import { isMdsName } from "../../ids/ceph-name.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { MemberWork } from "../define-job.ts";
@@ -201,7 +201,7 @@ export function countedReport(cluster: MemberContext, type: NamedDaemon): Placed
   });
   const names = namesOf(cluster, targets);
   const count = type === "mon" ? quorumSize(stayingMembers(cluster).length) : daemonLimit;
-  const wanted = { port: null, tls_port: null, nfs_port: null, targets: names, count, vip: null };
+  const wanted = { ...emptySummary, targets: names, count };
   return { wanted, nodes, waits_for: null };
 }
 

@@ -1,26 +1,26 @@
-import { entityOf } from "../../ceph/daemons/keyed-daemon.ts";
 import type { KeyedMember } from "../../ceph/plan/key-renewal.ts";
-import { type RollingType, rollingOrder } from "../../ceph/plan/rolling.ts";
+import { coreOrder } from "../../ceph/plan/rolling.ts";
 import { placedDaemons } from "../../control/services/placed-daemons.ts";
-import { type NfsIdentity, nfsUser } from "../../features/nfs/names.ts";
 import { namedMembers, osdsOf } from "../member/cluster-report.ts";
 import type { MemberContext } from "../member/member-context.ts";
 
 /** A daemon of ours with a key, and where it is. */
 export interface PlacedKey extends KeyedMember {
-  readonly type: RollingType;
+  readonly type: string;
   readonly id: string;
   readonly host: string;
 }
 
 /** Every daemon of this product that has a key, running or not. */
 export function placedKeys(cluster: MemberContext): PlacedKey[] {
+  const { kinds } = cluster.deps.cephNode;
+  const order = [...coreOrder, ...kinds.services.map(({ type }) => type)];
   const members = namedMembers(cluster);
   const alive = new Set<string>(members.flatMap(({ handle, alive: isAlive }) => (isAlive ? [handle] : [])));
   const placed = placedDaemons(cluster.journal.entries()).flatMap(
-    ({ type, handle, nfs, open }): PlacedKey[] => {
-      if (type === "ingress" || (type === "nfs" && nfs === null)) return [];
-      const entity = type === "nfs" ? `client.${nfsUser(nfs as NfsIdentity)}` : entityOf(type, handle);
+    ({ type, handle, body, open }): PlacedKey[] => {
+      const entity = kinds.daemons.find((kind) => kind.type === type)?.cephx?.entity(body);
+      if (!entity) return [];
       // One that is being placed gets its key from whoever places it.
       return [{ entity, type, id: handle, host: handle, reachable: !open && alive.has(handle) }];
     },
@@ -32,6 +32,6 @@ export function placedKeys(cluster: MemberContext): PlacedKey[] {
     }),
   );
   return [...placed, ...osds].sort(
-    (a, b) => rollingOrder.indexOf(a.type) - rollingOrder.indexOf(b.type) || (a.host < b.host ? -1 : 1),
+    (a, b) => order.indexOf(a.type) - order.indexOf(b.type) || (a.host < b.host ? -1 : 1),
   );
 }

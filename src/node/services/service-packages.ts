@@ -1,9 +1,9 @@
 import { existsSync } from "node:fs";
-import type { Shape } from "../../api/contract/shape.ts";
-import type { PlacedService } from "../../control/services/placed-spec.ts";
+import { z } from "zod";
+import type { PlacementRequest } from "../../api/contract/services.ts";
+import type { Panel } from "../../ceph/plan/panels.ts";
+import type { Package, ServiceKind } from "../../control/services/service-kind.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { enableMirrorRequest } from "../../features/services/contract.ts";
-import { installedPrograms } from "../../features/upgrade/contract.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import { isInstalled } from "../../process/is-installed.ts";
 import { activeRuntime } from "../../process/runtime.ts";
@@ -11,44 +11,38 @@ import { type NamedMember, namedMembers } from "../member/cluster-report.ts";
 import type { MemberContext } from "../member/member-context.ts";
 import { readFrom } from "../member-job.ts";
 import { specOf } from "./placed-report.ts";
-import { defaultIngress, targetsOf, zoneOf } from "./placed-services.ts";
+import { targetsOf, zoneOf } from "./placed-services.ts";
 
-type PackagedService = PlacedService | "dashboard" | "prometheus";
+/** Something that needs packages on its host besides those that every member has. */
+type Packaged = Pick<ServiceKind, "type" | "packages">;
 
-/** Debian's packages that a service needs on its host besides those of every member. */
-const packagesOf: Readonly<Record<PackagedService, readonly string[]>> = {
-  rgw: ["radosgw"],
-  ingress: ["haproxy", "keepalived"],
-  nfs: ["nfs-ganesha", "nfs-ganesha-ceph"],
-  "rbd-mirror": ["rbd-mirror"],
-  "cephfs-mirror": ["cephfs-mirror"],
-  dashboard: ["ceph-mgr-dashboard"],
-  prometheus: ["ceph-mgr-modules-core"],
+export const managerModules: Readonly<Record<Panel, Packaged>> = {
+  dashboard: {
+    type: "dashboard",
+    packages: [{ name: "ceph-mgr-dashboard", files: ["share/ceph/mgr/dashboard/module.py"] }],
+  },
+  prometheus: {
+    type: "prometheus",
+    packages: [{ name: "ceph-mgr-modules-core", files: ["share/ceph/mgr/prometheus/module.py"] }],
+  },
 };
 
-const libraries = ["x86_64-linux-gnu", "aarch64-linux-gnu"].map((triplet) => `lib/${triplet}`);
-/** Files in the runtime, any one of which shows that the package is installed. Other packages are found by their binary. */
-const filesOf: Readonly<Record<string, readonly string[]>> = {
-  "nfs-ganesha-ceph": [...libraries, "lib", "lib64"].map((path) => `${path}/ganesha/libfsalceph.so`),
-  "ceph-mgr-dashboard": ["share/ceph/mgr/dashboard/module.py"],
-  "ceph-mgr-modules-core": ["share/ceph/mgr/prometheus/module.py"],
-};
-const programOf: Readonly<Record<string, string>> = { "nfs-ganesha": "ganesha.nfsd" };
-
-function hasPackage(name: string): boolean {
-  return (
-    filesOf[name]?.some((path) => existsSync(`${activeRuntime()}/${path}`)) ??
-    isInstalled(programOf[name] ?? name)
-  );
+function hasPackage({ name, binary = name, files }: Package): boolean {
+  return files?.some((path) => existsSync(`${activeRuntime()}/${path}`)) ?? isInstalled(binary);
 }
 
-/** Packages for services that this host does not have. */
-export function missingPackages(isThere: (name: string) => boolean = hasPackage): string[] {
-  return Object.values(packagesOf)
-    .flat()
-    .filter((name) => !isThere(name));
+/** The packages of these services and of the manager modules that this host does not have. */
+export function missingPackages(
+  services: readonly Packaged[],
+  isPresent: (one: Package) => boolean = hasPackage,
+): string[] {
+  return [...services, ...Object.values(managerModules)]
+    .flatMap(({ packages }) => packages)
+    .filter((one) => !isPresent(one))
+    .map(({ name }) => name);
 }
 
+const programsReply = z.object({ missing_packages: z.array(z.string()).default([]) });
 const askMs = 5_000;
 
 /**
@@ -58,24 +52,24 @@ const askMs = 5_000;
  */
 export async function assertPackages(
   cluster: MemberContext,
-  service: PlacedService,
-  asked: Shape<typeof enableMirrorRequest>,
+  kind: ServiceKind,
+  asked: PlacementRequest,
   signal: AbortSignal,
 ): Promise<void> {
-  const before = specOf(cluster, service) ?? {
+  const before = specOf(cluster, kind) ?? {
     targets: [],
-    count: service === "ingress" && asked.targets.length === 0 ? defaultIngress : 0,
+    count: asked.targets.length === 0 ? (kind.defaultCount ?? 0) : 0,
   };
   const targets = targetsOf(cluster, asked, before);
   const { zone } = zoneOf(asked.zone, before.zone);
   const { labels } = cluster.document.view();
   const living = namedMembers(cluster).filter(({ alive }) => alive);
   const ask = ({ id }: NamedMember): Promise<string[]> => missingOn(cluster, id, signal);
-  await assertInstalled(service, { members: living.filter(({ id }) => targets.includes(id)), ask });
+  await assertInstalled(kind, { members: living.filter(({ id }) => targets.includes(id)), ask });
   const others = living.filter(
     ({ id }) => !targets.includes(id) && (zone === undefined || labels[id]?.zone === zone),
   );
-  await assertInstalled(service, {
+  await assertInstalled(kind, {
     members: others,
     ask,
     count: (asked.count ?? before.count) - targets.length,
@@ -84,7 +78,7 @@ export async function assertPackages(
 
 /** Throws MISSING_PROGRAM unless all of these members, or so many of them, have what the service needs. */
 export async function assertInstalled<Member extends { readonly name: string }>(
-  service: PackagedService,
+  service: Packaged,
   hosts: {
     readonly members: readonly Member[];
     readonly ask: (member: Member) => Promise<readonly string[]>;
@@ -92,7 +86,7 @@ export async function assertInstalled<Member extends { readonly name: string }>(
   },
 ): Promise<void> {
   const { members, ask, count = members.length } = hosts;
-  const needed = packagesOf[service];
+  const needed = service.packages.map(({ name }) => name);
   const missing = new Set<string>();
   const without: string[] = [];
   let open = Math.min(count, members.length);
@@ -111,7 +105,7 @@ export async function assertInstalled<Member extends { readonly name: string }>(
   const packages = needed.filter((one) => missing.has(one));
   throw new MicrocephError(
     "MISSING_PROGRAM",
-    `${without.sort().join(", ")} cannot run ${service} yet. Install there: apt-get install ${packages.join(" ")}`,
+    `${without.sort().join(", ")} cannot run ${service.type} yet. Install there: apt-get install ${packages.join(" ")}`,
     { data: { packages, nodes: without } },
   );
 }
@@ -123,7 +117,7 @@ export async function missingOn(
 ): Promise<string[]> {
   try {
     const said = await readFrom(cluster, peer, "/1.0/programs", { deadlineMs: askMs, signal });
-    return installedPrograms.parse(said).missing_packages;
+    return programsReply.parse(said).missing_packages;
   } catch {
     signal.throwIfAborted();
     return [];

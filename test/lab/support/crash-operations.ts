@@ -1,6 +1,6 @@
 import { existsSync, readlinkSync } from "node:fs";
 import { join } from "node:path";
-import type { PlacedReport } from "../../../src/features/services/contract.ts";
+import type { PlacedReport } from "../../../src/api/contract/services.ts";
 import { loadOrCreateIdentity } from "../../../src/mesh/identity/node-identity.ts";
 import type { LabCluster } from "./cluster.ts";
 import { minutes } from "./cluster.ts";

@@ -35,7 +35,7 @@ import {
   silent,
   simulatedCluster,
 } from "../../support/simulated-voter.ts";
-import { registeredExecutors } from "../../unit/control/registered.ts";
+import { registeredExecutors, registeredKinds } from "../../unit/control/registered.ts";
 import type { SharedSpecs } from "./crash-runtime.ts";
 
 export const fsid = "00000000-1111-2222-3333-444444444444";
@@ -169,6 +169,7 @@ export function sitDown(parts: VoterParts): Seat {
   });
   let again: NodeJS.Timeout | undefined;
   const planning: PlannerDeps = {
+    kinds: registeredKinds,
     self: voter.peer,
     members,
     isAway,

@@ -25,6 +25,7 @@ import { CrashableProcess } from "../../support/crashable-process.ts";
 import { fakeGuard } from "../../support/fake-guard.ts";
 import { SimulatedCeph } from "../../support/simulated-ceph.ts";
 import { SimulatedVoters, silent } from "../../support/simulated-voter.ts";
+import { registeredKinds } from "../../unit/control/registered.ts";
 import { removedIn, runtimeOf, SharedSpecs } from "./crash-runtime.ts";
 import { type Seat, sitDown } from "./crash-seat.ts";
 
@@ -206,6 +207,7 @@ export class CrashWorld {
     const memory = gated(store, process);
     const paths = cephPaths(dir);
     const node = new CephNode(handle(name), {
+      kinds: registeredKinds,
       ...{ paths, memory, log: silent, extraConfig: undefined },
       runner: this.ceph.runner(name, paths, process),
       run: this.ceph.run(process),

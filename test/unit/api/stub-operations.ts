@@ -1,5 +1,6 @@
 import type { EventData, EventType, MeshEvent } from "../../../src/api/contract/events.ts";
 import type { Job } from "../../../src/api/contract/jobs.ts";
+import type { PlacedReport } from "../../../src/api/contract/services.ts";
 import type { Refusal } from "../../../src/api/contract/shape.ts";
 import type { ForwardReply, ForwardRequest, Handlers, Served } from "../../../src/api/handlers.ts";
 import { notInitialized } from "../../../src/api/not-initialized.ts";
@@ -13,7 +14,6 @@ import type { ConversionPlan, PoolRow, ReplicasPlan } from "../../../src/feature
 import type { RebuildPlan, RecoveryPlan } from "../../../src/features/recovery/contract.ts";
 import type { ReplicatedFileSystem } from "../../../src/features/replication/contract.ts";
 import type { S3User } from "../../../src/features/s3/contract.ts";
-import type { PlacedReport } from "../../../src/features/services/contract.ts";
 import type { StatusReport } from "../../../src/features/status/contract.ts";
 import type { UpgradePlan } from "../../../src/features/upgrade/contract.ts";
 import type { Json } from "../../../src/ids/json.ts";

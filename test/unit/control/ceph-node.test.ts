@@ -8,11 +8,13 @@ import { readyMarker } from "../../../src/ceph/daemons/osd.ts";
 import { partsFile } from "../../../src/ceph/daemons/osd-parts.ts";
 import { CephNode } from "../../../src/control/ceph-node.ts";
 import { prepareIngress } from "../../../src/features/ingress/daemons.ts";
+import { s3Kind } from "../../../src/features/s3/kind.ts";
 import { prepareRgw } from "../../../src/features/s3/radosgw.ts";
 import { fsid, handle, osdId } from "../../../src/ids/ids.ts";
 import type { Json } from "../../../src/ids/json.ts";
 import type { DecisionNumber } from "../../../src/state/journal/types.ts";
 import { type FakeNode, fakeNode, nothing } from "../ceph/daemons/fake-node.ts";
+import { registeredKinds } from "./registered.ts";
 import { testListener } from "./test-listener.ts";
 
 const cluster = fsid("00000000-1111-2222-3333-444444444444");
@@ -77,6 +79,7 @@ beforeEach(async () => {
     return { ...nothing, stdout: `CRYPT-LUKS2-${"a".repeat(32)}-${name}\n` };
   });
   node = new CephNode(self, {
+    kinds: registeredKinds,
     ...fake.deps,
     memory: {
       get: (name) => memory.get(name),
@@ -133,14 +136,14 @@ describe("a gateway beside an ingress with its port", () => {
       const key = makeCephKey((size) => new Uint8Array(size), 0);
       await prepareRgw(fake.deps, { handle: self, key, settings: { port }, pair: undefined });
       await prepareIngress(fake.deps, self, { vip: "10.0.0.9", prefix: 24, port, interface: "eth0" });
-      await node.gateway.start();
+      await node.daemons.of(s3Kind).start(new AbortController().signal);
       await node.followMove(null);
       const front = (): string | undefined => fake.units.get("rgw.n1")?.argv.at(-1);
       expect(front()).toContain(`endpoint=10.0.0.1:${port}`);
       address = "10.0.0.7";
       await node.followMove(null);
       // One after the other: this changes nothing.
-      await node.gateway.undo({ port: port === 1 ? 2 : 1 });
+      await node.daemons.of(s3Kind).undo({ port: port === 1 ? 2 : 1 });
       expect(front()).toContain(`endpoint=10.0.0.7:${port}`);
     },
   );

@@ -1,7 +1,10 @@
 import type { Planner } from "../../../src/control/engine/controller.ts";
 import type { PlannerDeps } from "../../../src/control/engine/planner-deps.ts";
 import { features } from "../../../src/features/features.ts";
+import { kindsOf } from "../../../src/node/feature.ts";
 import type { HolderContext, MemberContext } from "../../../src/node/member/member-context.ts";
+
+export const registeredKinds = kindsOf(features);
 
 /** Without a member: those that need one cannot be run. */
 const decisionsWith = (deps: Partial<PlannerDeps>) =>
@@ -14,11 +17,13 @@ const estimate: PlannerDeps["estimate"] = async () => ({
   obstacles: [],
 });
 
-export const registeredExecutors = decisionsWith({ estimate }).flatMap(({ executors = [] }) => executors);
+export const registeredExecutors = decisionsWith({ estimate, kinds: registeredKinds }).flatMap(
+  ({ executors = [] }) => executors,
+);
 
 /** Those that need no member. */
 export function registeredPlanners(deps: PlannerDeps): Record<string, Planner> {
   const all = decisionsWith(deps).flatMap(({ planners }) => Object.entries(planners));
-  const names = ["gateways", "ingress", "nfs", "mirrors", "fileMirrors", "crush"];
+  const names = [...registeredKinds.services.map(({ type }) => type), "crush"];
   return Object.fromEntries(all.filter(([name]) => names.includes(name)));
 }

@@ -10,6 +10,7 @@ import { MicrocephError } from "../../../src/errors/microceph-error.ts";
 import { handle, osdId } from "../../../src/ids/ids.ts";
 import type { Json } from "../../../src/ids/json.ts";
 import { type FakeNode, fakeNode } from "../ceph/daemons/fake-node.ts";
+import { registeredKinds } from "./registered.ts";
 
 const older = (seconds: number): string => makeCephKey((size) => new Uint8Array(size), seconds * 1000);
 const newer = (seconds: number): string =>
@@ -63,7 +64,13 @@ describe("another key for a daemon of this node", () => {
     fake = await fakeNode();
     monitors = new Monitors();
     const access = { adminKey: older(3) };
-    node = { deps: fake.deps, handle: handle("n1"), commands: monitors.ceph, access } as unknown as CephNode;
+    node = {
+      kinds: registeredKinds,
+      deps: fake.deps,
+      handle: handle("n1"),
+      commands: monitors.ceph,
+      access,
+    } as unknown as CephNode;
   });
   afterEach(() => fake.remove());
 

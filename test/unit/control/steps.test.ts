@@ -16,6 +16,7 @@ import { MicrocephError } from "../../../src/errors/microceph-error.ts";
 import { entryId, fsid, handle } from "../../../src/ids/ids.ts";
 import type { Json } from "../../../src/ids/json.ts";
 import { after, type FakeNode, fakeNode, nothing } from "../ceph/daemons/fake-node.ts";
+import { registeredKinds } from "./registered.ts";
 
 const key = makeCephKey((size) => new Uint8Array(size), 0);
 const cluster = fsid("00000000-1111-2222-3333-444444444444");
@@ -88,6 +89,7 @@ beforeEach(async () => {
     configSet: async (who: string, name: string, value: string) => void settings.set(`${who} ${name}`, value),
   } as unknown as CephCommands;
   node = new CephNode(self, {
+    kinds: registeredKinds,
     ...fake.deps,
     memory: {
       get: (name) => memory.get(name),

@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import type { CephCommands } from "../../../src/ceph/command/commands.ts";
-import { checkGatewayRoom, fittingGroups, type WantedPools } from "../../../src/node/pool-places.ts";
+import { checkGatewayCapacity } from "../../../src/features/s3/gateway-pools.ts";
+import { fittingGroups, type WantedPools } from "../../../src/node/pool-places.ts";
 
 interface Facts {
   /** Hosts of the OSDs. */
@@ -43,9 +44,9 @@ it.each<[string, Facts, WantedPools, string]>([
 });
 
 it("lets the first gateway come only where all pools of S3 have room", async () => {
-  await checkGatewayRoom(ceph({ osds: three, pgNum: 186 }), {});
-  await checkGatewayRoom(ceph({ osds: [] }), {});
-  await expect(checkGatewayRoom(ceph({ osds: three, pgNum: 187 }), {})).rejects.toMatchObject({
+  await checkGatewayCapacity(ceph({ osds: three, pgNum: 186 }), {});
+  await checkGatewayCapacity(ceph({ osds: [] }), {});
+  await expect(checkGatewayCapacity(ceph({ osds: three, pgNum: 187 }), {})).rejects.toMatchObject({
     ...{
       code: "OSD_NEEDED",
       message: expect.stringContaining("capacity for 189 more placement group replicas, but needs 192"),

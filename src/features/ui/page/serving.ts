@@ -1,4 +1,4 @@
-import type { PlacedReport } from "../../services/contract.ts";
+import type { PlacedReport } from "../../../api/contract/services.ts";
 import { call, Refusal } from "./api.ts";
 
 export function servingUrls({ nodes }: PlacedReport): string[] {

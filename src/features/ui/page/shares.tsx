@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
+import type { PlacedReport } from "../../../api/contract/services.ts";
 import { folderName } from "../../file-systems/folder-name.ts";
 import { mountCommand } from "../../nfs/mount-command.ts";
-import type { PlacedReport } from "../../services/contract.ts";
 import { call, finish, Refusal } from "./api.ts";
 import { type Tell, useAnswer } from "./hooks.ts";
 import { Field, Form, Section, Shown, Why } from "./parts.tsx";

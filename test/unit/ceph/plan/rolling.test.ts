@@ -23,6 +23,7 @@ function daemon(type: RunningDaemon["type"], id: string, change: Partial<Running
 
 function facts(change: Partial<RollingFacts> = {}): RollingFacts {
   return {
+    services: ["rgw", "rbd-mirror", "cephfs-mirror", "nfs"],
     daemons: [
       daemon("rgw", "n1"),
       daemon("mds", "n1", { active: true }),
@@ -203,6 +204,7 @@ describe("Ceph 21", () => {
   const tentacle = "ceph version 20.2.4 (7f7937) tentacle (stable - RelWithDebInfo)";
   const umbrella = "ceph version 21.2.0 (0a1b2c) umbrella (dev - RelWithDebInfo)";
   const upgrade = (running: string, installed: string): RollingFacts => ({
+    services: [],
     daemons: [daemon("mon", "n1", { running }), daemon("osd", "0", { host: "n1", running })],
     installed: new Map([["n1", installed]]),
     requiredRelease: releaseOf(running) ?? "",

@@ -15,7 +15,7 @@ import { entryId, handle, osdId, type PeerId, peerId } from "../../../../src/ids
 import type { Json } from "../../../../src/ids/json.ts";
 import type { OsdRemoval } from "../../../../src/state/document/cluster-document.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
-import { registeredPlanners } from "../registered.ts";
+import { registeredKinds, registeredPlanners } from "../registered.ts";
 
 const peer = (n: number): PeerId => peerId(`12D3KooW${"abcdefgh".charAt(n).repeat(44)}`);
 const gib = 2 ** 20;
@@ -173,6 +173,7 @@ let removals: Readonly<Record<string, OsdRemoval>> = {};
 
 function planners() {
   const deps: PlannerDeps = {
+    kinds: registeredKinds,
     isAway: () => false,
     self: peer(0),
     members: () =>
@@ -220,7 +221,7 @@ function planners() {
 }
 
 async function plan(
-  name: "seats" | "monitorsBeside" | "daemons" | "gateways" | "ingress" | "nfs" | "crush",
+  name: "seats" | "monitorsBeside" | "daemons" | "rgw" | "ingress" | "nfs" | "crush",
   made = planners(),
 ): Promise<readonly Proposal[]> {
   return (await made[name]?.(new AbortController().signal, 1)) ?? [];
@@ -481,13 +482,13 @@ describe("gateways", () => {
   it("are placed once there are OSDs enough for their pools, and say until then what they wait for", async () => {
     nodes = 3;
     services = { rgw: { port: 8080, targets: [peer(2)], count: 2 } };
-    expect(await plan("gateways")).toEqual([]);
+    expect(await plan("rgw")).toEqual([]);
     expect(reasons.get("rgw")?.at(-1)).toBe("gateways are not placed until there are 2 OSDs");
     expect(again).toHaveLength(1);
     hosts = ["n0"];
-    expect(await plan("gateways")).toEqual([]);
+    expect(await plan("rgw")).toEqual([]);
     hosts = ["n0", "n1"];
-    expect((await plan("gateways")).map(({ body, agent, lane }) => ({ body, agent, lane }))).toEqual([
+    expect((await plan("rgw")).map(({ body, agent, lane }) => ({ body, agent, lane }))).toEqual([
       { body: { type: "rgw", handle: "n2", port: 8080 }, agent: peer(2), lane: "rgw.n2" },
       { body: { type: "rgw", handle: "n0", port: 8080 }, agent: peer(0), lane: "rgw.n0" },
     ]);
@@ -497,9 +498,9 @@ describe("gateways", () => {
     nodes = 2;
     entries.push(entry(kinds.daemon, { type: "rgw", handle: "n0", port: 80 }));
     services = { rgw: { port: 80, targets: [peer(0)], count: 0 } };
-    expect([await plan("gateways"), asked]).toEqual([[], []]);
+    expect([await plan("rgw"), asked]).toEqual([[], []]);
     services = {};
-    expect((await plan("gateways")).map(({ kind, body }) => [kind, body])).toEqual([
+    expect((await plan("rgw")).map(({ kind, body }) => [kind, body])).toEqual([
       [kinds.daemonOut, { type: "rgw", handle: "n0" }],
     ]);
   });
@@ -526,7 +527,7 @@ describe("gateways", () => {
   it("a wish that cannot be read is none", async () => {
     hosts = ["n0", "n1"];
     services = { rgw: { port: "80", targets: [], count: 1 } };
-    expect(await plan("gateways")).toEqual([]);
+    expect(await plan("rgw")).toEqual([]);
   });
 
   it("what a former member of that name had is not there: manager and gateway are placed again", async () => {
@@ -542,10 +543,10 @@ describe("gateways", () => {
     ];
     const before = entries;
     entries = [...before, ...had(2)];
-    expect(await plan("gateways")).toHaveLength(1);
+    expect(await plan("rgw")).toHaveLength(1);
     expect((await plan("daemons")).map(({ lane }) => lane)).toContain("mgr.n2");
     entries = [...before, ...had(3)];
-    expect(await plan("gateways")).toEqual([]);
+    expect(await plan("rgw")).toEqual([]);
     expect((await plan("daemons")).map(({ lane }) => lane)).not.toContain("mgr.n2");
   });
 });

@@ -14,6 +14,7 @@ import { entryId, handle, osdId, peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
 import { after, type FakeNode, fakeNode, nothing } from "../../ceph/daemons/fake-node.ts";
+import { registeredKinds } from "../registered.ts";
 
 const keyAt = (seconds: number): string => makeCephKey((size) => new Uint8Array(size), seconds * 1000);
 const cluster = "00000000-1111-2222-3333-444444444444";
@@ -208,6 +209,7 @@ describe("the host that builds", () => {
       run: async ([, word]: readonly string[]) => (word === "ls" ? [] : { pools: [] }),
     } as unknown as CephCommands;
     node = new CephNode(handle("n1"), {
+      kinds: registeredKinds,
       ...fake.deps,
       commands: () => ceph,
       memory: {

@@ -13,6 +13,7 @@ import { entryId, fsid, type Handle, handle, type PeerId, peerId } from "../../.
 import type { Json } from "../../../../src/ids/json.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
 import { type FakeNode, fakeNode } from "../../ceph/daemons/fake-node.ts";
+import { registeredKinds } from "../registered.ts";
 
 const keyAt = (seconds: number): string => makeCephKey((size) => new Uint8Array(size), seconds * 1000);
 const cluster = fsid("00000000-1111-2222-3333-444444444444");
@@ -181,6 +182,7 @@ describe("a monitor's host", () => {
     restarts = [];
     const memory = new Map<string, Json>();
     node = new CephNode(self, {
+      kinds: registeredKinds,
       ...fake.deps,
       runner: Object.assign(Object.create(fake.deps.runner), {
         restart: async (unit: string) => void restarts.push(unit),

@@ -23,6 +23,7 @@ import { entryId, fsid, handle, type PeerId, peerId } from "../../../../src/ids/
 import type { Json } from "../../../../src/ids/json.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
 import { type FakeNode, fakeNode, nothing } from "../../ceph/daemons/fake-node.ts";
+import { registeredKinds } from "../registered.ts";
 
 const key = makeCephKey((size) => new Uint8Array(size), 0);
 const cluster = fsid("00000000-1111-2222-3333-444444444444");
@@ -184,6 +185,7 @@ describe("a node whose monitors or address have moved", () => {
     });
     const { runner } = fake.deps;
     node = new CephNode(self, {
+      kinds: registeredKinds,
       ...fake.deps,
       runner: {
         ...runner,

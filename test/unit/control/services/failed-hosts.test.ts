@@ -5,6 +5,7 @@ import { failedHostsPlanner } from "../../../../src/control/services/failed-host
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { handle, type PeerId } from "../../../../src/ids/ids.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
+import { registeredKinds } from "../registered.ts";
 
 const peers = ["n1", "n2", "n3"];
 let entries: Entry[];
@@ -61,6 +62,7 @@ const ceph = {
 
 const planner = () =>
   failedHostsPlanner({
+    kinds: registeredKinds,
     ceph: () => ceph,
     entries: () => entries,
     members: () =>

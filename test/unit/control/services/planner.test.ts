@@ -2,7 +2,9 @@ import { expect, it } from "vitest";
 import { kinds } from "../../../../src/control/decisions.ts";
 import type { PlannerDeps } from "../../../../src/control/engine/planner-deps.ts";
 import { servicePlanner } from "../../../../src/control/services/planner.ts";
+import { ingressKind } from "../../../../src/features/ingress/kind.ts";
 import { addressIn } from "../../../../src/node/interface-facts.ts";
+import { registeredKinds } from "../registered.ts";
 
 /** n1 has the ingress, n2 could. The result plans at a second, with these addresses of n1. */
 function ingress(vip = "192.0.2.10") {
@@ -10,7 +12,8 @@ function ingress(vip = "192.0.2.10") {
   const body = { type: "ingress", handle: "n1", ...told };
   const member = { zone: null, alive: true, leaving: null, servicesLost: false, admitted: 1 };
   let state = { second: 0, addresses: [] as string[] };
-  const planner = servicePlanner("ingress", {
+  const planner = servicePlanner(ingressKind, {
+    kinds: registeredKinds,
     ceph: () => ({}),
     services: () => ({ ingress: { ...told, vip, targets: [], count: 1 } }),
     entries: () => [{ kind: kinds.daemon, state: "done", body, openedNumber: { revision: 2 } }],

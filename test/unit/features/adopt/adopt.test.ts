@@ -22,10 +22,9 @@ it("names the gateways and mirrors that the cluster did not place", () => {
     rgw: { daemons: { summary: "", 4151: on("n1", "radosgw.gateway"), 4152: on("n2", "n2") } },
     "rbd-mirror": { daemons: { 4153: on("n2", "n2") } },
   };
-  expect(servicesOfOthers({ services }, [{ type: "rgw", handle: "n2" }])).toEqual([
-    "rgw on n1",
-    "rbd-mirror on n2",
-  ]);
+  expect(
+    servicesOfOthers({ services }, ["rgw", "rbd-mirror", "cephfs-mirror"], [{ type: "rgw", handle: "n2" }]),
+  ).toEqual(["rgw on n1", "rbd-mirror on n2"]);
 });
 
 it.each(["reset", "removeMember"] as const)("refuses %s until a manager has moved back", async (route) => {

@@ -76,7 +76,7 @@ const { signal } = new AbortController();
 describe("what a backup knew and the monitors of today do not", () => {
   it("is given back; what they know by now stays, and daemons' keys are their nodes' affair", async () => {
     const monitors = new Monitors();
-    const { given, refused } = await giveBack(monitors.ceph, records, signal);
+    const { given, refused } = await giveBack(monitors.ceph, records, ["client.rgw.n1"], signal);
     expect([given, refused]).toEqual([3, ["config mds/host:n1 gone_option"]]);
     expect(Object.fromEntries(monitors.keys)).toEqual({ "client.known": key(50), "client.alice": key(4) });
     expect(monitors.settings.get("osd set_since")).toBe("new");
@@ -91,7 +91,9 @@ describe("what a backup knew and the monitors of today do not", () => {
     const monitors = new Monitors();
     monitors.allowed = ["aes256k"];
     const auth = [...records.auth, { entity: "client.bob", key: newerKey, caps: { mon: "allow r" } }];
-    expect((await giveBack(monitors.ceph, { ...records, auth }, signal)).refused).toHaveLength(1);
+    expect(
+      (await giveBack(monitors.ceph, { ...records, auth }, ["client.rgw.n1"], signal)).refused,
+    ).toHaveLength(1);
     expect(monitors.keys.get("client.alice")).toBe(key(4));
     expect(monitors.keys.get("client.bob")).toBe(newerKey);
     expect(monitors.allowed).toEqual(["aes", "aes256k"]);
@@ -101,18 +103,18 @@ describe("what a backup knew and the monitors of today do not", () => {
     const monitors = new Monitors();
     monitors.allowed = ["aes256k"];
     const auth = [{ entity: "client.bob", key: newerKey, caps: { mon: "allow r" } }];
-    await giveBack(monitors.ceph, { ...records, auth }, signal);
+    await giveBack(monitors.ceph, { ...records, auth }, ["client.rgw.n1"], signal);
     expect(monitors.allowed).toEqual(["aes256k"]);
   });
 
   it.each([1, 2, 3])("is completed by another run when the monitors went away at change %i", async (at) => {
     const monitors = new Monitors();
     monitors.diesAt = at;
-    await expect(giveBack(monitors.ceph, records, signal)).rejects.toMatchObject({
+    await expect(giveBack(monitors.ceph, records, ["client.rgw.n1"], signal)).rejects.toMatchObject({
       code: "CEPH_UNREACHABLE",
     });
     monitors.diesAt = 0;
-    await giveBack(monitors.ceph, records, signal);
+    await giveBack(monitors.ceph, records, ["client.rgw.n1"], signal);
     expect([monitors.keys.size, monitors.settings.size, monitors.store.size]).toEqual([2, 2, 2]);
   });
 });

@@ -1,11 +1,13 @@
 import { describe, expect, it } from "vitest";
 import { optionsOfCephConf, renderCephConf } from "../../../../src/ceph/config/ceph-conf.ts";
 import { cephPaths } from "../../../../src/ceph/config/ceph-paths.ts";
-import { isTakenBack, readersOf, sizeValue } from "../../../../src/features/config/ceph-config.ts";
+import { isTakenBack, sizeValue } from "../../../../src/features/config/ceph-config.ts";
 import { clientOptionsOf } from "../../../../src/features/config/client-options.ts";
+import { readersOf } from "../../../../src/features/config/option-readers.ts";
 import { fsid, handle } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import { getLogLevel, restoreLogLevel, setLogLevel } from "../../../../src/node/log-level.ts";
+import { registeredKinds } from "../../control/registered.ts";
 
 describe("whose daemons read an option", () => {
   it.each([
@@ -27,7 +29,7 @@ describe("whose daemons read an option", () => {
     ["client_mount_timeout", "client.rgw.n1", []],
     ["objecter_timeout", "client.backup", []],
   ])("%s for %s: %j", (key, section, types) => {
-    expect(readersOf(key, section)).toEqual(types);
+    expect(readersOf(key, section, registeredKinds.services)).toEqual(types);
   });
 });
 

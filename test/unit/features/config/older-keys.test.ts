@@ -7,6 +7,7 @@ import { reconcileOlderKeys } from "../../../../src/features/config/older-key-up
 import { chosenOlderKeys, recordOlderKey } from "../../../../src/features/config/older-keys.ts";
 import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import { commandsOf } from "../../../../src/node/runtime-of.ts";
+import { registeredKinds } from "../../control/registered.ts";
 
 const { signal } = new AbortController();
 
@@ -29,7 +30,7 @@ function memberWith(clients: readonly string[], preferred: CephKeyKind = "aes256
   const run = async (words: readonly string[]): Promise<unknown> =>
     answers[words.slice(0, 2).join(" ")] ?? state.changes.push(words.join(" "));
   const member = {
-    deps: { cephNode: { commands: { run } }, steadyNow: () => state.now },
+    deps: { cephNode: { kinds: registeredKinds, commands: { run } }, steadyNow: () => state.now },
     document: {
       view: () => ({ settings, nodes: {}, labels: {} }),
       setSetting: (name: string, value: string | null) => {

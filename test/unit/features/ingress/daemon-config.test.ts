@@ -7,9 +7,9 @@ import {
   checkScript,
   type Front,
   haproxyConfig,
-  type IngressSettings,
   keepalivedConfig,
 } from "../../../../src/features/ingress/daemon-config.ts";
+import type { IngressConfig } from "../../../../src/features/ingress/spec.ts";
 import { handle } from "../../../../src/ids/ids.ts";
 
 const fourth = { vip: "10.0.0.100", prefix: 24, port: 80 };
@@ -24,7 +24,7 @@ const paths = {
 };
 
 const haproxy = (
-  told: IngressSettings,
+  told: IngressConfig,
   backends: Front["backends"],
   ...rest: [Parameters<typeof haproxyConfig>[2], boolean]
 ): string => haproxyConfig(told, { backends, s3: true, ranks: [] }, ...rest);

@@ -5,20 +5,24 @@ import { createServer, type Server } from "node:net";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { CephCommands } from "../../../../src/ceph/command/commands.ts";
+import { virtualAddresses } from "../../../../src/control/services/virtual-addresses.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { descriptionOf, type IngressSettings } from "../../../../src/features/ingress/daemon-config.ts";
+import { descriptionOf } from "../../../../src/features/ingress/daemon-config.ts";
 import { ingressSettings } from "../../../../src/features/ingress/daemons.ts";
-import { NodeIngress, sharedAddresses } from "../../../../src/features/ingress/local-ingress.ts";
+import { LocalIngress } from "../../../../src/features/ingress/local-ingress.ts";
+import type { IngressConfig } from "../../../../src/features/ingress/spec.ts";
 import { handle } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import { type FakeNode, fakeNode, nothing } from "../../ceph/daemons/fake-node.ts";
+import { daemonEntry } from "../../control/services/daemon-entry.ts";
+import { emptyCluster, localNode } from "../../control/services/local-node.ts";
 
 const self = handle("n1");
 const settings = { vip: "10.0.0.100", prefix: 24, port: 80 };
 const backends = [{ handle: handle("n2"), address: "10.0.0.2", port: 8080, tlsPort: null }];
 const number = (revision: number) => ({ generation: 1, revision });
 let fake: FakeNode;
-let ingress: NodeIngress;
+let ingress: LocalIngress;
 let memory: Map<string, Json>;
 let link: string | null;
 let missing: string;
@@ -48,19 +52,17 @@ beforeEach(async () => {
     if (silent) throw new MicrocephError("CEPH_UNREACHABLE", "the monitors do not answer");
     return secrets.get(key);
   };
-  ingress = new NodeIngress(
-    self,
-    {
-      ...fake.deps,
+  ingress = new LocalIngress(
+    localNode(fake.deps, {
       memory: {
         get: (name) => memory.get(name),
         put: (name, value) => void memory.set(name, value),
         delete: (name) => void memory.delete(name),
       },
       interfaceIn: () => link,
-      makeRoom: async () => void rooms.push(await isTold()),
-    },
-    () => ({ secret }) as unknown as CephCommands,
+      rebindAll: async () => void rooms.push(await isTold()),
+      commands: () => ({ secret }) as unknown as CephCommands,
+    }),
   );
 });
 
@@ -72,17 +74,29 @@ afterEach(async () => {
 });
 
 const rest = { s3: true, ranks: [] };
-const shared = (): string[] => [...sharedAddresses({ get: (name) => memory.get(name) })];
+const shared = (): string[] => [...virtualAddresses({ get: (name) => memory.get(name) })];
 const config = (file: string): Promise<string> =>
   readFile(join(fake.deps.paths.dataDir("ingress", self), file), "utf8");
 
 const isTold = async (): Promise<boolean> => (await ingressSettings(fake.deps, self)) !== null;
 
 /** What it starts is the test's own listener. */
-function place(revision: number, confirm = listen, told: IngressSettings = settings): Promise<void> {
+function place(revision: number, confirm = listen, told: IngressConfig = settings): Promise<void> {
   const signal = new AbortController().signal;
-  const front = { backends, ...rest, certificate: null };
-  return ingress.place({ settings: told, front, by: number(revision), confirm, signal });
+  const cluster = {
+    ...emptyCluster,
+    entries: [daemonEntry(1, { type: "rgw", handle: "n2", port: 8080 })],
+    addressOf: () => "10.0.0.2",
+  };
+  return ingress.deploy({
+    config: told,
+    key: "",
+    secrets: {},
+    cluster,
+    by: number(revision),
+    confirm,
+    signal,
+  });
 }
 
 async function listen(): Promise<void> {
@@ -106,7 +120,7 @@ describe("the ingress of a node", () => {
     await place(5);
     fake.units.clear();
     const third = { handle: handle("n3"), address: "10.0.0.3", port: 8080, tlsPort: null };
-    await ingress.follow({ backends: [third], ...rest, certificate: null });
+    await ingress.updateBackends({ backends: [third], ...rest, certificate: null });
     fake.units.clear();
     await ingress.start();
     expect(fake.units.size).toBe(2);
@@ -137,7 +151,7 @@ describe("the ingress of a node", () => {
 
   it("takes an IPv6 address off the interface as this version has it, and as earlier ones had it", async () => {
     await place(5, listen, { ...settings, vip: "fd00::64", prefix: 64 });
-    await ingress.drop(number(6));
+    await ingress.remove(number(6));
     const taken = fake.calls.flatMap(([program, , verb, address]) =>
       program === "ip" && verb === "del" ? [address] : [],
     );
@@ -153,7 +167,7 @@ describe("the ingress of a node", () => {
   it("starts at boot before NFS gateways, whether one of each rank was known or not", async () => {
     await place(5, listen, { ...settings, nfsPort: 2049 });
     const nfs = { handle: handle("n3"), address: "10.0.0.3", port: 12_049, tlsPort: null, rank: 4 };
-    await ingress.follow({ backends: [nfs], s3: false, ranks: [0, 4], certificate: null });
+    await ingress.updateBackends({ backends: [nfs], s3: false, ranks: [0, 4], certificate: null });
     const before = await config("haproxy.cfg");
     expect(before).toContain("backend nfs-1\n  mode tcp\n  server n3 10.0.0.3:12049");
     await rm(join(fake.deps.paths.dataDir("ingress", self), "haproxy.cfg"));
@@ -177,18 +191,18 @@ describe("the ingress of a node", () => {
       await place(5);
       keep(first, "one");
       keep(second, "two");
-      await ingress.follow({ backends: encrypted, ...rest, certificate: first });
+      await ingress.updateBackends({ backends: encrypted, ...rest, certificate: first });
       expect(await config("haproxy.cfg")).toContain(`ssl crt ${folder()}/${"1".repeat(16)}.pem`);
       expect(await config(`${"1".repeat(16)}.pem`)).toBe("one\nkey of one\n");
       expect((await stat(join(folder(), `${"1".repeat(16)}.pem`))).mode & 0o777).toBe(0o600);
-      await ingress.follow({ backends: encrypted, ...rest, certificate: second });
+      await ingress.updateBackends({ backends: encrypted, ...rest, certificate: second });
       expect(await config("haproxy.cfg")).toContain(`ssl crt ${folder()}/${"2".repeat(16)}.pem`);
       expect(await pems()).toEqual([`${"2".repeat(16)}.pem`]);
       // At boot no monitor is asked.
       silent = true;
       await ingress.start();
       expect(await config("haproxy.cfg")).toContain(`ssl crt ${folder()}/${"2".repeat(16)}.pem`);
-      await ingress.follow({ backends, ...rest, certificate: null });
+      await ingress.updateBackends({ backends, ...rest, certificate: null });
       expect(await pems()).toEqual([]);
     });
 
@@ -196,11 +210,11 @@ describe("the ingress of a node", () => {
       await place(5);
       silent = true;
       const front = { backends: encrypted, ...rest, certificate: first };
-      await expect(ingress.follow(front)).rejects.toMatchObject({ code: "CEPH_UNREACHABLE" });
+      await expect(ingress.updateBackends(front)).rejects.toMatchObject({ code: "CEPH_UNREACHABLE" });
       expect(await config("haproxy.cfg")).toContain("check-ssl");
       silent = false;
       keep(first, "one");
-      await ingress.follow(front);
+      await ingress.updateBackends(front);
       expect(await config("haproxy.cfg")).toContain("ssl crt");
     });
 
@@ -216,7 +230,7 @@ describe("the ingress of a node", () => {
     ])("passes TLS on where %s", async (_what, change) => {
       await place(5);
       change();
-      await ingress.follow({ backends: encrypted, ...rest, certificate: first });
+      await ingress.updateBackends({ backends: encrypted, ...rest, certificate: first });
       expect(await config("haproxy.cfg")).toContain("check-ssl");
       expect(await pems()).toEqual([]);
     });
@@ -279,9 +293,9 @@ describe("the ingress of a node", () => {
     try {
       const third = { handle: handle("n3"), address: "10.0.0.3", port: 8080, tlsPort: null };
       const front = { backends: [third], ...rest, certificate: null };
-      await ingress.follow(front);
+      await ingress.updateBackends(front);
       expect(told).toBe(2);
-      await ingress.follow(front);
+      await ingress.updateBackends(front);
       expect(told).toBe(2);
     } finally {
       master.kill("SIGKILL");
@@ -290,15 +304,15 @@ describe("the ingress of a node", () => {
 
   it("goes for a later decision only; who has none follows nothing", async () => {
     await place(5);
-    expect(await ingress.drop(number(4))).toBe(false);
+    expect(await ingress.remove(number(4))).toBe(false);
     expect(ingress.isHere).toBe(true);
-    expect(await ingress.drop(number(6))).toBe(true);
+    expect(await ingress.remove(number(6))).toBe(true);
     // The host's gateway left its port to haproxy before that was started, and has it back.
     expect(rooms).toEqual([true, false]);
     for (const bits of [32, 24])
       expect(fake.calls).toContainEqual(["ip", "addr", "del", `10.0.0.100/${bits}`, "dev", "eth0"]);
     expect(ingress.isHere).toBe(false);
-    await ingress.follow({ backends, ...rest, certificate: null });
+    await ingress.updateBackends({ backends, ...rest, certificate: null });
     await ingress.start();
     expect([fake.units.size, shared()]).toEqual([0, []]);
   });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { commonAddress } from "../../../../src/features/ingress/parse-virtual-ip.ts";
+import { parseVirtualIp } from "../../../../src/features/ingress/parse-virtual-ip.ts";
 
 const networks = ["192.0.2.1/26", "fd00::1/48", "10.0.0.0/16,198.51.100.0/25"];
 
@@ -16,14 +16,14 @@ describe("the common address", () => {
     ["of one", "192.0.2.10/32", 32],
   ])("has the bits of its network: %s", (_what, text, prefix) => {
     const before = { vip: "192.0.2.10", prefix: 24 };
-    expect(commonAddress(text, before, networks)).toEqual({ vip: text.split("/")[0], prefix });
+    expect(parseVirtualIp(text, before, networks)).toEqual({ vip: text.split("/")[0], prefix });
   });
 
   it("is written as the system does it, and is the same one as before in whatever form", () => {
     const before = { vip: "FD00:0::10", prefix: 64 };
-    expect(commonAddress("fd00:0:0::0010", before, networks)).toEqual({ vip: "fd00::10", prefix: 64 });
-    expect(commonAddress("FD00::11/48", before, networks)).toEqual({ vip: "fd00::11", prefix: 48 });
-    expect(() => commonAddress("FD00:0::/64", null, networks)).toThrow("is a network");
+    expect(parseVirtualIp("fd00:0:0::0010", before, networks)).toEqual({ vip: "fd00::10", prefix: 64 });
+    expect(parseVirtualIp("FD00::11/48", before, networks)).toEqual({ vip: "fd00::11", prefix: 48 });
+    expect(() => parseVirtualIp("FD00:0::/64", null, networks)).toThrow("is a network");
   });
 
   it.each([
@@ -35,6 +35,6 @@ describe("the common address", () => {
     ["192.0.2.255/24", "is the broadcast address"],
     ["192.0.2.10/0", "is a network"],
   ])("is not %s", (text, says) => {
-    expect(() => commonAddress(text, null, networks)).toThrow(says);
+    expect(() => parseVirtualIp(text, null, networks)).toThrow(says);
   });
 });

@@ -7,6 +7,7 @@ import type { Daemon } from "../../../../src/node/daemon.ts";
 import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
 import { placementOf, settled, snapshotOf } from "../../../support/placement.ts";
 import { cephOf } from "../../../support/placement-ceph.ts";
+import { registeredKinds } from "../../control/registered.ts";
 
 const peers = ["n1", "n2", "n3"];
 const { signal } = new AbortController();
@@ -76,7 +77,7 @@ beforeEach(() => {
     },
     voters: () => ["n1"],
     quorum: { report: () => ({ ok: decides }) },
-    deps: { now: Date.now, cephNode: { commands: ceph, placement } },
+    deps: { now: Date.now, cephNode: { kinds: registeredKinds, commands: ceph, placement } },
   } as unknown as ClusterRuntime;
   daemon = { cluster } as unknown as Daemon;
 });

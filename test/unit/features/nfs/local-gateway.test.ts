@@ -9,10 +9,11 @@ import { makeCephKey } from "../../../../src/ceph/config/keyring.ts";
 import type { DaemonDeps } from "../../../../src/ceph/daemons/deps.ts";
 import { keptNfs } from "../../../../src/features/nfs/ganesha.ts";
 import type { NfsExport } from "../../../../src/features/nfs/ganesha-config.ts";
-import { NodeNfs } from "../../../../src/features/nfs/local-gateway.ts";
+import { LocalNfsGateway } from "../../../../src/features/nfs/local-gateway.ts";
+import { exportKey } from "../../../../src/features/nfs/stored-exports.ts";
 import { handle } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
 import { type FakeNode, fakeNode, nothing } from "../../ceph/daemons/fake-node.ts";
+import { emptyCluster, localNode } from "../../control/services/local-node.ts";
 import { testListener } from "../../control/test-listener.ts";
 
 const key = makeCephKey((size) => new Uint8Array(size), 0);
@@ -22,8 +23,7 @@ const home: NfsExport = {
   ...{ id: 7, pseudo: "/home", fs: "home", path: "/", readOnly: false, squash: "none", clients: [] },
 };
 let fake: FakeNode;
-let nfs: NodeNfs;
-let memory: Map<string, Json>;
+let nfs: LocalNfsGateway;
 let hasProgram: boolean;
 let version: string;
 /** Whose sessions there are at the metadata server, and from where, by their numbers. */
@@ -96,7 +96,6 @@ beforeEach(async () => {
     const time = new Date(written - 2 * 3_600_000).toISOString().replace("Z", "789-0200");
     return { ...nothing, stdout: `.nfs/node3_recov mtime ${time}, size 0\n` };
   });
-  memory = new Map();
   const { runner } = fake.deps;
   const withPid: DaemonDeps["runner"] = {
     ...runner,
@@ -109,20 +108,9 @@ beforeEach(async () => {
       return status === undefined ? undefined : { ...status, pid };
     },
   };
-  nfs = new NodeNfs(
-    self,
-    {
-      ...fake.deps,
-      runner: withPid,
-      memory: {
-        get: (name) => memory.get(name),
-        put: (name, value) => void memory.set(name, value),
-        delete: (name) => void memory.delete(name),
-      },
-    },
-    () => ceph,
-    { sessionsMs: 3_000 },
-  );
+  nfs = new LocalNfsGateway(localNode(fake.deps, { runner: withPid, commands: () => ceph }), {
+    sessionsMs: 3_000,
+  });
   port = await listen(0);
   await stopListening();
 });
@@ -140,11 +128,11 @@ function place(revision: number, confirm?: () => Promise<void>, minVersion = 1):
     isListening = true;
   };
   const settings = { cluster: "share", port, bind: null, minVersion };
-  return nfs.place({
+  return nfs.deploy({
     key,
-    settings,
-    rank: 3,
-    exports: [home],
+    config: { ...settings, rank: 3 },
+    secrets: {},
+    cluster: { ...emptyCluster, services: { [exportKey(home.pseudo)]: home } },
     by: number(revision),
     confirm: confirm ?? listenOnce,
     signal,
@@ -176,7 +164,7 @@ describe("the NFS gateway of a node", () => {
   it("is another command with other settings, so that it is restarted; not with other exports", async () => {
     await place(5);
     const spec = fake.units.get("nfs.n1");
-    expect(await nfs.follow([{ ...home, pseudo: "/other" }])).toBe(true);
+    expect(await nfs.updateExports([{ ...home, pseudo: "/other" }])).toBe(true);
     expect(fake.units.get("nfs.n1")).toEqual(spec);
     await stopListening();
     await place(6, undefined, 0);
@@ -184,17 +172,19 @@ describe("the NFS gateway of a node", () => {
   });
 
   it("serves after a restart once its former clients have claimed their locks; exports are followed meanwhile", async () => {
-    await expect(nfs.restart(() => undefined, signal)).rejects.toMatchObject({ code: "NOT_FOUND" });
+    await expect(nfs.restart({ report: () => undefined, signal })).rejects.toMatchObject({
+      code: "NOT_FOUND",
+    });
     await place(5);
     written = Date.now() - 1000;
     let isDone = false;
     const waits = new Promise<string>((resolve) => {
-      void nfs.restart(resolve, signal).then(() => {
+      void nfs.restart({ report: resolve, signal }).then(() => {
         isDone = true;
       });
     });
     expect(await waits).toBe("waiting for clients to reclaim their locks");
-    expect(await nfs.follow([])).toBe(true);
+    expect(await nfs.updateExports([])).toBe(true);
     expect(isDone).toBe(false);
     written = Date.now() + 1000;
     await vi.waitFor(() => expect(isDone).toBe(true), { timeout: 10_000 });
@@ -206,18 +196,16 @@ describe("the NFS gateway of a node", () => {
     version = "9.14";
     let isDone = false;
     const restarted = new Promise<void>((resolve) => {
-      void nfs
-        .restart(() => resolve(), signal)
-        .then(() => {
-          isDone = true;
-        });
+      void nfs.restart({ report: () => resolve(), signal }).then(() => {
+        isDone = true;
+      });
     });
     await restarted;
     expect(await config()).toContain("RecoveryBackend = rados_cluster;");
     expect(isDone).toBe(false);
     formerClients = "";
     await vi.waitFor(() => expect(isDone).toBe(true), { timeout: 10_000 });
-    await nfs.restart(() => undefined, signal);
+    await nfs.restart({ report: () => undefined, signal });
     expect(joined).toEqual(["put", "setomapval"]);
   });
 
@@ -225,7 +213,7 @@ describe("the NFS gateway of a node", () => {
     await place(5);
     formerClients = "";
     pid = 107;
-    await nfs.restart(() => undefined, signal);
+    await nfs.restart({ report: () => undefined, signal });
     expect([...sessions.keys()]).toEqual([5, 6, 7, 8]);
   });
 
@@ -233,7 +221,7 @@ describe("the NFS gateway of a node", () => {
     await place(5);
     formerClients = "";
     written = 0;
-    await nfs.restart(() => undefined, signal);
+    await nfs.restart({ report: () => undefined, signal });
   });
 
   it("is told of other exports while it runs, and only of news", async () => {
@@ -241,8 +229,8 @@ describe("the NFS gateway of a node", () => {
     const told = spawn("sh", ["-c", "trap 'echo told; exit' HUP; echo ready; while :; do sleep 0.05; done"]);
     await once(told.stdout, "data");
     pid = told.pid ?? null;
-    expect(await nfs.follow([home])).toBe(false);
-    expect(await nfs.follow([])).toBe(true);
+    expect(await nfs.updateExports([home])).toBe(false);
+    expect(await nfs.updateExports([])).toBe(true);
     const [said] = await once(told.stdout, "data");
     expect(String(said)).toBe("told\n");
     expect(await config()).not.toContain("Pseudo");
@@ -262,9 +250,9 @@ describe("the NFS gateway of a node", () => {
 
   it("goes for a later decision only, and then does not start at boot", async () => {
     await place(5);
-    expect(await nfs.drop(number(4))).toBe(false);
-    expect(await nfs.drop(number(6))).toBe(true);
-    expect([nfs.isHere, await nfs.follow([home])]).toEqual([false, false]);
+    expect(await nfs.remove(number(4))).toBe(false);
+    expect(await nfs.remove(number(6))).toBe(true);
+    expect([nfs.isHere, await nfs.updateExports([home])]).toEqual([false, false]);
     await nfs.start(signal);
     expect(fake.units.size).toBe(0);
     // A metadata server that takes over would wait for them.
@@ -314,7 +302,7 @@ describe("the NFS gateway of a node", () => {
     const starts = nfs.start(signal);
     await delay(100);
     state = "serves";
-    await nfs.drop(number(6));
+    await nfs.remove(number(6));
     await starts;
     expect(fake.units.size).toBe(0);
     await stopListening();
@@ -339,7 +327,7 @@ describe("the NFS gateway of a node", () => {
   it("ends its sessions as soon as a metadata server that takes over hears of it", async () => {
     await place(5);
     state = "replays";
-    const dropped = nfs.drop(number(6));
+    const dropped = nfs.remove(number(6));
     await delay(700);
     expect(sessions.size).toBe(5);
     state = "waits";
@@ -350,7 +338,7 @@ describe("the NFS gateway of a node", () => {
   it("goes also where no metadata server tells of its sessions", async () => {
     await place(5);
     isSilent = true;
-    expect(await nfs.drop(number(6))).toBe(true);
+    expect(await nfs.remove(number(6))).toBe(true);
     expect([fake.units.size, sessions.size]).toEqual([0, 5]);
   });
 

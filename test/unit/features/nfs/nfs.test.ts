@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { refusedError } from "../../../../src/ceph/command/words.ts";
 import { daemonBody } from "../../../../src/control/decisions.ts";
-import { type Spec, specFor, specOn } from "../../../../src/control/services/placed-spec.ts";
 import { isStillWanted } from "../../../../src/control/services/still-wanted.ts";
+import { nfsKind } from "../../../../src/features/nfs/kind.ts";
 import {
   configureNfsGateways,
   createExport,
@@ -17,6 +17,7 @@ import { peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { Daemon } from "../../../../src/node/daemon.ts";
 import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
+import { registeredKinds } from "../../control/registered.ts";
 
 const { signal } = new AbortController();
 const self = "12D3KooWKZEjw6MFfxFf6j3XZn5NqsVA2cdZncrXCo3m5Aikxe3V";
@@ -26,6 +27,7 @@ let woken: string[];
 let silent: boolean;
 let cluster: ClusterRuntime;
 let daemon: Daemon;
+const state = () => ({ services, virtualIp: registeredKinds.virtualIp(services) });
 
 beforeEach(() => {
   services = {};
@@ -50,6 +52,7 @@ beforeEach(() => {
     wake: (subject: string) => void woken.push(subject),
     deps: {
       cephNode: {
+        kinds: registeredKinds,
         commands: {
           run: async (words: readonly string[]) => {
             if (words[0] !== "tell") return { standbys: [], filesystems: fileSystems };
@@ -76,11 +79,11 @@ describe("exports", () => {
   it("that got one number on two nodes at once are named, but for the one that is shown", async () => {
     for (const pseudo_path of ["/a", "/b", "/c"])
       await createExport(cluster, { ...asked, pseudo_path }, signal);
-    expect(exportConditions(services)).toEqual([]);
+    expect(exportConditions(state())).toEqual([]);
     const number = (pseudo: string): number => (services[exportKey(pseudo)] as { id: number }).id;
     const same = services[exportKey("/c")] as Record<string, Json>;
     services = { ...services, [exportKey("/c")]: { ...same, id: number("/b") } };
-    expect(exportConditions(services)).toEqual([
+    expect(exportConditions(state())).toEqual([
       {
         ...{ code: "NFS_EXPORT_HIDDEN", severity: "warning" },
         text: expect.stringMatching(/^no NFS gateway serves \/c: it has the same export ID as \/b,/),
@@ -89,21 +92,21 @@ describe("exports", () => {
     // As the text says.
     removeExport(cluster, "/c");
     await createExport(cluster, { ...asked, pseudo_path: "/c" }, signal);
-    expect(exportConditions(services)).toEqual([]);
+    expect(exportConditions(state())).toEqual([]);
   });
 
   it("that are for some clients only are not shown at a common address, and named", async () => {
     await createExport(cluster, { ...asked, pseudo_path: "/all" }, signal);
     await createExport(cluster, { ...asked, pseudo_path: "/few", clients: ["192.0.2.7"] }, signal);
-    const paths = (): string[] => shownExports(services).map(({ pseudo }) => pseudo);
-    expect([paths(), exportConditions(services)]).toEqual([["/all", "/few"], []]);
+    const paths = (): string[] => shownExports(state()).map(({ pseudo }) => pseudo);
+    expect([paths(), exportConditions(state())]).toEqual([["/all", "/few"], []]);
     // Another node put NFS behind the ingress before it had heard of the second one.
     const ingress = { vip: "192.0.2.10", prefix: 24, port: 80, targets: [], count: 2 };
     services = { ...services, ingress };
     expect(paths()).toEqual(["/all", "/few"]);
     services = { ...services, ingress: { ...ingress, nfsPort: 2049 } };
     expect(paths()).toEqual(["/all"]);
-    expect(exportConditions(services)).toEqual([
+    expect(exportConditions(state())).toEqual([
       {
         ...{ code: "NFS_EXPORT_HIDDEN", severity: "warning" },
         text: expect.stringMatching(/^no NFS gateway serves \/few: it is restricted to certain clients,/),
@@ -182,9 +185,9 @@ describe("two NFS clusters", () => {
   const second = "12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA";
   /** What each named host's gateway is told. */
   const told = (): string[] => {
-    const spec = specFor("nfs", services) as Spec<"nfs">;
+    const spec = nfsKind.spec.parse(services.nfs);
     return spec.targets
-      .map((peer) => specOn(spec, peer) as Spec<"nfs">)
+      .map((peer) => nfsKind.configFor(spec, peer))
       .map(({ cluster: id, port }) => `${id} ${port}`)
       .sort();
   };
@@ -216,7 +219,9 @@ describe("two NFS clusters", () => {
       minVersion: 1,
       rank: 1,
     });
-    expect([second, self].map((host) => isStillWanted(body, peerId(host), services))).toEqual([true, false]);
+    expect(
+      [second, self].map((host) => isStillWanted(registeredKinds, body, peerId(host), services)),
+    ).toEqual([true, false]);
   });
 
   it("take no host from each other", () => {

@@ -28,6 +28,7 @@ const check = (): Promise<boolean> => watch.check(ceph, ["n1"], new AbortControl
 beforeEach(() => {
   [now, listed, restarted] = [0, [], []];
   watch = new BlocklistWatch({
+    needsRestart: (type) => type === "nfs" || type === "rgw",
     services: async () => [
       { type: "nfs", entity: "client.nfs.share.0" },
       { type: "rbd-mirror", entity: "client.rbd-mirror.n1" },

@@ -5,19 +5,20 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { makeCephKey } from "../../../../src/ceph/config/keyring.ts";
 import { prepareIngress, removeIngress } from "../../../../src/features/ingress/daemons.ts";
-import { NodeGateway } from "../../../../src/features/s3/local-gateway.ts";
-import { type GatewaySettings, rgwSettings } from "../../../../src/features/s3/radosgw.ts";
+import { LocalIngress } from "../../../../src/features/ingress/local-ingress.ts";
+import { LocalS3Gateway } from "../../../../src/features/s3/local-gateway.ts";
+import { rgwSettings } from "../../../../src/features/s3/radosgw.ts";
+import type { GatewayConfig } from "../../../../src/features/s3/spec.ts";
 import { handle } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
 import { type FakeNode, fakeNode } from "../../ceph/daemons/fake-node.ts";
+import { emptyCluster, localNode } from "../../control/services/local-node.ts";
 import { testListener } from "../../control/test-listener.ts";
 
 const key = makeCephKey((size) => new Uint8Array(size), 0);
 const self = handle("n1");
 const number = (revision: number) => ({ generation: 1, revision });
 let fake: FakeNode;
-let gateway: NodeGateway;
-let memory: Map<string, Json>;
+let gateway: LocalS3Gateway;
 let port = 0;
 /** Of the host; null while it has none. */
 let address: string | null;
@@ -25,17 +26,11 @@ const { listen, stopListening } = testListener();
 
 beforeEach(async () => {
   fake = await fakeNode();
-  memory = new Map();
   address = "127.0.0.2";
-  gateway = new NodeGateway(self, {
-    ...fake.deps,
-    ownAddress: () => address,
-    memory: {
-      get: (name) => memory.get(name),
-      put: (name, value) => void memory.set(name, value),
-      delete: (name) => void memory.delete(name),
-    },
-  });
+  const ingress = new LocalIngress(localNode(fake.deps));
+  gateway = new LocalS3Gateway(
+    localNode(fake.deps, { publicAddress: () => address, virtualPorts: () => ingress.virtualPorts() }),
+  );
   port = await listen(0);
   await stopListening();
 });
@@ -49,11 +44,19 @@ afterEach(async () => {
 function place(
   revision: number,
   confirm = async (): Promise<void> => void (await listen(port)),
-  told: GatewaySettings = { port },
+  told: GatewayConfig = { port },
 ): Promise<void> {
   const signal = new AbortController().signal;
   const pair = told.tls && { certificate: `certificate ${told.tls.certificate[0]}`, key: "secret" };
-  return gateway.place({ key, settings: told, pair, by: number(revision), confirm, signal });
+  return gateway.deploy({
+    key,
+    config: told,
+    secrets: { tls: pair },
+    cluster: emptyCluster,
+    by: number(revision),
+    confirm,
+    signal,
+  });
 }
 
 describe("the gateway of a node", () => {
@@ -75,7 +78,7 @@ describe("the gateway of a node", () => {
   });
 
   it("speaks TLS with the certificate that it was given last, and keeps no other's key", async () => {
-    const tls = (letter: string): GatewaySettings => ({
+    const tls = (letter: string): GatewayConfig => ({
       port: null,
       tls: { port, certificate: letter.repeat(64) },
     });
@@ -107,10 +110,10 @@ describe("the gateway of a node", () => {
       await place(5);
       expect(told()).toBe(`--rgw-frontends=beast port=${port}`);
       await ingress(port + 1);
-      await gateway.follow();
+      await gateway.rebind();
       expect(told()).toBe(`--rgw-frontends=beast port=${port}`);
       await ingress(port);
-      await gateway.follow();
+      await gateway.rebind();
       expect(told()).toBe(front("127.0.0.2"));
       expect(await gateway.undo({ port })).toBe(true);
       await stopListening();
@@ -118,10 +121,10 @@ describe("the gateway of a node", () => {
       expect(told()).toBe(front("127.0.0.2"));
       // haproxy has the former port until it serves at the other.
       await ingress(port + 1);
-      await gateway.follow();
+      await gateway.rebind();
       expect(told()).toBe(front("127.0.0.2"));
       await removeIngress(fake.deps, self);
-      await gateway.follow();
+      await gateway.rebind();
       expect(told()).toBe(`--rgw-frontends=beast port=${port}`);
     });
 
@@ -140,7 +143,7 @@ describe("the gateway of a node", () => {
         await gateway.start();
         expect(told()).toBe(front("127.0.0.2"));
         address = "127.0.0.3";
-        await gateway.follow();
+        await gateway.rebind();
         expect(told()).toBe(front("127.0.0.3"));
       } finally {
         other.close();
@@ -159,10 +162,10 @@ describe("the gateway of a node", () => {
 
   it("goes for a later decision only, and then does not start at boot", async () => {
     await place(5);
-    expect(await gateway.drop(number(4))).toBe(false);
+    expect(await gateway.remove(number(4))).toBe(false);
     expect(fake.units.size).toBe(1);
-    expect(await gateway.drop(number(6))).toBe(true);
-    expect(await gateway.drop(number(6))).toBe(false);
+    expect(await gateway.remove(number(6))).toBe(true);
+    expect(await gateway.remove(number(6))).toBe(false);
     await gateway.start();
     expect([fake.units.size, await rgwSettings(fake.deps, self)]).toEqual([0, null]);
   });
@@ -181,8 +184,8 @@ describe("the gateway of a node", () => {
     await stopListening();
     const ended = new AbortController();
     const told = { port: port + 1 };
-    const by = { key, settings: told, pair: undefined, by: number(6), signal: ended.signal };
-    await expect(gateway.place({ ...by, confirm: async () => ended.abort() })).rejects.toThrow();
+    const by = { key, config: told, secrets: {}, cluster: emptyCluster, by: number(6), signal: ended.signal };
+    await expect(gateway.deploy({ ...by, confirm: async () => ended.abort() })).rejects.toThrow();
     expect(await gateway.undo(told)).toBe(false);
     expect(await rgwSettings(fake.deps, self)).toEqual(told);
     await place(7);

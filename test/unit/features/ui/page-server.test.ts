@@ -6,7 +6,7 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
-import type { CertificatePair } from "../../../../src/control/decisions.ts";
+import type { CertificatePair } from "../../../../src/control/services/given-certificate.ts";
 import { certificateOf } from "../../../../src/features/ui/page-certificate.ts";
 import { type PageServer, servePage } from "../../../../src/features/ui/page-server.ts";
 import type { Json } from "../../../../src/ids/json.ts";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { serviceMap } from "../../../../src/features/upgrade/service-map.ts";
+import { serviceVersions } from "../../../../src/features/upgrade/service-map.ts";
 
 const run = (start_epoch: number, id: string, ceph_version: string) => ({
   start_epoch,
@@ -13,16 +13,12 @@ it("names each daemon once, with the version of its latest run", () => {
     4200: run(3, "n2", "18"),
     4300: run(4, "n1", "18"),
   };
-  expect(serviceMap.parse({ services: { rgw: { daemons } } })).toEqual({
-    rgw: [
-      { name: "n2", ceph_version: "20" },
-      { name: "n1", ceph_version: "18" },
-    ],
-    "rbd-mirror": [],
-    "cephfs-mirror": [],
-  });
+  expect(serviceVersions({ services: { rgw: { daemons } } }, "rgw")).toEqual([
+    { name: "n2", ceph_version: "20" },
+    { name: "n1", ceph_version: "18" },
+  ]);
 });
 
 it("knows of none where Ceph has no such service", () => {
-  expect(serviceMap.parse({}).rgw).toEqual([]);
+  expect(serviceVersions({}, "rgw")).toEqual([]);
 });

@@ -7,6 +7,7 @@ import { planOf } from "../../../../src/features/why/plan.ts";
 import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
 import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import type { Entry, EntryState } from "../../../../src/state/journal/types.ts";
+import { registeredKinds } from "../../control/registered.ts";
 
 const [n1, n2] = ["a", "b"].map((letter) => peerId(`12D3KooW${letter.repeat(44)}`)) as [PeerId, PeerId];
 const uuid = "11111111-2222-3333-4444-555555555555";
@@ -56,7 +57,7 @@ const runtime = {
     asked.push(`${peer === n2 ? "n2" : "?"} ${path}`);
     return { status: 200, body: { type: "sync", metadata: { subject: "rgw", reasons: ["as n2 says"] } } };
   },
-  deps: { cephNode: { commands: null } },
+  deps: { cephNode: { kinds: registeredKinds, commands: null } },
 } as unknown as MemberContext;
 
 const why = async (subject: string, holder: PeerId | null = n1) =>

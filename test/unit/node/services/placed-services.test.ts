@@ -1,10 +1,12 @@
 import { beforeEach, describe, expect, it } from "vitest";
+import { configureIngress } from "../../../../src/features/ingress/configure-ingress.ts";
+import { nfsKind } from "../../../../src/features/nfs/kind.ts";
 import { exportKey } from "../../../../src/features/nfs/stored-exports.ts";
 import type { PeerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { Daemon } from "../../../../src/node/daemon.ts";
 import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
-import { configureIngress, disablePlaced, targetsOf } from "../../../../src/node/services/placed-services.ts";
+import { disablePlaced, targetsOf } from "../../../../src/node/services/placed-services.ts";
 
 const { signal } = new AbortController();
 const self = "12D3KooWKZEjw6MFfxFf6j3XZn5NqsVA2cdZncrXCo3m5Aikxe3V";
@@ -142,7 +144,7 @@ describe("where a service is wanted by name", () => {
 });
 
 it("does not suggest listing disks when a service that is not enabled is disabled", () => {
-  expect(() => disablePlaced(daemon, "nfs", { all: false, targets: [] })).toThrow(
+  expect(() => disablePlaced(daemon, nfsKind, { all: false, targets: [] })).toThrow(
     expect.objectContaining({ code: "NOT_FOUND", remedy: expect.stringContaining("nothing to disable") }),
   );
 });

@@ -1,5 +1,8 @@
 import { expect, it } from "vitest";
+import { ingressKind } from "../../../../src/features/ingress/kind.ts";
+import { s3Kind } from "../../../../src/features/s3/kind.ts";
 import { assertInstalled, missingPackages } from "../../../../src/node/services/service-packages.ts";
+import { registeredKinds } from "../../control/registered.ts";
 
 const members = ["n1", "n2", "n3"].map((name) => ({ name }));
 /** Hosts without these packages. */
@@ -10,7 +13,7 @@ const lacking =
 
 it("names hosts, packages and what to type", async () => {
   const ask = lacking({ n1: ["keepalived"], n3: ["haproxy", "keepalived", "rbd-mirror"] });
-  await expect(assertInstalled("ingress", { members, ask })).rejects.toMatchObject({
+  await expect(assertInstalled(ingressKind, { members, ask })).rejects.toMatchObject({
     code: "MISSING_PROGRAM",
     message: "n1, n3 cannot run ingress yet. Install there: apt-get install haproxy keepalived",
   });
@@ -18,15 +21,17 @@ it("names hosts, packages and what to type", async () => {
 
 it("is content with as many hosts as are wanted, wherever they are", async () => {
   const ask = lacking({ n1: ["radosgw"] });
-  await assertInstalled("rgw", { members, ask, count: 2 });
-  await assertInstalled("rgw", { members, ask: lacking({}), count: 9 });
-  await assertInstalled("rgw", { members, ask: lacking({ n1: ["haproxy"] }) });
-  await expect(assertInstalled("rgw", { members, ask, count: 3 })).rejects.toThrow(/^n1 cannot run rgw yet/);
+  await assertInstalled(s3Kind, { members, ask, count: 2 });
+  await assertInstalled(s3Kind, { members, ask: lacking({}), count: 9 });
+  await assertInstalled(s3Kind, { members, ask: lacking({ n1: ["haproxy"] }) });
+  await expect(assertInstalled(s3Kind, { members, ask, count: 3 })).rejects.toThrow(/^n1 cannot run rgw yet/);
 });
 
 it("lists what is not there, by Debian's names", () => {
-  expect(missingPackages((name) => name !== "radosgw" && name !== "nfs-ganesha-ceph")).toEqual([
-    "radosgw",
-    "nfs-ganesha-ceph",
-  ]);
+  expect(
+    missingPackages(
+      registeredKinds.services,
+      ({ name }) => name !== "radosgw" && name !== "nfs-ganesha-ceph",
+    ),
+  ).toEqual(["radosgw", "nfs-ganesha-ceph"]);
 });

@@ -1,0 +1,100 @@
+import type { ApiClient } from "../api/client.ts";
+import type { Job } from "../api/contract/jobs.ts";
+import type { PlacedReport } from "../api/contract/services.ts";
+import { MicrocephError } from "../errors/microceph-error.ts";
+import type { CliCommand, CommandBuilder } from "./command.ts";
+import { collect, truth } from "./option-values.ts";
+import { borderedTable } from "./render/table.ts";
+import type { Session } from "./session.ts";
+
+/** How the commands `enable` and `disable` show a service. */
+export interface ServiceView {
+  readonly read: (client: ApiClient) => Promise<PlacedReport>;
+  /** The sentence that is printed if the service runs nowhere. */
+  readonly none: string;
+}
+
+/** Starts a job, waits for it, and shows where the service runs. `--target` names the service's hosts here, not the member to ask. */
+export function changeService<Options extends { readonly wait: boolean }>(
+  { read, none }: ServiceView,
+  start: (client: ApiClient, options: Options) => Promise<Job>,
+): (session: Session, options: Options) => Promise<void> {
+  return async (session, options) => {
+    const client = session.client.withoutTarget();
+    const job = await start(client, options);
+    if (options.wait) await session.finish(job, client);
+    await session.print(read(client), (report: PlacedReport) => placedText(report, none));
+  };
+}
+
+export const targetOption = (help = "member to run the service on; repeatable (default: this node)") =>
+  ["--target <node>", help, collect, [] as string[]] as const;
+export const countOption = [
+  "--count <n>",
+  "total number of instances, placed automatically and moved if a member stays offline",
+  wholeNumber,
+] as const;
+export const zoneOption = [
+  "--zone <zone>",
+  "zone for the instances that --count places, or '*' for any zone (default: unchanged)",
+] as const;
+export const waitOption = (until: string) => ["--wait [bool]", `wait until ${until}`, truth, true] as const;
+
+/** The description of a `disable` command. `kept` says what the service leaves behind. */
+export function disableDescription(what: string, kept?: string): string {
+  return `Stop ${what} on this node, on the given members, or on all members${kept === undefined ? "" : `; ${kept}`}`;
+}
+
+/** Completes a `disable` command with the options that every service has. */
+export function disableCommand<Own extends object>(
+  builder: CommandBuilder<[], Own>,
+  view: ServiceView,
+  start: (
+    client: ApiClient,
+    request: { targets: string[]; all: boolean | undefined },
+    own: Own,
+  ) => Promise<Job>,
+): CliCommand {
+  return builder
+    .preset(...targetOption("member to stop the service on; repeatable (default: this node)"))
+    .option("--all", "stop the service on all members")
+    .preset(...waitOption("the service has stopped"))
+    .run(
+      changeService(view, (client, options) => {
+        const { target: targets, all } = options;
+        if (all && targets.length > 0)
+          throw new MicrocephError("USAGE", "--all and --target cannot be used together");
+        return start(client, { targets, all }, options);
+      }),
+    );
+}
+
+interface PlacementOptions {
+  readonly target: string[];
+  readonly count?: number;
+  readonly zone?: string;
+}
+
+/** The placement fields of an `enable` request. */
+export function placementOf({ target, count, zone }: PlacementOptions): {
+  targets: string[];
+  count: number | undefined;
+  zone: string | undefined;
+} {
+  return { targets: target, count, zone };
+}
+
+export function wholeNumber(text: string): number {
+  if (!/^[1-9][0-9]{0,3}$/.test(text)) {
+    throw new MicrocephError("USAGE", `--count takes a whole number from 1, not "${text.slice(0, 40)}"`);
+  }
+  return Number(text);
+}
+
+function placedText({ wanted, nodes, waits_for: missing }: PlacedReport, none: string): string {
+  if (wanted === null && nodes.length === 0) return `${none}\n`;
+  const rows = nodes.map(({ node, url, state }) => [node, url ?? "-", state]);
+  const table = rows.length === 0 ? "" : borderedTable(["NODE", "URL", "STATE"], rows);
+  // The reply of an earlier version has no `waits_for`.
+  return !missing ? table : `${table}The service will start when the cluster has ${missing}\n`;
+}

@@ -1,0 +1,50 @@
+import { mdsCapabilities, mgrCapabilities } from "../../ceph/config/keyring.ts";
+import { useBuildTimers } from "../../ceph/daemons/build-pace.ts";
+import { unitName } from "../../ceph/daemons/deps.ts";
+import { startKeyedDaemon } from "../../ceph/daemons/keyed-daemon.ts";
+import { mgrPid } from "../../ceph/daemons/mgr.ts";
+import { messageOf } from "../../errors/microceph-error.ts";
+import type { DaemonKind, LocalNode } from "./daemon-kind.ts";
+import { failOver } from "./fail-over.ts";
+import { hostUser, KeyOnlyDaemon, waitForAdminSocket, withoutConfig } from "./key-only-daemon.ts";
+import { evictRestartedManager } from "./manager-mounts.ts";
+
+export const managerKind: DaemonKind = {
+  type: "mgr",
+  title: "manager",
+  ...withoutConfig,
+  cephx: hostUser(mgrCapabilities),
+  // An active daemon hands over first. Otherwise Ceph would wait for it until its grace period ends.
+  beforeRemoval: (handle, ceph, call) => failOver(ceph, "mgr", handle, call),
+  daemon: (node) =>
+    new KeyOnlyDaemon("mgr", node, {
+      start: () => startKeyedDaemon(node, "mgr", node.handle),
+      afterDeployment: () => useBuildTimers(node.paths, "mgr", node.handle),
+      restart: (signal) => restartManager(node, signal),
+    }),
+};
+
+export const metadataServerKind: DaemonKind = {
+  type: "mds",
+  title: "metadata server",
+  ...withoutConfig,
+  cephx: hostUser(mdsCapabilities),
+  beforeRemoval: (handle, ceph, call) => failOver(ceph, "mds", handle, call),
+  daemon: (node) =>
+    new KeyOnlyDaemon("mds", node, { start: () => startKeyedDaemon(node, "mds", node.handle) }),
+};
+
+/** The daemons that every cluster has. The monitors' planner places them, and the operator can only pin them. */
+export const coreKinds: readonly DaemonKind[] = [managerKind, metadataServerKind];
+
+async function restartManager(node: LocalNode, signal: AbortSignal): Promise<void> {
+  const { handle } = node;
+  // A new start finds out again which modules are installed, which a restart by the supervisor would not.
+  await node.runner.stop(unitName("mgr", handle));
+  await startKeyedDaemon(node, "mgr", handle);
+  await waitForAdminSocket(node, "mgr", signal);
+  await evictRestartedManager(handle, { ceph: node.commands, pid: () => mgrPid(node, handle), signal }).catch(
+    (error: unknown) =>
+      node.log.warn({ error: messageOf(error) }, "could not close the manager's former CephFS sessions"),
+  );
+}

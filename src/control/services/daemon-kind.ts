@@ -1,0 +1,124 @@
+import type { z } from "zod";
+import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
+import type { DaemonDeps } from "../../ceph/daemons/deps.ts";
+import type { Handle } from "../../ids/ids.ts";
+import type { Json } from "../../ids/json.ts";
+import type { NodeFacts } from "../../state/document/cluster-document.ts";
+import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
+import type { DaemonBody } from "../decisions.ts";
+import type { PlacedMemory } from "./placed-here.ts";
+
+/** The `services` part of the document: the desired state of every service, by name. */
+export type DesiredServices = Readonly<Record<string, Json>>;
+
+/**
+ * A type of daemon that decisions place on hosts and remove again. The executors and the agent's step know daemons
+ * only through this interface. `Config` is what the journal entry says besides the type and the host.
+ */
+export interface DaemonKind<Config = unknown, Local extends LocalDaemon<Config> = LocalDaemon<Config>> {
+  /** Names the kind in the journal, the document, unit names and the state directory. It can never change. */
+  readonly type: string;
+  /** Names one daemon in a sentence, for example "S3 gateway". */
+  readonly title: string;
+  readonly config: z.ZodType<Config>;
+  /** Null if the daemon does not connect to Ceph. */
+  readonly cephx: Cephx | null;
+  /** A daemon is deployed again if the fingerprint of its desired configuration differs from the deployed one. */
+  fingerprint(config: Config): string;
+  /** Runs on the leader before the task is sent, for example to create pools. It must be idempotent. */
+  prepare?(config: Config, ceph: CephCommands, call: CallOptions): Promise<Preparation>;
+  /** Runs on the leader before the daemon's key is deleted. It must be idempotent. */
+  beforeRemoval?(handle: Handle, ceph: CephCommands, call: CallOptions): Promise<void>;
+  /** Creates the object that manages the daemon on this node. Every member has one, whether or not it runs the daemon. */
+  daemon(node: LocalNode): Local;
+}
+
+export interface Cephx {
+  readonly capabilities: Readonly<Record<string, string>>;
+  /** The Ceph user of the daemon that a decision places or removes; null if the body does not identify one. */
+  entity(body: DaemonBody): string | null;
+}
+
+/** Either the secrets that the task carries besides the cephx key, or the reason to abandon the decision. */
+export interface Preparation {
+  readonly secrets?: Readonly<Record<string, Json>>;
+  readonly abandon?: string;
+}
+
+/** What a local daemon may use of its node. All of it works at boot, without the mesh and without etcd. */
+export interface LocalNode extends DaemonDeps {
+  readonly handle: Handle;
+  readonly memory: PlacedMemory;
+  /** Commands as client.admin; null while this node knows no cluster. */
+  readonly commands: () => CephCommands | null;
+  /** This node's address in the public network; null while it has none. */
+  readonly publicAddress: () => string | null;
+  /** The name of the interface that has an address in a network (CIDR); null if none has. */
+  readonly interfaceIn: (network: string) => string | null;
+  /** The ports on which this node listens at the virtual IP; null if this node cannot hold the virtual IP. */
+  readonly virtualPorts: () => Promise<readonly number[] | null>;
+  /** Calls `rebind` on every local daemon. */
+  readonly rebindAll: () => Promise<void>;
+}
+
+/** One member's copy of the cluster's state. */
+export interface ClusterState {
+  readonly services: DesiredServices;
+  readonly entries: readonly Entry[];
+  readonly virtualIp: VirtualIp | null;
+  /** A member's address in the public network; null if the member is unknown or has published none. */
+  readonly addressOf: (handle: Handle) => string | null;
+}
+
+/** The address at which clients reach services on whichever host holds it. */
+export interface VirtualIp {
+  readonly address: string;
+  /** Every port that is in use at this address. */
+  readonly ports: readonly number[];
+  /** The services that are reached through this address, by name. */
+  readonly services: readonly string[];
+}
+
+export interface Deployment<Config> {
+  readonly config: Config;
+  /** The daemon's cephx key; empty if it has none. */
+  readonly key: string;
+  /** The secrets that `prepare` returned, not yet validated. */
+  readonly secrets: Readonly<Record<string, unknown>>;
+  readonly cluster: ClusterState;
+  readonly by: DecisionNumber;
+  /** Throws unless the decision is still open. Call it right before anything is changed. */
+  readonly confirm: () => Promise<void>;
+  readonly signal: AbortSignal;
+}
+
+export interface Restart {
+  readonly report: (progress: string) => void;
+  readonly signal: AbortSignal;
+}
+
+/** The daemon of one kind on this node. Every method can run again after a crash at any point. */
+export interface LocalDaemon<Config = unknown> {
+  /** Deploys or reconfigures the daemon, and resolves when it serves. */
+  deploy(deployment: Deployment<Config>): Promise<void>;
+  /** Reverts an interrupted deployment. @returns false if the deployment has taken effect and cannot be reverted */
+  undo(config: Config): Promise<boolean>;
+  /** Starts or adopts the daemon at boot, from local files alone. It does nothing if the daemon is not deployed. */
+  start(signal: AbortSignal): Promise<void>;
+  /** Restarts the daemon with the installed binaries, and resolves when it serves. */
+  restart(restart: Restart): Promise<void>;
+  /** Removes the daemon, unless a decision after `by` has deployed it again. @returns whether it was removed */
+  remove(by: DecisionNumber): Promise<boolean>;
+  /** Deletes the daemon's records from the local store, because this node has left its cluster. */
+  forget(): void;
+  /** The daemon's Ceph user and the key in its keyring; undefined if it has none. */
+  storedKey(): Promise<{ readonly entity: string; readonly key: string } | undefined>;
+  /** This node's address or its ports at the virtual IP have changed. Resolves when the daemon listens accordingly. */
+  rebind?(): Promise<void>;
+  /** The ports on which this daemon listens at the virtual IP; null if it is not deployed. */
+  virtualPorts?(): Promise<readonly number[] | null>;
+  /** The faults that this member publishes about the running daemon; empty if there are none. */
+  faults?(): Promise<Partial<NodeFacts>>;
+  /** For a daemon that Ceph's maps do not list: its installed version, and whether it runs replaced binaries. */
+  program?(): Promise<{ readonly installed: string; readonly replaced: boolean } | null>;
+}

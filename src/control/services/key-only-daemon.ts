@@ -1,0 +1,111 @@
+import { z } from "zod";
+import { unitName } from "../../ceph/daemons/deps.ts";
+import {
+  answersOnSocket,
+  entityOf,
+  hasKeyedDaemon,
+  keptKey,
+  prepareKeyedDaemon,
+  removeKeyedDaemon,
+} from "../../ceph/daemons/keyed-daemon.ts";
+import { waitUntil } from "../../ceph/daemons/wait-until.ts";
+import type { DecisionNumber } from "../../state/journal/types.ts";
+import type { Cephx, Deployment, LocalDaemon, LocalNode, Restart } from "./daemon-kind.ts";
+import { PlacedHere } from "./placed-here.ts";
+
+const answerTimeoutMs = 120_000;
+
+/** The `config` and `fingerprint` of a kind whose daemons have no settings. */
+export const withoutConfig = { config: z.object({}), fingerprint: (): string => "" };
+
+/** The `cephx` of a kind whose Ceph user is named after the host. */
+export function hostUser(capabilities: Cephx["capabilities"]): Cephx {
+  return { capabilities, entity: ({ type, handle }) => entityOf(type, handle) };
+}
+
+export interface KeyOnlyProgram {
+  /** Throws if the daemon cannot run on this node. Nothing has been changed at that point. */
+  readonly check?: () => Promise<void>;
+  /** Starts the daemon, or adopts the running one. */
+  readonly start: () => Promise<void>;
+  /** Runs after the start that follows a deployment. */
+  readonly afterDeployment?: () => Promise<unknown>;
+  /** Default: the supervisor restarts the daemon, which then has to answer on its admin socket. */
+  readonly restart?: (signal: AbortSignal) => Promise<void>;
+}
+
+/** A local daemon whose only state is its key, such as a manager or a mirror daemon. */
+export class KeyOnlyDaemon implements LocalDaemon {
+  readonly #type: string;
+  readonly #node: LocalNode;
+  readonly #program: KeyOnlyProgram;
+  readonly #here: PlacedHere;
+
+  constructor(type: string, node: LocalNode, program: KeyOnlyProgram) {
+    this.#type = type;
+    this.#node = node;
+    this.#program = program;
+    this.#here = new PlacedHere(node.memory, `ceph/${type}-decision`);
+  }
+
+  deploy({ key, by, confirm }: Pick<Deployment<unknown>, "key" | "by" | "confirm">): Promise<void> {
+    return this.#here.inOrder(async () => {
+      await this.#program.check?.();
+      await confirm();
+      this.#here.placed(by);
+      await prepareKeyedDaemon(this.#node, this.#type, { handle: this.#node.handle, key });
+      await this.#program.start();
+      await this.#program.afterDeployment?.();
+    });
+  }
+
+  async undo(): Promise<boolean> {
+    return true;
+  }
+
+  start(): Promise<void> {
+    return this.#here.inOrder(async () => {
+      if (await hasKeyedDaemon(this.#node, this.#type, this.#node.handle)) await this.#program.start();
+    });
+  }
+
+  async restart({ signal }: Restart): Promise<void> {
+    if (this.#program.restart !== undefined) return this.#program.restart(signal);
+    await this.#node.runner.restart(unitName(this.#type, this.#node.handle));
+    await waitForAdminSocket(this.#node, this.#type, signal);
+  }
+
+  remove(by: DecisionNumber): Promise<boolean> {
+    return this.#here.drop(by, () => removeKeyedDaemon(this.#node, this.#type, this.#node.handle));
+  }
+
+  forget(): void {
+    this.#here.forget();
+  }
+
+  storedKey(): ReturnType<LocalDaemon["storedKey"]> {
+    return storedHostKey(this.#node, this.#type);
+  }
+}
+
+/** The stored key of a daemon whose Ceph user is named after this host. */
+export async function storedHostKey(
+  node: Pick<LocalNode, "paths" | "handle">,
+  type: string,
+): ReturnType<LocalDaemon["storedKey"]> {
+  const key = await keptKey(node, type, node.handle);
+  return key === undefined ? undefined : { entity: entityOf(type, node.handle), key };
+}
+
+/** Throws DEADLINE_EXCEEDED. */
+export async function waitForAdminSocket(
+  node: Pick<LocalNode, "paths" | "handle">,
+  type: string,
+  signal: AbortSignal,
+): Promise<void> {
+  await waitUntil(
+    `${unitName(type, node.handle)} to answer`,
+    async () => (await answersOnSocket(node, type, node.handle)) || undefined,
+    { deadlineMs: answerTimeoutMs, signal },
+  );
+}

@@ -1,0 +1,126 @@
+import { z } from "zod";
+import { type Handle, isPeerId, type PeerId } from "../../ids/ids.ts";
+import type { Json } from "../../ids/json.ts";
+import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
+import type { PlannedMember, PlannerDeps } from "../engine/planner-deps.ts";
+import type { DaemonKind, DesiredServices, LocalDaemon, VirtualIp } from "./daemon-kind.ts";
+import type { Deployed } from "./placed-daemons.ts";
+
+/** The fields of every service's desired state that say where the service runs. */
+export const placementFields = {
+  targets: z.array(z.custom<PeerId>(isPeerId)).max(1000),
+  count: z.int().min(0).max(1000),
+  zone: z.string().min(1).max(63).optional(),
+};
+export const placementSpec = z.object(placementFields);
+export type PlacementSpec = z.output<typeof placementSpec>;
+
+/** A Debian package that a service needs. It counts as installed if its binary or one of its files is present. */
+export interface Package {
+  readonly name: string;
+  /** Default: the name of the package. */
+  readonly binary?: string;
+  /** Paths below the root of the Ceph runtime. */
+  readonly files?: readonly string[];
+}
+
+/**
+ * A daemon that the operator enables on named members or by count. A feature lists its kinds in `services`, and shared
+ * code plans, deploys, restarts, reports and removes them (docs/design/services.md). `Spec` is the desired state.
+ */
+export interface ServiceKind<
+  Spec extends PlacementSpec = PlacementSpec,
+  Config = unknown,
+  Local extends LocalDaemon<Config> = LocalDaemon<Config>,
+> extends DaemonKind<Config, Local> {
+  readonly spec: z.ZodType<Spec>;
+  /** A sentence that says what users lose while no daemon of this kind serves. */
+  readonly outage: string;
+  readonly packages: readonly Package[];
+  /** The number of daemons if the operator gives neither members nor a count. Default: one, on the node that is asked. */
+  readonly defaultCount?: number;
+  /** The daemon's further units besides `TYPE.HANDLE`, without the handle. */
+  readonly extraUnits?: readonly string[];
+  /** The application of the pools in which the daemon stores its state. It is placed only when pools accept writes. */
+  readonly poolApplication?: string;
+  /** Null if the daemon does not connect to Ceph. */
+  readonly cephx: (DaemonKind["cephx"] & CephClientTraits) | null;
+  /** The configuration of the daemon on a member; with `null`, of one on a member without settings of its own. */
+  configFor(spec: Spec, peer: PeerId | null): Config;
+  /** Where the daemon accepts clients; the address is null if it is the host's. Omitted if it has no clients. */
+  listensAt?(config: Config): { readonly address: string | null; readonly ports: readonly number[] };
+  /** The network (CIDR) in which a host needs an address to run the daemon. */
+  requiredNetwork?(spec: Spec): string;
+  /** The rules that this kind adds to one round of the planner. */
+  placement?(round: PlacementRound<Spec, Config>): Promise<PlacementRules>;
+  /** Only for the service that provides the virtual IP. */
+  virtualIp?(spec: Spec): VirtualIp;
+  /** The URL at which clients reach the daemon of a host with this address. */
+  url?(config: Config, hostAddress: string, context: ReportContext<Spec>): string;
+  /** The ports and the address that the API reports as desired. */
+  summary?(spec: Spec, services: DesiredServices): Readonly<Record<string, number | string | null>>;
+  /** The name of the group that the daemon belongs to, which MicroCeph's clients read as `group_id`. */
+  group?(config: Config): string;
+}
+
+/** How a service uses Ceph. */
+export interface CephClientTraits {
+  /** The prefix of the Ceph options that only this daemon reads, for example `rgw_`. */
+  readonly optionPrefix?: string;
+  /** True if the daemon reads its options only at its start, even those that Ceph marks as changeable at runtime. */
+  readonly readsOptionsAtStart?: boolean;
+  readonly mountsCephFs: boolean;
+  /** True if the daemon registers under its type in Ceph's service map. */
+  readonly inServiceMap: boolean;
+  /** True if the daemon reconnects by itself after Ceph has blocklisted it. */
+  readonly survivesBlocklist: boolean;
+}
+
+export interface PlacementRound<Spec, Config> extends Pick<PlannerDeps, "later" | "listens"> {
+  /** Null if the service is not enabled. */
+  readonly spec: Spec | null;
+  readonly members: readonly PlannedMember[];
+  readonly deployed: readonly Deployed<Config>[];
+  readonly entries: readonly Entry[];
+  readonly virtualIp: VirtualIp | null;
+  /** Whether the member with this handle is the one that a decision was about, and not a successor with its name. */
+  readonly isHost: (handle: Handle, since: DecisionNumber) => boolean;
+  /** How often a deployment on a host was abandoned since the last one that succeeded. */
+  readonly refusals: (handle: Handle) => number;
+}
+
+type Fields = Readonly<Record<string, Json>>;
+
+export interface PlacementRules {
+  /** True if a daemon must be removed before its successor is deployed. */
+  readonly removeFirst?: boolean;
+  /** Offline hosts whose daemon is replaced at once, without the usual grace period. */
+  readonly lost?: ReadonlySet<Handle>;
+  /** Further lines for `microceph explain`. */
+  readonly reasons?: readonly string[];
+  /** Chooses the hosts that are deployed to in this round. The others wait for a later round. */
+  readonly select?: (hosts: readonly Handle[]) => readonly Handle[];
+  /** Further fields of the decision that deploys to a host; null if the host has to wait. */
+  readonly deploymentFields?: (handle: Handle) => Fields | null;
+  /** Further fields of the decision that removes the daemon of a host. */
+  readonly removalFields?: (handle: Handle) => Fields;
+}
+
+export interface ReportContext<Spec> {
+  /** Null if the service was disabled and its daemons are still being removed. */
+  readonly spec: Spec | null;
+  readonly services: DesiredServices;
+}
+
+/** The desired state of a service; null if the service is not enabled, or if its entry cannot be read. */
+export function desiredSpec<Spec>(
+  kind: { readonly type: string; readonly spec: z.ZodType<Spec> },
+  services: DesiredServices,
+): Spec | null {
+  return kind.spec.safeParse(services[kind.type]).data ?? null;
+}
+
+/** The fingerprint of the configuration that the daemon on a member should have. */
+export function desiredFingerprint(kind: ServiceKind, spec: PlacementSpec, peer: PeerId | null): string {
+  return kind.fingerprint(kind.configFor(spec, peer));
+}

@@ -1,0 +1,45 @@
+import { z } from "zod";
+import type { Endpoint } from "../../api/contract/endpoint.ts";
+import { disableServiceRequest, placedReport, placementRequest, port } from "../../api/contract/services.ts";
+import { nodeReference } from "../../api/contract/shape.ts";
+
+export const enableIngressRequest = z.strictObject({
+  vip: z
+    .union([z.cidrv4(), z.cidrv6(), z.ipv4(), z.ipv6()], {
+      error: "must be an IP address with an optional prefix length, for example 192.0.2.10/24",
+    })
+    .describe("the virtual IP, optionally with a prefix length: 192.0.2.10 or 192.0.2.10/24"),
+  targets: z.array(nodeReference).max(1000).default([]).describe("members that can hold the virtual IP"),
+  count: z
+    .int()
+    .min(1)
+    .max(1000)
+    .optional()
+    .describe("number of members that can hold the virtual IP (default: 2)"),
+  zone: placementRequest.shape.zone,
+  port: port.optional().describe("HTTP port on the virtual IP (default: unchanged, initially 80)"),
+  ssl_port: port.optional().describe("HTTPS port on the virtual IP (default: unchanged, initially 443)"),
+  nfs_port: port.optional().describe("NFS port on the virtual IP (default: unchanged, initially 2049)"),
+  services: z
+    .array(z.enum(["rgw", "nfs", "dashboard"]))
+    .min(1)
+    .max(3)
+    .optional()
+    .describe("services behind the virtual IP; omitted: unchanged, initially rgw and dashboard"),
+});
+
+export const ingressEndpoints = {
+  ingress: {
+    summary: "The virtual IP of the gateways, and the members that can hold it",
+    reply: placedReport,
+  },
+  enableIngress: {
+    summary:
+      "Enable a virtual IP in front of the gateways; the job ends when it is active, with a PlacedReport",
+    body: enableIngressRequest,
+  },
+  disableIngress: {
+    summary: "Stop the ingress on these members; the job ends when it has stopped, with a PlacedReport",
+    body: disableServiceRequest,
+  },
+} as const satisfies Record<string, Endpoint>;

@@ -1,0 +1,8 @@
+import type { Routes } from "../../api/route.ts";
+import type { ingressEndpoints } from "./contract.ts";
+
+export const routes: Routes<typeof ingressEndpoints> = {
+  ingress: { method: "GET", path: "/1.0/services/ingress" },
+  enableIngress: { method: "PUT", path: "/1.0/services/ingress", deadline: "ceph" },
+  disableIngress: { method: "DELETE", path: "/1.0/services/ingress" },
+};

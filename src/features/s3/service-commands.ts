@@ -1,0 +1,62 @@
+import { certificateOption, keyOption, pairOf } from "../../cli/certificate-options.ts";
+import { type CliCommand, command } from "../../cli/command.ts";
+import { portNumber } from "../../cli/option-values.ts";
+import {
+  changeService,
+  countOption,
+  disableCommand,
+  disableDescription,
+  placementOf,
+  type ServiceView,
+  targetOption,
+  waitOption,
+  zoneOption,
+} from "../../cli/service-commands.ts";
+
+const view: ServiceView = { read: (client) => client.gateways(), none: "No S3 gateway configured." };
+
+export const serviceCommands: CliCommand[] = [
+  command("enable rgw", "Enable S3 and Swift gateways (RGW)")
+    .preset(...targetOption())
+    .option(...countOption)
+    .option(...zoneOption)
+    .option(
+      "--port <port>",
+      "HTTP port (default: unchanged, initially 80; with a certificate, HTTP is off unless you set this)",
+      portNumber,
+    )
+    .option("--ssl-port <port>", "HTTPS port (default: unchanged, initially 443)", portNumber)
+    .option(...certificateOption)
+    .option(...keyOption)
+    .preset(...waitOption("the service is running"))
+    .run(
+      changeService(view, async (client, options) =>
+        client.enableGateway({
+          ...placementOf(options),
+          port: options.port || undefined,
+          ssl_port: options.sslPort || undefined,
+          ...(await pairOf(options)),
+        }),
+      ),
+    ),
+
+  disableCommand(
+    command("disable rgw", disableDescription("S3 gateways", "users and buckets are kept")),
+    view,
+    (client, request) => client.disableGateway(request),
+  ),
+
+  command("certificate", "Manage the TLS certificates of services"),
+
+  command("certificate set", "Replace the TLS certificate of a service, one gateway at a time")
+    .argument("<service>", "service that gets the certificate", ["rgw"])
+    .requiredOption(...certificateOption)
+    .requiredOption(...keyOption)
+    .option("--target <node>", "member whose gateway gets the certificate (default: all)")
+    .option("--restart", "has no effect; accepted for compatibility with MicroCeph scripts")
+    .run(async (session, _service, options) => {
+      const { ssl_certificate = "", ssl_private_key = "" } = await pairOf(options);
+      const request = { ssl_certificate, ssl_private_key, node: options.target };
+      await changeService(view, (client) => client.setGatewayCertificate(request))(session, { wait: true });
+    }),
+];

@@ -1,0 +1,99 @@
+import { z } from "zod";
+import type { PlacedReport } from "../../api/contract/services.ts";
+import type { Shape } from "../../api/contract/shape.ts";
+import { daemonBody, kinds } from "../../control/decisions.ts";
+import type { Deployed } from "../../control/services/placed-daemons.ts";
+import { desiredFingerprint, type ServiceKind } from "../../control/services/service-kind.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import { isPeerId, type PeerId } from "../../ids/ids.ts";
+import type { MemberWork } from "../define-job.ts";
+import { addressIn } from "../interface-facts.ts";
+import { isAlive, type NamedMember } from "../member/cluster-report.ts";
+import type { MemberContext } from "../member/member-context.ts";
+import { placedOn, placedReport, specOf, waitsForStorage } from "./placed-report.ts";
+
+/** How long a job waits. After that the desired state remains, and the leader goes on with it. */
+const placementTimeoutMs = 300_000;
+
+/** Whether exactly the desired daemons are deployed. Offline members are not waited for. */
+function isSettled(cluster: MemberContext, kind: ServiceKind): boolean {
+  const spec = specOf(cluster, kind);
+  const hosts = placedOn(cluster, kind);
+  const placed = hosts.filter(([, one]) => one !== undefined);
+  if (spec === null) return placed.length === 0;
+  const isTarget = ({ id }: NamedMember): boolean => spec.targets.includes(id);
+  const zones = cluster.document.view().labels;
+  const serves = ({ id }: NamedMember, one: Deployed<unknown> | undefined): boolean =>
+    one !== undefined && !one.open && kind.fingerprint(one.config) === desiredFingerprint(kind, spec, id);
+  if (hosts.some(([member, one]) => isTarget(member) && member.alive && !serves(member, one))) return false;
+  const network = kind.requiredNetwork?.(spec);
+  const eligible = hosts.filter(
+    ([member]) =>
+      member.alive &&
+      (isTarget(member) || spec.zone === undefined || zones[member.id]?.zone === spec.zone) &&
+      (network === undefined || addressIn(cluster.addressesOf(member.id), network) !== null),
+  );
+  const targets = hosts.filter(([member]) => isTarget(member)).length;
+  const wanted = Math.max(spec.count, targets);
+  const others = placed.filter(([member]) => !isTarget(member)).length;
+  const serving = hosts.filter(([member, one]) => serves(member, one)).length;
+  return serving >= Math.min(wanted, eligible.length) && others <= Math.max(0, wanted - targets);
+}
+
+/** What a job waits for: that a service reaches its desired state, or that the members in `off` no longer run it. */
+export const followedService = z.object({
+  service: z.string(),
+  /** The revision of the newest decision before the request. */
+  after: z.number(),
+  off: z.array(z.custom<PeerId>(isPeerId)).optional(),
+});
+export type FollowedService = Shape<typeof followedService>;
+
+/** Waits until the service has its desired state. Throws SERVICE_REFUSED if a host refuses it, DEADLINE_EXCEEDED. */
+export async function followService(
+  { service, after, off }: FollowedService,
+  tools: MemberWork,
+): Promise<PlacedReport> {
+  const { cluster, daemon } = tools;
+  const kind = cluster.deps.cephNode.kinds.service(service);
+  const isDone = (): boolean =>
+    off === undefined
+      ? isSettled(cluster, kind)
+      : placedOn(cluster, kind).every(([{ id }, one]) => one === undefined || !off.includes(id));
+  const end = performance.now() + placementTimeoutMs;
+  // The job does not wait for the operator to add a disk.
+  while (!isDone() && !waitsForStorage(cluster, kind)) {
+    const refused = off === undefined ? refusalSince(cluster, kind, after) : null;
+    if (refused !== null) {
+      throw new MicrocephError("SERVICE_REFUSED", `${service}: ${refused}`, { data: { service } });
+    }
+    if (performance.now() > end) {
+      const open = placedReport(cluster, kind).nodes.filter(({ state }) => state !== "placed");
+      const names = open.map(({ node }) => node).join(", ") || "offline members";
+      throw new MicrocephError(
+        "DEADLINE_EXCEEDED",
+        `timed out waiting for ${service} on ${names} (${progressOf(cluster, kind)}); the change continues in the background: see \`microceph explain ${service}\``,
+      );
+    }
+    tools.report(20, progressOf(cluster, kind));
+    await daemon.events.next(tools.signal, 500);
+  }
+  return placedReport(cluster, kind);
+}
+
+/** Why a deployment to an online member was abandoned after that revision; null if none was. */
+function refusalSince(cluster: MemberContext, kind: ServiceKind, after: number): string | null {
+  for (const { kind: decision, state, openedNumber, body, reason, agent } of cluster.journal.entries()) {
+    if (decision !== kinds.daemon || state !== "abandoned" || openedNumber.revision <= after) continue;
+    const isOnline = agent !== null && isAlive(cluster, agent);
+    if (daemonBody.parse(body).type === kind.type && isOnline) return reason;
+  }
+  return null;
+}
+
+function progressOf(cluster: MemberContext, kind: ServiceKind): string {
+  const { wanted, nodes } = placedReport(cluster, kind);
+  if (wanted === null) return "stopping the service";
+  const open = nodes.filter(({ state }) => state === "being placed").map(({ node }) => node);
+  return open.length === 0 ? "choosing a member" : `starting on ${open.join(", ")}`;
+}

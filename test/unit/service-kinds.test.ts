@@ -1,0 +1,72 @@
+import { readdirSync, readFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { expect, it } from "vitest";
+import { features } from "../../src/features/features.ts";
+import { list } from "../../src/features/list.ts";
+import { restartParams } from "../../src/features/upgrade/contract.ts";
+import { registeredKinds } from "./control/registered.ts";
+
+const source = resolve(import.meta.dirname, "../../src");
+const directories = Object.entries(list).flatMap(([name, { api }]) => (api === null ? [] : name));
+const owners = directories.filter((_, index) => features[index]?.services !== undefined);
+
+/** The files outside those features that may name a service, each with its reason. */
+const exceptions: Readonly<Record<string, string>> = {
+  "api/contract/services.ts": "the released reply has the field nfs_port",
+  "ceph/config/ceph-conf.ts": "it lists options of Ceph that an operator cannot set centrally",
+  "ceph/orchestrator/manager-modules.ts": "nfs is the name of one of Ceph's manager modules",
+  "control/services/virtual-addresses.ts": "a key of the local store keeps its released name",
+  "errors/codes.ts": "it lists the error codes of all features",
+  "features/list.ts": "it lists all features",
+  "features/panels/panels.ts": "nfs is the name of one of Ceph's manager modules",
+  "features/placement/": "MicroCeph's placement API has a field for each of its services",
+  "features/ui/": "the web page is a client of every feature",
+  "features/upgrade/contract.ts": "the released routes list the services that can be restarted",
+  "process/programs.ts": "the AppArmor profile is generated from this list of binaries",
+};
+
+const types = registeredKinds.services.map(({ type }) => type);
+const token = /\/\*[\s\S]*?\*\/|\/\/.*|"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|`[^`\s]*`|\w+/g;
+
+/** The identifiers, and the strings without blanks, that name a service. Comments and sentences may mention one. */
+function namesIn(code: string): string[] {
+  const withoutSentences = code.replace(/`(?:[^`\\]|\\[\s\S])*`/g, (text) =>
+    /\s/.test(text) ? (text.match(/\$\{[^}]*\}/g)?.join(" ") ?? "") : text,
+  );
+  return (withoutSentences.match(token) ?? []).filter((text) => {
+    if (/\s/.test(text) || text.startsWith("/")) return false;
+    const words = text
+      .replace(/([a-z])([A-Z])/g, "$1 $2")
+      .toLowerCase()
+      .split(/[^a-z]+/);
+    return types.some((type) => ` ${words.join(" ")} `.includes(` ${type.replace("-", " ")} `));
+  });
+}
+
+const offenders = readdirSync(source, { recursive: true, encoding: "utf8" })
+  .filter((file) => /\.tsx?$/.test(file) && !owners.some((owner) => file.startsWith(`features/${owner}/`)))
+  .map((file) => ({ file, names: namesIn(readFileSync(join(source, file), "utf8")) }))
+  .filter(({ names }) => names.length > 0);
+
+it("recognises the ways in which code names a service", () => {
+  const code = `if (type === "rgw" || body.nfs) restartIngress("/1.0/services/rbd-mirror"); // nfs
+    remoteConfs("run enable nfs");`;
+  expect(namesIn(code)).toEqual(['"rgw"', "nfs", "restartIngress", '"/1.0/services/rbd-mirror"']);
+});
+
+it("names a service only in the features that register services", () => {
+  const unexcused = offenders.filter(
+    ({ file }) => !Object.keys(exceptions).some((path) => file.startsWith(path)),
+  );
+  expect(unexcused).toEqual([]);
+});
+
+it("has no exception that is no longer needed", () => {
+  expect(
+    Object.keys(exceptions).filter((path) => !offenders.some(({ file }) => file.startsWith(path))),
+  ).toEqual([]);
+});
+
+it("lists every service in the route that restarts a daemon", () => {
+  expect(restartParams.shape.service.options).toEqual(expect.arrayContaining(types));
+});
