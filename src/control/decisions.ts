@@ -34,6 +34,8 @@ export const bootstrapBody = z.object({
   clusterNetwork: z.string().max(1024).nullable(),
   /** Monitors, and so all daemons, speak the second messenger protocol alone. */
   v2Only: z.boolean().optional(),
+  /** The cluster starts with encrypted traffic, and with its manager modules on the public network only. */
+  secureDefaults: z.boolean().optional(),
 });
 export const monitorBody = z.object({
   handle: brandedHandle,

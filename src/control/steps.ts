@@ -6,6 +6,7 @@ import {
   monCapabilities,
 } from "../ceph/config/keyring.ts";
 import { monitorAddresses } from "../ceph/config/monitor-address.ts";
+import { defaultEncryption, type EncryptionMode } from "../ceph/config/network-encryption.ts";
 import { useBuildTimers, useBuildTimersOnceUp } from "../ceph/daemons/build-pace.ts";
 import { ensureCephFolders, unitName } from "../ceph/daemons/deps.ts";
 import { makeKeyLike } from "../ceph/daemons/key-kind.ts";
@@ -60,6 +61,8 @@ export interface StepParts {
   readonly gather?: GatherMaps;
   /** This member's copy of the cluster's state. Default: an empty one. */
   readonly cluster?: () => ClusterState;
+  /** The network encryption that rebuilt monitors get. Default: off. */
+  readonly encryption?: () => EncryptionMode;
 }
 
 /** What a node does for each kind of decision about Ceph; every step may be run again after any crash. */
@@ -69,7 +72,14 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
   const { deps, handle } = node;
 
   const bootstrap: Step = async ({ number, body, payload }, { confirm, signal }) => {
-    const { fsid, address, publicNetwork, clusterNetwork, v2Only = false } = bootstrapBody.parse(body);
+    const {
+      fsid,
+      address,
+      publicNetwork,
+      clusterNetwork,
+      v2Only = false,
+      secureDefaults,
+    } = bootstrapBody.parse(body);
     const { adminKey, monKey } = bootstrapPayload.parse(payload);
     const monitors: CephAccess["monitors"] = [{ name: handle, addresses: monitorAddresses(address, v2Only) }];
     await ensureCephFolders(deps.paths);
@@ -94,7 +104,7 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
     ]);
     await waitMonInQuorum(deps, handle, { deadlineMs: quorumDeadlineMs, signal });
     if (managerKey !== undefined) await useBuildTimers(deps.paths, "mgr", handle);
-    await firstSettings(commandsOf(node), signal);
+    await firstSettings(commandsOf(node), signal, secureDefaults ? defaultEncryption : "off");
     return { monitor: handle };
   };
 
@@ -144,7 +154,7 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
     [kinds.renumber]: renumberStep(node),
     [kinds.rekey]: rekeyStep(node),
     [kinds.networks]: networksStep(node),
-    [kinds.rebuild]: rebuildStep(node, gather),
+    [kinds.rebuild]: rebuildStep(node, gather, parts.encryption),
     [kinds.daemon]: deploymentStep(node, cluster),
     [kinds.osdPurge]: stopOsdForGood,
   };

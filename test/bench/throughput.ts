@@ -1,7 +1,9 @@
-// What clients get of Ceph while microcephd runs, is frozen or is killed, against a Ceph made by hand on another host.
+// What encryption costs, and what clients get of Ceph while microcephd runs, is frozen or is killed. The reference is an
+// unencrypted Ceph cluster that was made by hand on another host.
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { nodeStateDir } from "../../scripts/lab/layout.ts";
-import { minutes } from "../lab/support/cluster.ts";
+import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import type { Bench, Comparison } from "./bench.ts";
 import { reference, sharedConf, tunedConf } from "./ceph/hosts.ts";
@@ -18,9 +20,21 @@ rbd create data/soak --size 16M`;
 const s3User =
   "radosgw-admin user create --uid bench --display-name bench --access-key access --secret-key secret";
 
+const transferredGib = 0.25;
+const transfers = {
+  write: "rados -p data bench 300 write -b 4M -t 4 --max-objects 64 --no-cleanup",
+  read: "rados -p data bench 300 seq -t 4 --no-verify",
+};
+
+/** User and system time of a process: fields 14 and 15 of proc_pid_stat(5), in hundredths of a second. */
+function processorSeconds(pid: number): number {
+  const fields = (readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1] ?? "").split(" ");
+  return (Number(fields[11]) + Number(fields[12])) / 100;
+}
+
 export const bench: Bench = {
   name: "throughput",
-  about: "RADOS, RBD and S3 with the daemon running, stopped and killed, against a cluster made by hand",
+  about: "the cost of encryption; RADOS, RBD and S3 with the daemon running, stopped and killed",
   runs: 9,
   warmUps: 1,
   async open() {
@@ -49,9 +63,42 @@ export const bench: Bench = {
     const client = join(import.meta.dirname, "ceph", "write-and-read.py");
     const measure = async (host: Host, kind: string): Promise<number> =>
       Number(await run(host, "python3", "-B", client, kind, "127.0.0.1", "access", "secret"));
+    /** The processor seconds that the OSDs and the client spend on each GiB. Other load on the machine barely changes it. */
+    const cost = async (host: Host, operation: "write" | "read"): Promise<number> => {
+      const osdSeconds = (): number =>
+        [...new LabCluster(lab).daemons(host)]
+          .filter(([name]) => name.startsWith("osd."))
+          .reduce((sum, [, pid]) => sum + processorSeconds(pid), 0);
+      if (operation === "read") await run(host, "sh", "-ec", transfers.write);
+      const before = osdSeconds();
+      const times = await run(host, "sh", "-ec", `${transfers[operation]} >/dev/null; times`);
+      const spent = osdSeconds() - before;
+      await run(host, "rados", "-p", "data", "cleanup");
+      const client = [...times.matchAll(/(\d+)m([\d.]+)s/g)].reduce(
+        (sum, [, wholeMinutes, seconds]) => sum + 60 * Number(wholeMinutes) + Number(seconds),
+        0,
+      );
+      return (spent + client) / transferredGib;
+    };
+    const costs = (["write", "read"] as const).map(
+      (operation): Comparison => ({
+        title: `encrypted ${operation}, processor time`,
+        unit: "s/GiB",
+        reference: "the unencrypted cluster made by hand",
+        ours: () => cost("n1", operation),
+        theirs: () => cost("n2", operation),
+      }),
+    );
+
+    let unencrypted: Promise<unknown> | undefined;
     let killed: Promise<unknown> | undefined;
     const states = {
-      running: () => lab.resume("n1"),
+      running: async () => {
+        await lab.resume("n1");
+        // From here on, microcephd is the only difference between the two clusters.
+        unencrypted ??= run("n1", "microceph", "cluster", "encryption", "set", "off");
+        await unencrypted;
+      },
       stopped: () => lab.pause("n1"),
       killed: () => (killed ??= lab.kill("n1", "daemon")),
     };
@@ -70,6 +117,6 @@ export const bench: Bench = {
         }),
       ),
     );
-    return { comparisons, dispose: async () => void (await lab.down()) };
+    return { comparisons: [...costs, ...comparisons], dispose: async () => void (await lab.down()) };
   },
 };

@@ -92,5 +92,6 @@ labSuite("a cluster whose monitors have lost their stores", () => {
     expect(await cluster.object(asker, "data", "kept")).toBe(text);
     const { fsmap } = await cluster.cephJson<{ fsmap: { up: number } }>(asker, "status");
     expect(fsmap.up).toBe(1);
+    expect(await cluster.run(asker, "cluster", "encryption", "show")).toContain("encryption: prefer");
   });
 });

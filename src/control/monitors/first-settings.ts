@@ -1,4 +1,6 @@
 import type { CephCommands } from "../../ceph/command/commands.ts";
+import { applyEncryption } from "../../ceph/command/network-encryption.ts";
+import type { EncryptionMode } from "../../ceph/config/network-encryption.ts";
 import { ourRules } from "../../ceph/plan/failure-domain.ts";
 import { poolDefault } from "../crush/crush-facts.ts";
 
@@ -30,8 +32,13 @@ const settings = [
 ] as const;
 
 /** Settings every cluster of ours starts with; a value that is set already is a user's and is kept. */
-export async function firstSettings(ceph: CephCommands, signal: AbortSignal): Promise<void> {
+export async function firstSettings(
+  ceph: CephCommands,
+  signal: AbortSignal,
+  encryption: EncryptionMode = "off",
+): Promise<void> {
   const call = { deadlineMs: settingMs, signal };
+  if (encryption !== "off") await applyEncryption(ceph, encryption, call);
   const rule = await ceph.createReplicatedRule(ourRules.osd, "osd", call);
   // Asked at once they are one question to Ceph.
   const [current, ...values] = await Promise.all([

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Entry } from "../../state/journal/types.ts";
-import { cephAccess, kinds } from "../decisions.ts";
+import { bootstrapBody, cephAccess, kinds } from "../decisions.ts";
 import type { Planner } from "../engine/controller.ts";
 
 /** Kind of the first entry of every journal; its body names the founder and the public network. */
@@ -22,6 +22,11 @@ export function originOf(entries: readonly Entry[]): z.infer<typeof cephOrigin> 
 /** The decision that makes, or made, Ceph's first monitor. */
 export function bootstrapOf(entries: readonly Entry[]): Entry | undefined {
   return entries.find(({ kind, state }) => kind === kinds.bootstrap && state !== "abandoned");
+}
+
+/** False for a Ceph cluster that was adopted, or that was created by a version without these defaults. */
+export function hasSecureDefaults(entries: readonly Entry[]): boolean {
+  return bootstrapBody.safeParse(bootstrapOf(entries)?.body).data?.secureDefaults === true;
 }
 
 /** Whether the cluster was founded without Ceph, and has not begun to bootstrap it. */

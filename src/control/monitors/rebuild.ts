@@ -1,5 +1,6 @@
 import { rm } from "node:fs/promises";
 import type { QuorumStatus } from "../../ceph/command/commands.ts";
+import type { EncryptionMode } from "../../ceph/config/network-encryption.ts";
 import { monState, startMon, waitMonInQuorum } from "../../ceph/daemons/mon.ts";
 import { type Collected, collectOsdMaps, rebuildMon, rebuiltFor } from "../../ceph/daemons/mon-rebuild.ts";
 import { hostOf } from "../../ceph/plan/moves.ts";
@@ -114,7 +115,7 @@ export function rebuildExecutor(deps: RebuildDeps): Executor {
 }
 
 /** What the builder does: gathers, makes the store, and runs it. Begun again after a crash it gathers anew. */
-export function rebuildStep(node: CephNode, gather: GatherMaps): Step {
+export function rebuildStep(node: CephNode, gather: GatherMaps, encryption?: () => EncryptionMode): Step {
   const { deps, handle } = node;
   return (order, { confirm, signal, log }) =>
     node.inOrder(async () => {
@@ -160,7 +161,7 @@ export function rebuildStep(node: CephNode, gather: GatherMaps): Step {
       const { commands } = node;
       if (commands === null)
         throw new MicrocephError("NOT_INITIALIZED", "this node has no Ceph cluster configuration yet");
-      await firstSettings(commands, signal);
+      await firstSettings(commands, signal, encryption?.());
       const fileSystems = await restoreFileSystems(commands, signal);
       await rm(store, { recursive: true, force: true });
       return { hosts: collected, fileSystems };

@@ -82,6 +82,7 @@ const noRestart = asGuest<{ readonly skip_restart: boolean }>(
 export const guestGuards: Guards = {
   upgrade: later("an upgrade"),
   rotateKeys: later("replacing its keys"),
+  setNetworkEncryption: later("a change of the network encryption"),
   changeNetworks: later("a change of networks"),
   rebuildMonitors: later("rebuilding the monitors"),
   setFailureDomain: later("a change of the failure domain"),

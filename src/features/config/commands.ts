@@ -15,6 +15,7 @@ import type {
   ConfigRow,
   KernelKeyReply,
 } from "./contract.ts";
+import { encryptionCommands } from "./encryption-commands.ts";
 
 const sectionOption = [
   "--section <who>",
@@ -34,6 +35,8 @@ const clientOption = (text: string) => text as ClientOption;
 const kernelUse = (text: string) => text as KernelUse;
 
 export const commands: CliCommand[] = [
+  ...encryptionCommands,
+
   command("cluster config", "Read and change Ceph options"),
 
   command("cluster config list", "List the options that are set").list(({ client, print }) =>

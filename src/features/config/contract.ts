@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
 import { flag, type Shape, text } from "../../api/contract/shape.ts";
+
 import { plainName } from "../../ids/label.ts";
 
 const optionName = z
@@ -126,6 +127,23 @@ export const localClients = z.object({
 });
 export type LocalClients = Shape<typeof localClients>;
 
+const encryptionModes = ["off", "prefer", "strict"] as const;
+
+export const encryptionRequest = z.strictObject({
+  mode: z
+    .enum(encryptionModes, { error: "the mode must be off, prefer or strict" })
+    .describe("prefer: encrypt, but accept clients that do not; strict: refuse such clients"),
+  force: flag("continue even if data is degraded or becomes unavailable during a restart"),
+  disconnect_clients: flag("continue even though kernel clients that do not encrypt are connected"),
+});
+
+const encryptionReply = z.object({
+  mode: z.enum([...encryptionModes, "custom"]).describe("custom: Ceph's options were set by hand"),
+  pending: z.boolean().describe("some daemons have not restarted yet, and still use the previous mode"),
+  restarted: z.array(z.string()),
+});
+export type EncryptionReply = Shape<typeof encryptionReply>;
+
 export const configEndpoints = {
   config: {
     summary: "List the Ceph options that are set, with their sections",
@@ -144,6 +162,15 @@ export const configEndpoints = {
   resetConfig: {
     summary: "Reset a Ceph option to its default. The job's result is a ConfigReply",
     body: configReset,
+  },
+  networkEncryption: {
+    summary: "Show how much of Ceph's network traffic is encrypted",
+    reply: encryptionReply,
+  },
+  setNetworkEncryption: {
+    summary:
+      "Change the network encryption, and restart the daemons one at a time. The job's result is {mode, pending, restarted}",
+    body: encryptionRequest,
   },
   clientConfig: {
     summary: "List the options for Ceph clients that run on members",

@@ -4,6 +4,7 @@ import { listClientConfig, setClientConfig } from "./client-config.ts";
 import { keepOlderKey, rekeyClient } from "./client-keys.ts";
 import { listLocalClients } from "./connected-clients.ts";
 import { configEndpoints } from "./contract.ts";
+import { encryptionConditions, encryptionJob, setNetworkEncryption, showEncryption } from "./encryption.ts";
 import { createKernelKey, removeKernelKey } from "./kernel-key.ts";
 import { reconcileOlderKeys } from "./older-key-upkeep.ts";
 import { followClientOptions, limitLogs, mendSettings } from "./upkeep.ts";
@@ -16,7 +17,8 @@ const change: Handler<"resetConfig"> = async (request, { cluster, signal, start 
 /** Options of Ceph and its clients. */
 export const feature: Feature<typeof configEndpoints> = {
   endpoints: configEndpoints,
-  jobs: [changeConfigJob],
+  jobs: [changeConfigJob, encryptionJob],
+  conditions: ({ cluster }) => (cluster === null ? [] : encryptionConditions(cluster)),
   upkeep: (member) => [
     ...followClientOptions(member),
     ...limitLogs(member),
@@ -28,6 +30,8 @@ export const feature: Feature<typeof configEndpoints> = {
     configOption: showOption,
     changeConfig: change,
     resetConfig: change,
+    networkEncryption: showEncryption,
+    setNetworkEncryption,
     clientConfig: (_, { cluster }) => listClientConfig(cluster),
     setClientConfig: ({ key, value, host }, { cluster }) => setClientConfig(cluster, key, value, host),
     resetClientConfig: ({ key, host }, { cluster }) => setClientConfig(cluster, key, null, host),

@@ -6,6 +6,8 @@ export const routes: Routes<typeof configEndpoints> = {
   configOption: { method: "GET", path: "/1.0/configs/{key}", deadline: "ceph" },
   changeConfig: { method: "PUT", path: "/1.0/configs", deadline: "ceph" },
   resetConfig: { method: "DELETE", path: "/1.0/configs", deadline: "ceph" },
+  networkEncryption: { method: "GET", path: "/1.0/cluster/encryption", deadline: "ceph" },
+  setNetworkEncryption: { method: "PUT", path: "/1.0/cluster/encryption", deadline: "ceph" },
   clientConfig: { method: "GET", path: "/1.0/client/configs" },
   setClientConfig: { method: "PUT", path: "/1.0/client/configs/{key}" },
   resetClientConfig: { method: "DELETE", path: "/1.0/client/configs/{key}" },

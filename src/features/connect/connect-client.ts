@@ -1,6 +1,7 @@
 import { z } from "zod";
 import { ciphersOf } from "../../ceph/command/ciphers.ts";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
+import { readEncryption } from "../../ceph/command/network-encryption.ts";
 import { parseAnswer } from "../../ceph/command/schemas.ts";
 import { tolerate } from "../../ceph/command/words.ts";
 import { cephKeyKind } from "../../ceph/config/keyring.ts";
@@ -66,6 +67,8 @@ export const connectClient: Handler<"connectClient"> = async (request, { cluster
   const caps = capabilitiesFor(kind, grants);
   const { fsid, monitors } = await ceph.monMap(call);
   const endpoints = monitorList({ ...monitorFacts(cluster), monitors });
+  const mode = await readEncryption(ceph, call);
+  const encryption = mode === "custom" ? "off" : mode;
   const addresses = [...new Set(endpoints.flatMap(hostsOf))];
   const record = { name, kind, ...storage, addresses };
   // The record keeps its old addresses until the script exists, so that a failed run does not clear a warning.
@@ -79,7 +82,7 @@ export const connectClient: Handler<"connectClient"> = async (request, { cluster
     older_key: cephKeyKind(key) === olderKind,
     caps,
     notes,
-    script: setupScript({ ...record, fsid, key, endpoints }),
+    script: setupScript({ ...record, fsid, key, endpoints, encryption }),
   };
 };
 

@@ -14,6 +14,7 @@ export const rollingKinds = {
   restart: "cluster.restart",
   keys: "cluster.rotate-keys",
   config: "config.change",
+  encryption: "cluster.encryption",
   networks: "cluster.networks",
   move: "cluster.move-in",
 } as const;

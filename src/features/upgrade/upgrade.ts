@@ -112,6 +112,8 @@ interface InTurn {
   readonly force: boolean;
   /** Members switch to a pending Ceph release first. Only `cluster upgrade run` does that. */
   readonly upgrades?: boolean;
+  /** Runs after the checks have passed and before the first restart. It may run again after a crash. */
+  readonly prepare?: () => Promise<void>;
 }
 
 /**
@@ -119,7 +121,7 @@ interface InTurn {
  * on with what is left. Throws UPGRADE_BLOCKED.
  */
 export async function restartInTurn(
-  { types, all, force, upgrades = false }: InTurn,
+  { types, all, force, upgrades = false, prepare }: InTurn,
   tools: MemberWork,
 ): Promise<{ restarted: string[]; warnings: string[] }> {
   const cluster = runtimeOf(tools.daemon);
@@ -140,6 +142,7 @@ export async function restartInTurn(
       await rollingOf(tools, force, []).calm(0, `the switch to Ceph ${release}`);
       await approveRelease(release, tools);
     }
+    await prepare?.();
     const steps = wanted.map(({ type, id, host }) => ({ type, id, host }));
     memory = { steps, done: [], warnings: [] };
     tools.remember(memory as unknown as Json);

@@ -3,6 +3,7 @@ import { askAdminSocket } from "../../ceph/command/admin-socket.ts";
 import type { CephAccess } from "../../control/decisions.ts";
 import { Agent } from "../../control/engine/agent.ts";
 import { decidedMonitors } from "../../control/monitors/ceph-planner.ts";
+import { desiredEncryption } from "../../control/monitors/desired-encryption.ts";
 import { cephSteps, cephUndo } from "../../control/steps.ts";
 import type { Handle, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
@@ -122,6 +123,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
         ...cephSteps(deps.cephNode, {
           gather: mapGatherer(this),
           cluster: () => clusterState(this),
+          encryption: () => desiredEncryption(this.journal.entries(), this.document.view().settings),
         }),
         ...this.voter.steps(),
       },

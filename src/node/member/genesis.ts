@@ -160,6 +160,7 @@ function bootstrapProposal(runtime: MemberContext): readonly Proposal[] {
     publicNetwork: runtime.publicNetwork() ?? "",
     clusterNetwork: founding?.clusterNetwork ?? null,
     ...(founding?.v2Only ? { v2Only: true } : {}),
+    secureDefaults: true,
   };
   const reason = "a new cluster starts with one monitor";
   return [{ kind: kinds.bootstrap, body, agent: runtime.self, reason, lane: lanes.monitors }];
@@ -172,7 +173,7 @@ function deferredProposal(runtime: MemberContext): readonly Proposal[] {
   const { peer, ...settings } = asked;
   const handle = journal.members().get(peer)?.handle;
   if (handle === undefined || runtime.isGone(peer)) return [];
-  const body = { fsid: randomUUID(), handle, ...settings };
+  const body = { fsid: randomUUID(), handle, ...settings, secureDefaults: true };
   const reason = `an operator requested the first monitor on ${handle}`;
   return [{ kind: kinds.bootstrap, body, agent: peer, reason, lane: lanes.monitors }];
 }

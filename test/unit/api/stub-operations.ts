@@ -665,6 +665,16 @@ export class StubOperations implements Partial<Handlers> {
     return this.#newJob("cluster.rotate-keys");
   }
 
+  async networkEncryption() {
+    return { mode: "prefer" as const, pending: false, restarted: [] };
+  }
+
+  async setNetworkEncryption(input: unknown) {
+    this.#note("setNetworkEncryption", input);
+    this.jobResult = { mode: "strict", pending: false, restarted: ["osd.0"] };
+    return this.#newJob("cluster.encryption");
+  }
+
   async rekeyOsdLive(input: unknown) {
     this.#note("rekeyOsdLive", input);
     return this.#newJob("disk.rekey-live");

@@ -114,6 +114,8 @@ const lines: Readonly<Record<string, string | { readonly line: string; readonly 
   "cluster config get": "osd_max_backfills",
   "cluster config set": "osd_max_backfills 5 --wait",
   "cluster config reset": "osd_max_backfills",
+  "cluster encryption show": "",
+  "cluster encryption set": "strict",
   "cluster network show": "",
   "cluster network set": "--cluster 10.9.0.0/24",
   "cluster add": "n4",

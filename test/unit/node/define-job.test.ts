@@ -67,6 +67,7 @@ const begun: Record<string, Json[]> = {
   "cluster.adopt": [{ fsid: "11111111-2222-3333-4444-555555555555", monHosts: "10.0.0.1", adminKey: "key" }],
   "cluster.bootstrap-ceph": [{ mon_ip: "10.0.0.1" }],
   "cluster.bootstrap": [{}, { name: "c", microcephIp: "10.0.0.1", publicNetwork: "10.0.0.0/24" }],
+  "cluster.encryption": [{ mode: "strict", force: false, disconnect_clients: false }],
   "cluster.join": [{ token: "x".repeat(80), availabilityZone: "a" }],
   "cluster.maintenance": [
     {

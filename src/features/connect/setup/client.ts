@@ -1,11 +1,16 @@
 import { addressVector, speakV2Only } from "../../../ceph/config/monitor-address.ts";
+import type { EncryptionMode } from "../../../ceph/config/network-encryption.ts";
 import type { Endpoints } from "../monitor-list.ts";
 import { type ClientRecord, entityOf } from "../records.ts";
 
 /** What a script needs to undo a setup. */
 export type Client = ClientRecord & { readonly fsid: string };
 /** What a script needs to set a client up. */
-export type KeyedClient = Client & { readonly key: string; readonly endpoints: readonly Endpoints[] };
+export type KeyedClient = Client & {
+  readonly key: string;
+  readonly endpoints: readonly Endpoints[];
+  readonly encryption: EncryptionMode;
+};
 
 /** The shell commands for one kind of client. They may call the functions that `scripts.ts` defines. */
 export interface ClientSetup {
@@ -30,9 +35,17 @@ export const toolOptions = (client: Client): string => `--conf ${confOf(client)}
 export const isV2Only = ({ endpoints }: KeyedClient): boolean =>
   speakV2Only(endpoints.map((addresses) => ({ addresses })));
 
+/** True if a kernel cannot use its default, msgr1. */
+export const needsV2 = (client: KeyedClient): boolean => isV2Only(client) || client.encryption === "strict";
+
+const kernelModes = { off: "prefer-crc", prefer: "prefer-secure", strict: "secure" } as const;
+
+/** The option that makes a kernel use msgr2, with encryption if the cluster asks for it. It needs Linux 5.11. */
+export const kernelMode = ({ encryption }: KeyedClient): string => `ms_mode=${kernelModes[encryption]}`;
+
 /** One `host:port` for each monitor, for programs that cannot read address vectors. Kernels default to msgr1. */
 export function plainEndpoints(client: KeyedClient): string[] {
-  const protocol = isV2Only(client) ? "v2" : "v1";
+  const protocol = needsV2(client) ? "v2" : "v1";
   return client.endpoints.flatMap((all) => all.find(({ type }) => type === protocol)?.address ?? []);
 }
 

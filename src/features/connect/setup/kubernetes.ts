@@ -64,6 +64,8 @@ export const kubernetes: ClientSetup = {
     const label = labelOf(client);
     const drivers = driversOf(client);
     const metadata = `metadata: {name: ${label}, namespace: "$namespace"}`;
+    // A storage class cannot be changed, so the profile holds this option. `rbd map` gets its own from the monitors.
+    const mountOptions = client.encryption === "strict" ? ", kernelMountOptions: {ms_mode: secure}" : "";
     return `${preamble}
 kubectl get crd clientprofiles.csi.ceph.io >/dev/null && kubectl get namespace "$namespace" >/dev/null ||
   fail "Install the ceph-csi operator first (https://github.com/ceph/ceph-csi-operator). If it is not in $namespace, export CSI_NAMESPACE."
@@ -89,7 +91,7 @@ kind: ClientProfile
 ${metadata}
 spec:
   cephConnectionRef: {name: ${label}}
-${client.fs === null ? "" : `  cephFs: {subVolumeGroup: "${client.folder}"}`}
+${client.fs === null ? "" : `  cephFs: {subVolumeGroup: "${client.folder}"${mountOptions}}`}
 ${drivers.map((driver) => storageClass(client, driver)).join("\n")}
 EOF
 echo "Use this storageClassName in your claims: ${drivers.map((driver) => `${label}-${driver}`).join(" or ")}"`;

@@ -6,6 +6,7 @@ import {
   confOf,
   isV2Only,
   type KeyedClient,
+  kernelMode,
   labelOf,
   removeCephFiles,
   toolOptions,
@@ -52,7 +53,7 @@ StartLimitIntervalSec=0
 What=${userOf(client)}@${fsid}.${fs}=${pathOf(client)}
 Where=${mount}
 Type=ceph
-Options=conf=${confOf(client)},ms_mode=prefer-crc,recover_session=clean,noatime,nofail,_netdev
+Options=conf=${confOf(client)},${kernelMode(client)},recover_session=clean,noatime,nofail,_netdev
 [Install]
 WantedBy=remote-fs.target
 EOF
@@ -73,7 +74,7 @@ echo "The file system ${fs} is mounted on ${mount}."`,
 /** rbdmap.service is not used: it never retries, and it cannot tell equally named images of two clusters apart. */
 function imagePart(client: KeyedClient): Part {
   const { pool, image } = client;
-  const protocol = isV2Only(client) ? " --options ms_mode=prefer-crc" : "";
+  const protocol = isV2Only(client) || client.encryption !== "off" ? ` --options ${kernelMode(client)}` : "";
   return {
     check: `[ ! -e ${deviceOf(client)} ] || ours ${units}/${serviceOf(client)} ||
   fail "${deviceOf(client)} is in use. Unmap it, or remove this client on the cluster and connect it again with another --image."`,

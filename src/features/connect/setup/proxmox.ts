@@ -2,10 +2,11 @@ import { pathOf } from "../storage-plan.ts";
 import {
   type Client,
   type ClientSetup,
-  isV2Only,
   type KeyedClient,
+  kernelMode,
   keyringText,
   labelOf,
+  needsV2,
   plainEndpoints,
   userOf,
 } from "./client.ts";
@@ -14,6 +15,16 @@ const preamble = `as_root\nhave pvesm || fail "This machine is not a Proxmox VE 
 const idOf = (client: Client, type: "rbd" | "cephfs"): string => `${labelOf(client)}-${type}`;
 const exists = (client: Client, type: "rbd" | "cephfs"): string =>
   `grep -qsx '${type}: ${idOf(client, type)}' /etc/pve/storage.cfg`;
+
+/** Strict encryption needs a mount option. That option must be deleted again when the monitors' ports change back. */
+function updateMountOptions(client: KeyedClient): string {
+  const id = idOf(client, "cephfs");
+  if (client.encryption === "strict") return `  pvesm set ${id} --options ${kernelMode(client)}`;
+  if (needsV2(client)) return "";
+  return `  if sed -n '/^cephfs: ${id}$/,/^$/p' /etc/pve/storage.cfg | grep -qw 'options ms_mode=secure'; then
+    pvesm set ${id} --delete options
+  fi`;
+}
 
 /** A second paste updates only the monitors and the key, and keeps what the user changed in Proxmox. */
 function addStorage(client: KeyedClient, type: "rbd" | "cephfs", secret: string, options: string): string {
@@ -24,6 +35,7 @@ ${secret}
 EOF
 if ${exists(client, type)}; then
   pvesm set ${id} ${access}
+${type === "cephfs" ? updateMountOptions(client) : ""}
 else
   pvesm add ${type} ${id} ${access} --username ${userOf(client)} ${options}
 fi
@@ -34,7 +46,7 @@ pvesm status --storage ${id}`;
 export const proxmox: ClientSetup = {
   install(client) {
     const { fs, pool, key } = client;
-    const protocol = isV2Only(client) ? " --options ms_mode=prefer-crc" : "";
+    const protocol = needsV2(client) ? ` --options ${kernelMode(client)}` : "";
     const files = `--fs-name ${fs} --subdir ${pathOf(client)} --content iso,vztmpl,backup,snippets${protocol}`;
     return `${preamble}
 work=$(mktemp -d); trap 'rm -r "$work"' EXIT

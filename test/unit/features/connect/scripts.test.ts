@@ -14,6 +14,7 @@ const sample = (fields: Partial<KeyedClient>): KeyedClient => ({
   key,
   addresses,
   endpoints: addresses.map((address) => monitorAddresses(address)),
+  encryption: "off",
   fs: "files",
   folder: "share",
   mount: "/mnt/files",
@@ -24,6 +25,7 @@ const sample = (fields: Partial<KeyedClient>): KeyedClient => ({
 
 const variants = clientKind.options.flatMap((kind) => [
   sample({ kind }),
+  sample({ kind, encryption: "strict" }),
   sample({ kind, fs: null, folder: null, mount: null }),
   ...(kind === "libvirt" ? [] : [sample({ kind, pool: null, image: null })]),
 ]);
@@ -73,6 +75,25 @@ describe("the monitor addresses in a script", () => {
     expect(text({ kind: "incus" })).toContain("mon_host = 192.0.2.1:6789,[2001:db8::2]:6789\n");
     expect(text({ kind: "proxmox" })).toContain("--monhost '192.0.2.1:6789 [2001:db8::2]:6789'");
     expect(text({ kind: "libvirt" })).toContain("<host name='2001:db8::2' port='6789'/>");
+  });
+
+  it("make a Linux client prefer encryption, and leave the ports of the other kinds alone", () => {
+    const linux = text({ encryption: "prefer" });
+    expect(linux).toContain("device map images/disk --options ms_mode=prefer-secure");
+    expect(linux).toContain(",ms_mode=prefer-secure,");
+    for (const kind of ["libvirt", "proxmox", "incus", "kubernetes"] as const) {
+      expect(text({ kind, encryption: "prefer" }), kind).toBe(text({ kind }));
+    }
+  });
+
+  it("make every kernel encrypt in strict mode, without changing a storage class", () => {
+    const strict = (kind: KeyedClient["kind"]): string => text({ kind, encryption: "strict" });
+    expect(strict("linux").match(/ms_mode=[\w-]+/g)).toEqual(["ms_mode=secure", "ms_mode=secure"]);
+    expect(strict("incus")).toContain("mon_host = 192.0.2.1:3300,");
+    expect(strict("proxmox")).toMatch(/--monhost '192.0.2.1:3300 .*pvesm set \S+ --options ms_mode=secure/s);
+    expect(strict("kubernetes")).toMatch(/"192.0.2.1:3300".*kernelMountOptions: \{ms_mode: secure\}/s);
+    const classes = (script: string): string => script.slice(script.indexOf("kind: StorageClass"));
+    expect(classes(strict("kubernetes"))).toBe(classes(text({ kind: "kubernetes" })));
   });
 
   it("make kernels use msgr2 if the monitors speak nothing else", () => {

@@ -1,0 +1,37 @@
+import {
+  type ConfigEntry,
+  type EncryptionMode,
+  encryptionChanges,
+  encryptionOf,
+} from "../config/network-encryption.ts";
+import type { CallOptions, CephCommands } from "./commands.ts";
+import { parseAnswer } from "./schemas.ts";
+import { configDumpSchema, configuredFor } from "./status-schemas.ts";
+
+type ConfigReader = Pick<CephCommands, "run">;
+
+async function readConfig(ceph: ConfigReader, call: CallOptions): Promise<ConfigEntry[]> {
+  return parseAnswer("config dump", configDumpSchema, await ceph.run(["config", "dump"], call)).map(
+    (entry) => ({ section: configuredFor(entry), key: entry.name, value: entry.value }),
+  );
+}
+
+/** The mode that the monitors give to daemons and clients when these start. */
+export async function readEncryption(
+  ceph: ConfigReader,
+  call: CallOptions,
+): Promise<EncryptionMode | "custom"> {
+  return encryptionOf(await readConfig(ceph, call));
+}
+
+/** Stores the options of a mode in the monitors. Connections that are open keep their mode. Idempotent. */
+export async function applyEncryption(
+  ceph: Pick<CephCommands, "run" | "configSet" | "configRemove">,
+  mode: EncryptionMode,
+  call: CallOptions,
+): Promise<void> {
+  for (const { section, key, value } of encryptionChanges(await readConfig(ceph, call), mode)) {
+    if (value === null) await ceph.configRemove(section, key, call);
+    else await ceph.configSet(section, key, value, call);
+  }
+}

@@ -1,0 +1,70 @@
+/**
+ * How much of Ceph's traffic is encrypted (Ceph doc: Messenger v2, connection modes).
+ *
+ * - `off`: Ceph's defaults, which encrypt only the traffic of monitors and managers.
+ * - `prefer`: daemons always encrypt their traffic with each other. Clients encrypt unless they ask not to.
+ * - `strict`: OSDs, metadata servers and managers accept only encrypted connections.
+ */
+export const encryptionModes = ["off", "prefer", "strict"] as const;
+export type EncryptionMode = (typeof encryptionModes)[number];
+
+/** The mode of a new cluster. */
+export const defaultEncryption: EncryptionMode = "prefer";
+
+/** An option in the monitors' database. */
+export interface ConfigEntry {
+  readonly section: string;
+  readonly key: string;
+  readonly value: string;
+}
+
+/** With a null value, the option is removed. */
+export type ConfigChange = Omit<ConfigEntry, "value"> & { readonly value: string | null };
+
+const global = (key: string, value: string): ConfigEntry => ({ section: "global", key, value });
+
+/**
+ * The side that connects chooses among the modes that both sides accept, and Ceph's libraries fetch these options from
+ * the monitors. Every list includes `secure`, as Ceph's defaults do, so daemons can connect throughout any change.
+ */
+const entriesOf: Readonly<Record<EncryptionMode, readonly ConfigEntry[]>> = {
+  off: [],
+  prefer: [global("ms_cluster_mode", "secure"), global("ms_client_mode", "secure crc")],
+  strict: [
+    ...["cluster", "client", "service", "mon_cluster", "mon_client", "mon_service"].map((peers) =>
+      global(`ms_${peers}_mode`, "secure"),
+    ),
+    // Version 1 of the protocol cannot encrypt, and ignores the options above.
+    ...["osd", "mds", "mgr"].map((section) => ({ section, key: "ms_bind_msgr1", value: "false" })),
+  ],
+};
+
+/** `rbd map` uses version 1 of the protocol unless this option or its command line says otherwise. */
+const mapOptions = global("rbd_default_map_options", "ms_mode=secure");
+
+function valueIn(entries: readonly ConfigEntry[], { section, key }: ConfigEntry): string | null {
+  return entries.find((entry) => entry.section === section && entry.key === key)?.value ?? null;
+}
+
+function modeChanges(present: readonly ConfigEntry[], mode: EncryptionMode): ConfigChange[] {
+  return entriesOf.strict
+    .map((entry) => ({ entry, value: valueIn(entriesOf[mode], entry) }))
+    .filter(({ entry, value }) => valueIn(present, entry) !== value)
+    .map(({ entry, value }) => ({ ...entry, value }));
+}
+
+/** The changes that put a cluster into a mode. Map options that the operator has set are kept. */
+export function encryptionChanges(present: readonly ConfigEntry[], mode: EncryptionMode): ConfigChange[] {
+  const changes = modeChanges(present, mode);
+  const options = valueIn(present, mapOptions);
+  if (mode === "strict" && options === null) return [mapOptions, ...changes];
+  if (mode !== "strict" && options === mapOptions.value) return [...changes, { ...mapOptions, value: null }];
+  return changes;
+}
+
+/** The mode that these options amount to, or `custom` if the operator has set any of them differently. */
+export function encryptionOf(present: readonly ConfigEntry[]): EncryptionMode | "custom" {
+  const isOverridden = present.some(({ section, key }) => section !== "global" && /^ms_\w+_mode$/.test(key));
+  if (isOverridden) return "custom";
+  return encryptionModes.find((mode) => modeChanges(present, mode).length === 0) ?? "custom";
+}

@@ -1,0 +1,19 @@
+import {
+  defaultEncryption,
+  type EncryptionMode,
+  encryptionModes,
+} from "../../ceph/config/network-encryption.ts";
+import type { Entry } from "../../state/journal/types.ts";
+import { hasSecureDefaults } from "./origin.ts";
+
+/** The document's record of `cluster encryption set`. Ceph's own copy of the options is lost with the monitors. */
+export const encryptionSetting = "ceph.encryption";
+
+/** The mode that rebuilt monitors get: the operator's last choice, or else the mode that the cluster started with. */
+export function desiredEncryption(
+  entries: readonly Entry[],
+  settings: Readonly<Record<string, string>>,
+): EncryptionMode {
+  const chosen = encryptionModes.find((mode) => mode === settings[encryptionSetting]);
+  return chosen ?? (hasSecureDefaults(entries) ? defaultEncryption : "off");
+}

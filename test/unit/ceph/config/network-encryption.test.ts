@@ -1,0 +1,44 @@
+import { expect, it } from "vitest";
+import {
+  type ConfigEntry,
+  type EncryptionMode,
+  encryptionChanges,
+  encryptionModes,
+  encryptionOf,
+} from "../../../../src/ceph/config/network-encryption.ts";
+
+/** Applies the first `limit` changes, as a run that is killed after them would. */
+function apply(present: readonly ConfigEntry[], mode: EncryptionMode, limit?: number): ConfigEntry[] {
+  const changes = encryptionChanges(present, mode).slice(0, limit);
+  const kept = present.filter(
+    (one) => !changes.some((to) => to.section === one.section && to.key === one.key),
+  );
+  return [
+    ...kept,
+    ...changes.flatMap(({ value, ...option }) => (value === null ? [] : { ...option, value })),
+  ];
+}
+
+const pairs = encryptionModes.flatMap((from) => encryptionModes.map((to) => [from, to] as const));
+
+it.each(pairs)("changes from %s to %s, wherever the first attempt was interrupted", (from, to) => {
+  const before = apply([], from);
+  for (let done = 0; done <= encryptionChanges(before, to).length; done += 1) {
+    const after = apply(apply(before, to, done), to);
+    expect(encryptionOf(after), `after ${done} changes`).toBe(to);
+    expect(new Set(after), `after ${done} changes`).toEqual(new Set(apply([], to)));
+  }
+});
+
+it("does not call a cluster strict while one daemon is exempt or msgr1 is open", () => {
+  const strict = apply([], "strict");
+  expect(encryptionOf([...strict, { section: "osd.3", key: "ms_service_mode", value: "crc" }])).toBe(
+    "custom",
+  );
+  expect(encryptionOf(strict.filter(({ section }) => section !== "mds"))).toBe("custom");
+});
+
+it("keeps the operator's own map options", () => {
+  const own = { section: "global", key: "rbd_default_map_options", value: "noshare" };
+  expect(apply(apply([own], "strict"), "off")).toEqual([own]);
+});
