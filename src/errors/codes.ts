@@ -492,6 +492,12 @@ export const errorCodes = {
     remedy:
       "Check the file and the passphrase. Create backups on a voter, and restore them on a node that belongs to no cluster.",
   },
+  LOCATE_UNSUPPORTED: {
+    http: 409,
+    exit: 4,
+    meaning: "The disk has no LED that Linux can control. Most SATA ports and USB cases have none.",
+    remedy: "Shut the host down, and find the disk by the serial number on its label.",
+  },
   MAINTENANCE_FAILED: {
     http: 409,
     exit: 4,

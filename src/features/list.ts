@@ -4,7 +4,6 @@ export const list = {
   mesh: { api: await import("./mesh/routes.ts"), words: ["mesh"] },
   why: { api: await import("./why/routes.ts"), words: ["plan", "history", "explain", "mesh"] },
   doctor: { api: await import("./doctor/routes.ts"), words: ["doctor"] },
-  incidents: { api: await import("./incidents/routes.ts"), words: [] },
   capacity: { api: await import("./capacity/routes.ts"), words: ["capacity"] },
   ui: { api: await import("./ui/routes.ts"), words: ["ui", "disable"] },
   members: { api: await import("./members/routes.ts"), words: ["cluster", "init"] },
@@ -20,6 +19,7 @@ export const list = {
   upgrade: { api: await import("./upgrade/routes.ts"), words: ["cluster"] },
   "failure-domain": { api: await import("./failure-domain/routes.ts"), words: ["cluster"] },
   disks: { api: await import("./disks/routes.ts"), words: ["disk"] },
+  incidents: { api: await import("./incidents/routes.ts"), words: ["disk"] },
   services: { api: await import("./services/routes.ts"), words: ["enable", "disable"] },
   // An upgrade restarts the services of these features in this order.
   s3: { api: await import("./s3/routes.ts"), words: ["s3", "enable", "disable", "certificate"] },

@@ -69,6 +69,7 @@ export class CephView {
   /** Epoch of the map that pools and tree are of; null: not known. */
   #mapOf: number | null = null;
   #stamp = "";
+  #groupStates: readonly string[] = [];
   #defaultSize = 3;
   #answersNow = false;
   /** The last look found something else than the one before it. */
@@ -159,6 +160,11 @@ export class CephView {
   /** Changes when the OSD map, the states of the placement groups or Ceph's health checks change. */
   get stamp(): string {
     return this.#stamp;
+  }
+
+  /** The states that placement groups had at the last look, such as `active+clean`. */
+  get groupStates(): readonly string[] {
+    return this.#groupStates;
   }
 
   /** How often Ceph was asked since the start. */
@@ -265,6 +271,7 @@ export class CephView {
       this.#health = healthOf(status, this.#deps.now());
       this.#quorum = status.quorum;
       this.#stamp = stampOf(status);
+      this.#groupStates = Object.keys(status.pgs.states);
       this.#missesMonitor = status.health.checks.some(({ code }) => code === "MON_DOWN");
       this.#answersNow = true;
       this.#misses = 0;

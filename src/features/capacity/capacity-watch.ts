@@ -1,4 +1,5 @@
 import { notInitialized } from "../../api/not-initialized.ts";
+import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
@@ -79,6 +80,7 @@ export class MemberWatch {
   #renewal: Promise<void> | null = null;
   #failure: { readonly since: number; readonly message: string } | null = null;
   #requestedAt = -Infinity;
+  #nextReading = Promise.withResolvers<void>();
   #memo: { readonly reading: Reading; readonly live: string; readonly assessment: Assessment } | null = null;
 
   constructor(cluster: MemberContext) {
@@ -94,6 +96,19 @@ export class MemberWatch {
   async stop(): Promise<void> {
     this.#stop.abort();
     await this.#renewal;
+  }
+
+  /** Where the data was at the last reading; null if no manager reported it, or if the reading cannot be trusted. */
+  get snapshot(): PlacementSnapshot | null {
+    const isKeptCurrent = this.#isEager() || this.#last?.stamp === this.cluster.cephView.stamp;
+    return this.#last?.reading.hasUsage && isKeptCurrent && this.#doubt() === null
+      ? this.#last.reading.snapshot
+      : null;
+  }
+
+  /** Resolves when the next reading has been stored, whenever that is. */
+  nextReading(): Promise<void> {
+    return this.#nextReading.promise;
   }
 
   /** From local knowledge alone. */
@@ -233,6 +248,8 @@ export class MemberWatch {
     const reading = await this.read((health?.recovery?.degraded ?? 0) === 0, this.#stop.signal);
     this.#last = { reading, takenAt, stamp, usedBytes: health?.usage.usedBytes ?? 0 };
     this.#failure = null;
+    this.#nextReading.resolve();
+    this.#nextReading = Promise.withResolvers();
     const fsid = fsidOf(journal.entries());
     const reported = reading.snapshot.pools.filter(({ groups }) =>
       groups.every(({ state }) => state !== "unknown"),

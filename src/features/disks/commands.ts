@@ -1,9 +1,9 @@
 import { type CliCommand, command } from "../../cli/command.ts";
-import type { Session } from "../../cli/session.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { addCommand } from "./add-command.ts";
 import { adoptCommand } from "./adopt-command.ts";
 import { diskList, diskListText } from "./disk-lists.ts";
+import { osdClient } from "./osd-client.ts";
 import { osdNumber } from "./osd-number.ts";
 import { removeCommands } from "./remove-command.ts";
 
@@ -16,7 +16,7 @@ const osdCommand = (
     .argument("<osd>", "the OSD, as osd.N or N; it can be on any node", osdNumber)
     .option("--target <node>", "node that hosts the OSD (default: detected automatically)")
     .run(async (session, osd, options) => {
-      const client = session.client.withTarget(options.target ?? (await locationOf(session, osd)));
+      const client = await osdClient(session, osd, options.target);
       const { result } = await session.finish(await client[call]({ osdid: osd }), client);
       const { warning } = (result ?? {}) as { readonly warning?: string };
       if (warning !== undefined) session.tell(warning, (text) => `Warning: ${text}\n`);
@@ -64,12 +64,3 @@ export const commands: CliCommand[] = [
   osdCommand("start", "startOsd", "Start a stopped OSD and wait until it is up"),
   osdCommand("rotate-key", "rotateOsdKey", "Rotate the encryption key of an OSD without stopping it"),
 ];
-
-async function locationOf(session: Session, osd: number): Promise<string> {
-  const found = (await session.client.disks()).find((one) => one.osd === osd);
-  if (found === undefined)
-    throw new MicrocephError("NOT_FOUND", `there is no osd.${osd}`, {
-      hint: "Run `microceph disk list` to see the OSDs.",
-    });
-  return found.location;
-}

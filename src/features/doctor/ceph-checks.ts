@@ -56,6 +56,14 @@ export const cephChecks: Readonly<Record<string, { readonly text: string; readon
     remedy: "microceph cluster maintenance exit NODE; otherwise ceph health detail shows the flag",
   },
   POOL_FULL: { text: "a pool has reached its quota", remedy: "ceph osd pool get-quota POOL" },
+  POOL_APP_NOT_ENABLED: {
+    text: "a pool is not marked with its use",
+    remedy: "ceph osd pool application enable POOL APPLICATION",
+  },
+  OBJECT_UNFOUND: {
+    text: "the newest version of some objects is on no running disk",
+    remedy: "bring back every host and disk that was down or was removed recently, and erase none of them",
+  },
   POOL_NO_REDUNDANCY: {
     text: "a pool has a single replica, so one disk failure loses data",
     remedy:
@@ -118,6 +126,14 @@ export const cephChecks: Readonly<Record<string, { readonly text: string; readon
     text: "a file system is degraded: a metadata server has failed or is recovering",
     remedy: "microceph fs list",
   },
+};
+
+/** For conditions whose text names no remedy. */
+export const conditionRemedies: Readonly<Record<string, string>> = {
+  MEMBER_FAILED:
+    "check the member's power, network and microcephd; if it is permanently lost, run: microceph cluster remove NODE --dead",
+  VOTER_SILENT: "restart microcephd on this node",
+  EVENT_LOOP_SLOW: "find the process that is overloading this host's CPUs",
 };
 
 /** Ceph raises a pool's check whenever an OSD of the pool has the matching check. POOL_FULL alone means a quota. */

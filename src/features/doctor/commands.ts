@@ -2,6 +2,8 @@ import { type CliCommand, command } from "../../cli/command.ts";
 import type { Paint, Style } from "../../cli/render/paint.ts";
 import { counted, line } from "../../cli/render/words.ts";
 import { headroomRows } from "../capacity/headroom-text.ts";
+import { incidentLines } from "../incidents/incident-lines.ts";
+import { besidesIncidents } from "../incidents/incident-text.ts";
 import { labelled } from "../mesh/status-text.ts";
 import type { Examination, Finding } from "./contract.ts";
 
@@ -13,9 +15,12 @@ export const commands: CliCommand[] = [
   ),
 ];
 
-function reportText({ examined, silent, findings, headroom }: Examination, paint: Paint): string {
+function reportText(
+  { examined, silent, findings, headroom, incidents = [] }: Examination,
+  paint: Paint,
+): string {
   const absent = silent.length === 0 ? "" : `; no answer from ${silent.join(", ")}`;
-  const found = findings.map(({ severity, text, remedy }) =>
+  const found = besidesIncidents(findings, incidents).map(({ severity, text, remedy }) =>
     line(
       `${paint(styles[severity], severity.padEnd(7))}  ${text}${remedy === null ? "" : `\n         → ${remedy}`}`,
     ),
@@ -23,5 +28,6 @@ function reportText({ examined, silent, findings, headroom }: Examination, paint
   const heading = `${counted(examined.length, "node")} examined (${examined.join(", ")})${absent}`;
   const promises =
     headroom === undefined ? "" : labelled(headroomRows(headroom, new Date().toISOString()), paint);
-  return [line(heading), promises, ...(found.length === 0 ? ["No problems found.\n"] : found)].join("");
+  const problems = [incidentLines(incidents, paint), found.join("")].filter((part) => part !== "").join("\n");
+  return `${line(heading)}${promises}${problems || "No problems found.\n"}`;
 }

@@ -2,6 +2,7 @@ import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
 import { type Shape, text } from "../../api/contract/shape.ts";
 import { headroom } from "../capacity/contract.ts";
+import { incidentList } from "../incidents/contract.ts";
 
 const finding = z.object({
   code: z.string(),
@@ -15,6 +16,7 @@ const examination = z.object({
   examined: z.array(z.string()).describe("names of the nodes that were examined"),
   silent: z.array(z.string()).describe("members that did not answer"),
   findings: z.array(finding).describe("most severe first"),
+  incidents: incidentList.optional(),
   headroom: headroom
     .optional()
     .describe("what the cluster survives and can still store; omitted without disks"),

@@ -8,8 +8,8 @@ import { isAlive } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { runProgram } from "../../process/run-program.ts";
+import { SmartReader } from "../incidents/devices/smart.ts";
 import type { NodeExamination } from "./contract.ts";
-import { failingDisks } from "./smart.ts";
 
 const cephMs = 5_000;
 const pingMs = 3_000;
@@ -22,12 +22,13 @@ export async function examineNode(daemon: NodeContext, signal: AbortSignal): Pro
   const { bavail, blocks, bsize } = await statfs(path);
   const { cluster } = daemon;
   const disks = daemon.disks.all.filter(({ type }) => type !== "loop").map(({ device }) => device);
-  const [seen, failing] = await Promise.all([
+  const smart = new SmartReader(runProgram);
+  const [seen, reports] = await Promise.all([
     cluster === null ? alone : seeOthers(cluster, daemon.heard(), signal),
-    failingDisks(disks, runProgram),
+    Promise.all(disks.map((device) => smart.read(device))),
   ]);
   const room = { path, freeBytes: bavail * bsize, totalBytes: blocks * bsize };
-  return { room, ...seen, failing };
+  return { room, ...seen, failing: disks.filter((_, at) => reports[at]?.isFailing) };
 }
 
 type Seen = Pick<NodeExamination, "mtu" | "unreached" | "truncated" | "unheard">;

@@ -10,7 +10,9 @@ import { readFrom } from "../../node/member-job.ts";
 import { meshStatusOf } from "../../node/mesh-status.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { CapacityWatch, headroomOf } from "../capacity/capacity-watch.ts";
-import { cephChecks, unexplainedChecks } from "./ceph-checks.ts";
+import { currentIncidents } from "../incidents/current.ts";
+import { asTyped } from "../incidents/words.ts";
+import { cephChecks, conditionRemedies, unexplainedChecks } from "./ceph-checks.ts";
 import { compareNodes, type Examined } from "./compare.ts";
 import { doctorEndpoints, type Examination, type Finding, nodeExamination } from "./contract.ts";
 import { examineNode } from "./examine-node.ts";
@@ -19,13 +21,6 @@ import { setupFindings } from "./setup.ts";
 const askMs = 20_000;
 const clockSchema = z.object({ asOf: time });
 const ranks: readonly Finding["severity"][] = ["error", "warning", "info"];
-/** For conditions whose text names none. */
-const remedies: Readonly<Record<string, string>> = {
-  MEMBER_FAILED:
-    "check the member's power, network and microcephd; if it is permanently lost, run: microceph cluster remove NODE --dead",
-  VOTER_SILENT: "restart microcephd on this node",
-  EVENT_LOOP_SLOW: "find the process that is overloading this host's CPUs",
-};
 
 /** What is wrong, or soon will be, with a remedy for each. */
 export const feature: Feature<typeof doctorEndpoints> = {
@@ -56,7 +51,7 @@ async function examine(daemon: NodeContext, signal: AbortSignal): Promise<Examin
   // The condition NODE_BLOCKED has the same text.
   const waitingFor = daemon.duplicates.stage === "blocked" ? null : mesh.self.waitingFor;
   const findings = [
-    ...conditions.map((one): Finding => ({ ...one, remedy: remedies[one.code] ?? null })),
+    ...conditions.map((one): Finding => ({ ...one, remedy: conditionRemedies[one.code] ?? null })),
     ...capacity.map((one) => ({ ...one, remedy: one.remedy && asTyped(one.remedy, settings.snap) })),
     ...(waitingFor === null ? [] : [waits(waitingFor)]),
     ...members.filter(({ alive }, at) => alive && asked[at] === null).map(({ name }) => hangs(name)),
@@ -68,6 +63,7 @@ async function examine(daemon: NodeContext, signal: AbortSignal): Promise<Examin
     examined: nodes.map(({ name }) => name),
     silent: members.filter((_, at) => asked[at] === null).map(({ name }) => name),
     findings: findings.sort((a, b) => ranks.indexOf(a.severity) - ranks.indexOf(b.severity)),
+    incidents: currentIncidents(daemon),
     ...headroomOf(daemon),
   };
 }
@@ -103,13 +99,6 @@ function hangs(name: string): Finding {
     text: `${name} is online but could not be checked: its daemon is hung or runs an older release`,
     remedy: `check the log of microcephd on ${name}`,
   };
-}
-
-/** In a snap, Ceph's programs have the snap's name as a prefix. `snap` is undefined outside of a snap. */
-function asTyped(remedy: string, snap: string | undefined): string {
-  return snap === undefined
-    ? remedy
-    : remedy.replace(/\bceph (?=health|osd|pg|crash|device)/g, `${snap}.ceph `);
 }
 
 function cephFindings(

@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
 import { type Shape, text } from "../../api/contract/shape.ts";
+import { osdParams } from "../disks/contract.ts";
 
 const dataEffect = z.object({
   state: z
@@ -41,9 +42,23 @@ export type Incident = Shape<typeof incident>;
 
 export const incidentList = z.array(incident).describe("one for each root cause, the most severe first");
 
+const locatedDisk = z.object({
+  osd: z.int(),
+  node: z.string(),
+  on: z.boolean(),
+  disks: z.array(z.object({ name: z.string(), model: z.string(), serial: z.string() })),
+});
+export type LocatedDisk = Shape<typeof locatedDisk>;
+
 export const incidentEndpoints = {
   incidents: {
     summary: "What is wrong, whether data is safe, and what to do; one entry for each root cause",
     reply: incidentList,
+  },
+  locateDisk: {
+    summary: "Switch the LED of the disk of an OSD on this node on or off",
+    params: osdParams,
+    body: z.strictObject({ on: z.boolean().default(true) }),
+    reply: locatedDisk,
   },
 } as const satisfies Record<string, Endpoint>;

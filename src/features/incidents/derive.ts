@@ -1,64 +1,118 @@
-import type { MemberStatus } from "../mesh/contract.ts";
-import type { CephHealth, Condition } from "../status/contract.ts";
 import type { Incident } from "./contract.ts";
+import type { IncidentFacts } from "./facts.ts";
+import {
+  clocks,
+  clusterFlags,
+  crashes,
+  damagedGroups,
+  hostFlags,
+  missingCopies,
+  noDisks,
+  systemDisks,
+} from "./rules/ceph.ts";
+import { daemons, noLeader, noMonitors, unplacedServices } from "./rules/daemons.ts";
+import { disks } from "./rules/disks.ts";
+import { disconnectedHosts, lostMajority, maintenance, shutdown, silentHosts } from "./rules/hosts.ts";
+import { consequences, unexplained } from "./rules/unexplained.ts";
+import { type Cause, type Rule, type Situation, situationOf } from "./situation.ts";
+import type { Symptom } from "./symptoms.ts";
+import { asTyped } from "./words.ts";
 
-export interface IncidentFacts {
-  readonly members: readonly MemberStatus[];
-  readonly conditions: readonly Condition[];
-  readonly checks: CephHealth["checks"];
+/** Wider causes come first, because they absorb the narrower ones that follow from them. */
+const rules: readonly Rule[] = [
+  shutdown,
+  lostMajority,
+  maintenance,
+  silentHosts,
+  disconnectedHosts,
+  noLeader,
+  noMonitors,
+  disks,
+  daemons,
+  unplacedServices,
+  noDisks,
+  clusterFlags,
+  hostFlags,
+  clocks,
+  systemDisks,
+  crashes,
+  damagedGroups,
+  missingCopies,
+];
+const severities: readonly Incident["severity"][] = ["error", "warning", "info"];
+/** A failed disk stays failed while its host is off. */
+const lastingCodes = new Set(["DISK_FAILED", "DISK_MISSING", "DISK_FAILING", "DISK_DAMAGED_DATA"]);
+
+/**
+ * Groups symptoms by their root cause, the most severe cause first. Every warning or error among the symptoms belongs
+ * to an incident that is at least as severe: a symptom that no rule explains becomes an incident of its own.
+ */
+export function deriveIncidents(facts: IncidentFacts): Incident[] {
+  const situation = situationOf(facts);
+  const causes: Cause[] = [];
+  const open = (): Symptom[] =>
+    situation.symptoms.filter((symptom) => !causes.some(({ explains }) => explains.includes(symptom)));
+  const add = (cause: Cause): void => {
+    const absorber = lastingCodes.has(cause.code)
+      ? -1
+      : causes.findIndex(({ absorbs }) => absorbs?.includes(cause.id));
+    const at = absorber < 0 ? causes.findIndex(({ id }) => id === cause.id) : absorber;
+    const wider = causes[at];
+    if (wider === undefined) causes.push(cause);
+    else causes[at] = { ...wider, explains: [...wider.explains, ...cause.explains] };
+  };
+
+  for (const rule of rules) rule(situation, open()).forEach(add);
+  for (;;) {
+    const faults = open().filter(({ severity }) => severity !== "info");
+    if (faults.length === 0) break;
+    add(nextCause(situation, causes, faults));
+  }
+  return causes
+    .map((cause) => incidentOf(cause, causes, facts))
+    .sort(
+      (a, b) =>
+        severities.indexOf(a.severity) - severities.indexOf(b.severity) ||
+        Number(a.planned) - Number(b.planned),
+    );
 }
 
-const hostSymptoms = [
-  "MEMBER_FAILED",
-  "MONITORS_FEW",
-  "MON_DOWN",
-  "OSD_DOWN",
-  "OSD_HOST_DOWN",
-  "PG_DEGRADED",
-];
-const defaults = { evidence: [], data: null, services: [], automatic: null, local: false, absorbs: [] };
-
-/** Groups symptoms by their root cause. A symptom that no rule explains becomes an incident of its own. */
-export function deriveIncidents({ members, conditions, checks }: IncidentFacts): Incident[] {
-  const symptoms = [
-    ...conditions.filter(({ severity }) => severity !== "info"),
-    ...checks.map(
-      ({ code, severity, summary }): Condition => ({
-        code,
-        severity: severity === "HEALTH_ERR" ? "error" : "warning",
-        text: summary,
-      }),
-    ),
-  ];
-  const hosts = members
-    .filter(({ presence }) => presence === "failed")
-    .map(
-      ({ name, handle, maintenance = false }): Incident => ({
-        ...defaults,
-        id: `host:${handle}`,
-        code: "HOST_DOWN",
-        severity: "warning",
-        title: `Host ${name} does not answer.`,
-        data: { state: "unknown", text: "The state of your data is unknown." },
-        action: { text: `Check the power and the network of ${name}.`, command: null },
-        nodes: [name],
-        planned: maintenance,
-        symptoms: symptoms.map(({ code }) => code).filter((code) => hostSymptoms.includes(code)),
-      }),
-    );
-  const rest = symptoms.filter(({ code }) => !hosts.some((host) => host.symptoms.includes(code)));
-  const others = [...Map.groupBy(rest, ({ code }) => code)].map(
-    ([code, group]): Incident => ({
-      ...defaults,
-      id: `symptom:${code}`,
-      code,
-      severity: group.some(({ severity }) => severity === "error") ? "error" : "warning",
-      title: group.map(({ text }) => text).join("; "),
-      action: { text: "Check the cluster.", command: "microceph doctor" },
-      nodes: [],
-      planned: false,
-      symptoms: [code],
-    }),
+/** Explains at least one more fault: as the consequence of a known cause, or else as a cause of its own. */
+function nextCause(situation: Situation, causes: readonly Cause[], faults: readonly Symptom[]): Cause {
+  const followsFrom = (symptoms: readonly Symptom[], { code }: Symptom): boolean =>
+    symptoms.some((symptom) => consequences[symptom.code]?.includes(code));
+  for (const cause of causes) {
+    const explains = faults.filter((fault) => followsFrom(cause.explains, fault));
+    if (explains.length > 0) return { ...cause, explains };
+  }
+  const { code = "" } = faults.find((fault) => !followsFrom(faults, fault)) ?? faults[0] ?? {};
+  return unexplained(
+    situation,
+    code,
+    faults.filter((fault) => fault.code === code),
   );
-  return [...hosts, ...others];
+}
+
+function incidentOf(cause: Cause, all: readonly Cause[], { snap }: IncidentFacts): Incident {
+  const { id, code, title, action, explains, data = null } = cause;
+  const isDataAffected = data?.state === "blocked" || data?.state === "damaged";
+  const reached = [cause.severity ?? "warning", ...explains.map(({ severity }) => severity)];
+  return {
+    id,
+    code,
+    severity: isDataAffected
+      ? "error"
+      : (severities.find((severity) => reached.includes(severity)) ?? "warning"),
+    title,
+    evidence: cause.evidence ?? [],
+    data,
+    services: cause.services ?? [],
+    automatic: cause.automatic ?? null,
+    action: { text: asTyped(action.text, snap), command: action.command && asTyped(action.command, snap) },
+    nodes: cause.nodes ?? [],
+    planned: cause.planned ?? false,
+    local: cause.local ?? false,
+    symptoms: [...new Set(explains.map((symptom) => symptom.code))].sort(),
+    absorbs: (cause.absorbs ?? []).filter((absorbed) => !all.some((other) => other.id === absorbed)),
+  };
 }

@@ -1,11 +1,32 @@
+import { listLocalOsds } from "../../ceph/daemons/osd.ts";
+import { readDeviceRecords } from "../../ceph/daemons/osd-device-records.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Feature } from "../../node/feature.ts";
 import { incidentEndpoints } from "./contract.ts";
 import { currentIncidents } from "./current.ts";
+import { watchDevices } from "./devices/device-watch.ts";
+import { switchLeds } from "./devices/locate.ts";
+import { EvidenceWatch } from "./evidence-watch.ts";
+import { singleHostConditions } from "./placed-services.ts";
 
-/** Turns symptoms into incidents, one for each root cause. */
+/** Turns symptoms into incidents, one for each root cause, and watches the disks for signs of failure. */
 export const feature: Feature<typeof incidentEndpoints> = {
   endpoints: incidentEndpoints,
+  resident: EvidenceWatch,
+  upkeep: watchDevices,
+  conditions: singleHostConditions,
   handlers: {
     incidents: (_, { daemon }) => currentIncidents(daemon),
+    locateDisk: async ({ osdid, on }, { cluster, daemon }) => {
+      const { deps } = cluster.deps.cephNode;
+      const local = (await listLocalOsds(deps)).find(({ osd }) => osd === osdid);
+      if (local === undefined) {
+        throw new MicrocephError("NOT_FOUND", `osd.${osdid} is not on this node`, { data: { osd: osdid } });
+      }
+      return switchLeds(
+        { osd: osdid, node: daemon.settings.name, on },
+        await readDeviceRecords(deps.paths, local.osd),
+      );
+    },
   },
 };

@@ -15,3 +15,14 @@ export function incidentBody(incident: Incident): string {
   const { text, command } = incident.action;
   return [...incidentSentences(incident), text, ...(command === null ? [] : [`  ${command}`])].join("\n");
 }
+
+/** The checks, conditions or findings that no incident explains. */
+export function besidesIncidents<Item extends { readonly code: string }>(
+  items: readonly Item[],
+  incidents: readonly Incident[],
+): Item[] {
+  return items.filter(
+    ({ code }) =>
+      !incidents.some((one) => one.symptoms.includes(code) || (code === "NO_DISKS" && one.code === code)),
+  );
+}

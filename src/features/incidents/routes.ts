@@ -3,4 +3,5 @@ import type { incidentEndpoints } from "./contract.ts";
 
 export const routes: Routes<typeof incidentEndpoints> = {
   incidents: { method: "GET", path: "/1.0/incidents" },
+  locateDisk: { method: "POST", path: "/1.0/disks/{osdid}/locate", deadline: "ceph" },
 };

@@ -14,6 +14,7 @@ import { finishOn } from "../../node/member-job.ts";
 import { outlookOf } from "../../node/outlook.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
+import { outageWarnings, placedServices } from "../incidents/placed-services.ts";
 import {
   type MaintenanceReport,
   type MaintenanceStep,
@@ -131,7 +132,10 @@ function maintenanceOf(member: NamedMember, { cluster, daemon, signal }: MemberW
         "the cluster has two members, so data written during the maintenance is stored only on the other member",
       );
     }
-    return warnings;
+    const off = [member, ...others, ...namedMembers(cluster).filter(({ alive }) => !alive)].map(
+      ({ name }) => name,
+    );
+    return [...warnings, ...outageWarnings(placedServices(cluster), off, name)];
   }
 
   function entering({ set_noout, stop_osds }: MaintenanceRequest): Step[] {

@@ -3,6 +3,7 @@ import { alignedTable, type Cell } from "../../cli/render/table.ts";
 import { ago, counted, left, naturally, presenceText, serviceOrder } from "../../cli/render/words.ts";
 import { admissionText } from "./admission-text.ts";
 import type { MemberStatus, MeshStatus, MonitorCounts, PendingNode, Presence } from "./contract.ts";
+import { isElecting } from "./election.ts";
 
 const presenceStyles: Readonly<Record<Presence, Style>> = {
   alive: "green",
@@ -27,7 +28,7 @@ export function meshStatusText(mesh: MeshStatus, paint: Paint): string {
 
 /** The first thing to know when nothing can be decided; empty otherwise. */
 export function quorumAlarm(mesh: MeshStatus, paint: Paint): string {
-  if (mesh.lease.quorum !== "lost") return "";
+  if (mesh.lease.quorum !== "lost" || isElecting(mesh)) return "";
   const missing = mesh.members.filter((member) => member.voter && member.presence !== "alive");
   const voters = missing.map((member) => `${member.name} (${member.presence})`).join(", ");
   const { lostSince } = mesh.lease;
@@ -49,6 +50,7 @@ export function lastDecision(mesh: MeshStatus): string {
 export function decisionsText(mesh: MeshStatus, paint: Paint): string {
   const { lease } = mesh;
   const last = `last decision ${lastDecision(mesh)}`;
+  if (isElecting(mesh)) return `${paint("yellow", "the voters are electing a leader")}; ${last}`;
   if (lease.quorum === "lost") return `${paint("red", "none possible: no quorum")}; ${last}`;
   const leader =
     lease.holder === null ? "no leader yet" : `${nameOf(mesh, lease.holder)} leads (epoch ${lease.epoch})`;

@@ -42,7 +42,7 @@ function outsidePublicNetwork(cluster: MemberContext, { id, name }: Member): Con
     ? "restore that network, or move Ceph to another subnet: microceph cluster network set --public SUBNET --move"
     : `to add its subnet, run: microceph cluster network set --public ${network},SUBNET`;
   const text = `${name} has no address in Ceph's public network ${network} (it has ${addresses.join(", ")}), so its daemons are unreachable; ${remedy}`;
-  return [warning("OUTSIDE_PUBLIC_NETWORK", text)];
+  return [{ ...warning("OUTSIDE_PUBLIC_NETWORK", text), subject: { node: name } }];
 }
 
 function linkOutages(cluster: MemberContext, { id, name }: Member): Condition[] {
@@ -54,7 +54,7 @@ function linkOutages(cluster: MemberContext, { id, name }: Member): Condition[] 
         ? ["has no carrier", "the cable and the switch"]
         : ["has lost its address", "the DHCP server and the host's network configuration"];
     const text = `${link} of ${name} ${fault}, and Ceph waits for its address ${address}; check ${check}. If ${link} is no longer used, run on ${name}: ip link set ${link} down`;
-    return [warning("NETWORK_LINK_DOWN", text)];
+    return [{ ...warning("NETWORK_LINK_DOWN", text), subject: { node: name } }];
   });
 }
 

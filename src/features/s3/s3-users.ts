@@ -5,7 +5,7 @@ import type { Call } from "../../node/call.ts";
 import { defineJob } from "../../node/define-job.ts";
 import type { JobTools } from "../../node/jobs.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
-import { activeVirtualIp, placedReport } from "../../node/services/placed-report.ts";
+import { activeVirtualIp, placedOn, placedReport } from "../../node/services/placed-report.ts";
 import { runProgram } from "../../process/run-program.ts";
 import type { S3Bucket, S3User, S3UserRow } from "./contract.ts";
 import { s3Kind } from "./kind.ts";
@@ -182,9 +182,8 @@ export class S3Users {
 /** Throws GATEWAY_NEEDED at each use where no gateway is placed. */
 export function s3UsersOf({ cluster, signal }: Pick<Call, "cluster" | "signal">): S3Users {
   const run: AskGateways = async (words, deadlineMs) => {
-    const { nodes } = placedReport(cluster, s3Kind);
     // Without one the program would make the pools itself, and wait for OSDs that are not there.
-    if (nodes.every(({ state }) => state !== "placed")) {
+    if (placedOn(cluster, s3Kind).every(([, gateway]) => gateway === undefined || gateway.open)) {
       throw new MicrocephError("GATEWAY_NEEDED", "no S3 gateway is running yet");
     }
     const { paths } = cluster.deps.cephNode.deps;

@@ -3,6 +3,8 @@ import { type CliCommand, command } from "../../cli/command.ts";
 import { watchOption } from "../../cli/option-values.ts";
 import { line } from "../../cli/render/words.ts";
 import type { Session } from "../../cli/session.ts";
+import { incidentLines } from "../incidents/incident-lines.ts";
+import { isElecting } from "../mesh/election.ts";
 import { deploymentSummary, healthSummary } from "./deployment-summary.ts";
 import { statusOverview } from "./overview.ts";
 import { waitreadyCommand } from "./waitready-command.ts";
@@ -19,13 +21,15 @@ async function showStatus(session: Session): Promise<void> {
   if (session.format === "table" && !session.io.stdout.isTTY) {
     // Scripts and charms read MicroCeph's layout, and its words where there is no cluster yet.
     if (report.cluster === null) throw notInitialized();
-    if (report.lease.quorum === "lost") {
+    if (report.lease.quorum === "lost" && !isElecting(report)) {
       session.tell(
         "Warning: no quorum: a majority of the voters is unreachable, so the cluster cannot make changes.",
         line,
       );
     }
-    return session.print(report, (clean) => deploymentSummary(clean) + healthSummary(clean));
+    await session.print(report, (clean) => deploymentSummary(clean) + healthSummary(clean));
+    // Those clients search all of standard output for the names of hosts, so incidents go to standard error.
+    return session.tell(report.incidents ?? [], (clean) => incidentLines(clean, session.paint));
   }
   await session.print(report, (clean) => statusOverview(clean, session.paint));
 }

@@ -1,6 +1,7 @@
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import type { MeshStatus } from "../mesh/contract.ts";
+import { isElecting } from "../mesh/election.ts";
 import { fault, warning } from "./condition.ts";
 import type { Condition } from "./contract.ts";
 
@@ -8,9 +9,12 @@ import type { Condition } from "./contract.ts";
 const missesShown = 4;
 
 /** Whether anything can be decided, by Ceph too, and how this daemon itself is. */
-export function statusConditions({ cluster, loop }: NodeContext, { lease }: MeshStatus): Condition[] {
+export function statusConditions({ cluster, loop }: NodeContext, mesh: MeshStatus): Condition[] {
+  const { lease } = mesh;
   const found: Condition[] = [];
-  if (lease.quorum === "lost") {
+  if (isElecting(mesh)) {
+    found.push(warning("QUORUM_LOST", "the voters are electing a leader, so changes wait for a few seconds"));
+  } else if (lease.quorum === "lost") {
     const since = lease.lostSince ? ` since ${lease.lostSince}` : "";
     const text = `a majority of the voters is unreachable${since}, so the cluster cannot make changes; if they are permanently lost, run: microceph cluster recover --dry-run`;
     found.push(fault("QUORUM_LOST", text));

@@ -3,6 +3,7 @@ import type { Endpoint } from "../../api/contract/endpoint.ts";
 import { name, type Shape, text, time } from "../../api/contract/shape.ts";
 import { headroom } from "../capacity/contract.ts";
 import { configuredDisk } from "../disks/contract.ts";
+import { incidentList } from "../incidents/contract.ts";
 import { meshStatus, nodeState } from "../mesh/contract.ts";
 
 const serverInfo = z.object({
@@ -101,6 +102,7 @@ const statusReport = meshStatus.extend({
   disks: z.array(configuredDisk),
   services: z.array(service),
   conditions: z.array(condition),
+  incidents: incidentList.optional(),
 });
 export type StatusReport = Shape<typeof statusReport>;
 

@@ -12,6 +12,7 @@ import { specOf } from "../../node/services/placed-report.ts";
 import { shownHealth } from "../../node/shown-health.ts";
 import { productVersion } from "../../version/version.ts";
 import { headroomOf } from "../capacity/capacity-watch.ts";
+import { currentIncidents } from "../incidents/current.ts";
 import { statusConditions } from "./conditions.ts";
 import type { Readiness, Service } from "./contract.ts";
 import { statusEndpoints } from "./contract.ts";
@@ -55,6 +56,7 @@ export const feature: Feature<typeof statusEndpoints> = {
         disks: cluster === null ? [] : configuredDisks(cluster),
         services: services(daemon, cluster),
         conditions,
+        incidents: currentIncidents(daemon, mesh, conditions),
       };
     },
     health: (_, { daemon }) => ({ conditions: daemon.conditions(meshStatusOf(daemon)) }),

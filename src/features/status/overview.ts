@@ -2,6 +2,8 @@ import type { Paint, Style } from "../../cli/render/paint.ts";
 import { alignedTable, type Cell } from "../../cli/render/table.ts";
 import { ago, bytes, counted, presenceText, serviceOrder } from "../../cli/render/words.ts";
 import { headroomRows } from "../capacity/headroom-text.ts";
+import { incidentLines } from "../incidents/incident-lines.ts";
+import { besidesIncidents } from "../incidents/incident-text.ts";
 import { admissionText, openAdmissionWarning } from "../mesh/admission-text.ts";
 import { decisionsText, labelled, memberTable, quorumAlarm } from "../mesh/status-text.ts";
 import type { CephHealth, Condition, StatusReport } from "./contract.ts";
@@ -30,6 +32,7 @@ export function statusOverview(report: StatusReport, paint: Paint): string {
   return [
     quorumAlarm(report, paint),
     heading(report, paint),
+    incidentLines(report.incidents ?? [], paint),
     notes(report, paint),
     members(report, paint),
     disks(report, paint),
@@ -86,12 +89,13 @@ function cephText(health: CephHealth, wanted: number): string {
   ].join("; ");
 }
 
-/** What Ceph and the mesh complain of. */
+/** Notices, and the symptoms of a daemon that is too old to report incidents. */
 function notes(report: StatusReport, paint: Paint): string {
-  const ceph = (report.health?.checks ?? []).map(({ code, severity, summary }) =>
+  const { incidents = [] } = report;
+  const ceph = besidesIncidents(report.health?.checks ?? [], incidents).map(({ code, severity, summary }) =>
     note(severity === "HEALTH_ERR" ? "red" : "yellow", code, summary, paint),
   );
-  const mesh = report.conditions.map(({ code, severity, text }) =>
+  const mesh = besidesIncidents(report.conditions, incidents).map(({ code, severity, text }) =>
     note(severityStyles[severity], code, text, paint),
   );
   // Most are conditions, too.

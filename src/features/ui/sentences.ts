@@ -1,25 +1,15 @@
 import { counted } from "../../cli/render/words.ts";
 import type { PoolCapacity } from "../capacity/contract.ts";
-import { cephChecks, unexplainedChecks } from "../doctor/ceph-checks.ts";
+import type { Incident } from "../incidents/contract.ts";
+import { sentence } from "../incidents/words.ts";
 import type { StatusReport } from "../status/contract.ts";
-
-/** A node that was refused on purpose is no fault of the cluster. */
-const denied = "DENIED_NODE";
 
 export interface Verdict {
   readonly tone: "ok" | "warning" | "error";
   readonly sentence: string;
-  /** What else is wrong, the gravest first. */
   readonly more: readonly string[];
-}
-
-/** Only a first word that is plainly English gets a capital: it may be a node's name. */
-export function sentence(text: string): string {
-  const begun = text.replace(
-    /^(?:an?|another|the|this|there|no|some|too|you|it|if|at|writes) /,
-    (word) => word.charAt(0).toUpperCase() + word.slice(1),
-  );
-  return /[.?!]$/.test(text) ? begun : `${begun}.`;
+  /** The sentence is the title of the first incident. */
+  readonly incidents?: readonly Incident[];
 }
 
 /** A refusal for somebody who filled in a form: `body clients.0: …` names a field as the API does. */
@@ -37,48 +27,29 @@ export function verdictOf(status: StatusReport): Verdict {
       more: self.waitingFor === null ? [] : [self.waitingFor],
     };
   }
-  const { errors, warnings } = faultsOf(status);
-  const [first, ...more] = [...new Set([...errors, ...warnings])].map(sentence);
-  if (first !== undefined) return { tone: errors.length > 0 ? "error" : "warning", sentence: first, more };
+  const incidents = status.incidents ?? [];
+  const [first] = incidents;
+  if (first !== undefined) {
+    return {
+      tone: first.severity === "error" ? "error" : "warning",
+      sentence: first.title,
+      more: [],
+      incidents,
+    };
+  }
+  const doubt = doubtOf(status);
+  if (doubt !== null) return { tone: "warning", sentence: sentence(doubt), more: [] };
   const parts = `${counted(members.length, "node")} and ${counted(health?.osds.up ?? 0, "disk")}`;
   return { tone: "ok", sentence: `The cluster is healthy: ${parts} work.`, more: [] };
 }
 
-function faultsOf({
-  health,
-  members,
-  lease,
-  conditions,
-}: StatusReport): Record<"errors" | "warnings", string[]> {
-  const ours = (severity: string): string[] =>
-    conditions.filter((one) => one.severity === severity && one.code !== denied).map(({ text }) => text);
-  const cephs = (severity: string): string[] =>
-    unexplainedChecks(health?.checks ?? [], conditions)
-      .filter((one) => one.severity === severity)
-      .map(({ code, summary }) => cephChecks[code]?.text ?? summary);
-  const when = (holds: boolean, text: string): string[] => (holds ? [text] : []);
-  const bare = (status: string): string[] =>
-    when(
-      health?.status === status && !health.checks.some(({ severity }) => severity === status),
-      `Ceph says ${status}`,
-    );
-  return {
-    errors: [
-      ...cephs("HEALTH_ERR"),
-      ...ours("error"),
-      ...when(lease.quorum === "lost", "too few nodes are online for the cluster to make changes"),
-      ...bare("HEALTH_ERR"),
-    ],
-    warnings: [
-      ...members.filter(({ presence }) => presence !== "alive").map(({ name }) => `${name} does not answer`),
-      ...when(health === null, "Ceph has not answered this node yet"),
-      ...when(health?.osds.total === 0, "the cluster has no disks yet"),
-      ...cephs("HEALTH_WARN"),
-      ...when(health !== null && health.osds.up < health.osds.total, "some disks are offline"),
-      ...ours("warning"),
-      ...bare("HEALTH_WARN"),
-    ],
-  };
+/** States that are too brief or too early to be an incident, but in which the cluster must not be called healthy. */
+function doubtOf({ health, members }: StatusReport): string | null {
+  const absent = members.find(({ presence }) => presence !== "alive");
+  if (absent !== undefined) return `${absent.name} does not answer`;
+  if (health === null) return "Ceph has not answered this node yet";
+  if (health.osds.up < health.osds.total) return "some disks are offline";
+  return health.status === "HEALTH_OK" ? null : `Ceph says ${health.status}`;
 }
 
 const placeWords: Readonly<Record<string, string>> = { osd: "disk", host: "node" };

@@ -2,13 +2,20 @@ import { type CliCommand, command, shortFormat } from "../../cli/command.ts";
 import { numberFromOne, watchOption } from "../../cli/option-values.ts";
 import type { Table } from "../../cli/render/table.ts";
 import { line, moment } from "../../cli/render/words.ts";
+import { incidentLines } from "../incidents/incident-lines.ts";
 import type { ClusterPlan, Decision, Explanation } from "./contract.ts";
 import { shownSubject } from "./shown-subject.ts";
 
 export const commands: CliCommand[] = [
   command("plan", "Show the changes in progress, the planned changes, and what they are waiting for")
     .option(...watchOption)
-    .run(({ client, print, show }, { watch }) => show(watch, () => print(client.plan(), planText))),
+    .run(({ client, paint, print, show }, { watch }) =>
+      show(watch, () =>
+        print(client.plan(), (plan) =>
+          [incidentLines(plan.incidents ?? [], paint), planText(plan)].filter(Boolean).join("\n"),
+        ),
+      ),
+    ),
 
   command("history", "List the cluster's decisions, with their time, reason and leader")
     .argument(

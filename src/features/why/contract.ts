@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
 import { type Shape, text, time } from "../../api/contract/shape.ts";
+import { incidentList } from "../incidents/contract.ts";
 
 const subject = z.string().min(1).max(253);
 
@@ -23,6 +24,7 @@ export const clusterPlan = z.object({
     )
     .describe("decisions that are being carried out, oldest first"),
   planned: z.array(explanation).describe("the plan for each subject, and what it is waiting for"),
+  incidents: incidentList.optional(),
 });
 export type ClusterPlan = Shape<typeof clusterPlan>;
 

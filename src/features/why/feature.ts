@@ -5,6 +5,7 @@ import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { meshStatusOf } from "../../node/mesh-status.ts";
 import type { NodeContext } from "../../node/node-context.ts";
+import { currentIncidents } from "../incidents/current.ts";
 import { whyEndpoints } from "./contract.ts";
 import { decisionsOf, explain } from "./explain.ts";
 import { planOf } from "./plan.ts";
@@ -25,7 +26,10 @@ export const feature: Feature<typeof whyEndpoints> = {
           ],
         };
       }),
-    plan: (_, { cluster, daemon, signal }) => planOf(cluster, holderOf(daemon), signal),
+    plan: async (_, { cluster, daemon, signal }) => ({
+      ...(await planOf(cluster, holderOf(daemon), signal)),
+      incidents: currentIncidents(daemon),
+    }),
     history: ({ of, limit }, { cluster }) => {
       const entries = decisionsOf(cluster, of).slice(-limit);
       const deciders = decidersSince(cluster, entries[0]?.openedNumber.revision ?? 0);

@@ -15,7 +15,9 @@ export async function planOf(
 ): Promise<ClusterPlan> {
   if (holder === null || holder === cluster.self) return ownPlan(cluster, holder);
   try {
-    return clusterPlan.parse(await readFrom(cluster, holder, "/1.0/plan", { deadlineMs: askMs, signal }));
+    return clusterPlan
+      .omit({ incidents: true })
+      .parse(await readFrom(cluster, holder, "/1.0/plan", { deadlineMs: askMs, signal }));
   } catch (error) {
     // One of the release before knows its plan by subject only.
     if (!isMicrocephError(error, "NOT_FOUND")) throw error;

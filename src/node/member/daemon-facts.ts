@@ -1,9 +1,12 @@
+import { lastComplaint } from "../../ceph/daemons/complaint.ts";
+import { type DeviceRecord, readDeviceRecords } from "../../ceph/daemons/osd-device-records.ts";
 import type { UnitStatus } from "../../ceph/runner/runner.ts";
 import type { CephNode } from "../../control/ceph-node.ts";
-import type { NodeFacts } from "../../state/document/cluster-document.ts";
+import type { NodeFacts, OsdDevice } from "../../state/document/cluster-document.ts";
+import { mostOfFacts } from "../../state/document/entry-schemas.ts";
 
 export interface DaemonFacts {
-  readonly facts: Pick<NodeFacts, "osds" | "services" | "failing" | "missingExports">;
+  readonly facts: Pick<NodeFacts, "osds" | "services" | "failing" | "exits" | "missingExports">;
   /** All run, and nothing is the matter with any. */
   readonly isWell: boolean;
 }
@@ -18,7 +21,16 @@ export async function readDaemonFacts(cephNode: CephNode, now: number): Promise<
   const typesOf = (some: readonly UnitStatus[]): string[] =>
     [...new Set(some.map(({ unit }) => cephNode.kinds.typeOfUnit(unit)))].sort();
   const services = typesOf(units);
-  const failing = typesOf(units.filter((unit) => isFailing(unit, now)));
+  const failingUnits = units.filter((unit) => isFailing(unit, now));
+  const failing = typesOf(failingUnits);
+  const exits = await Promise.all(
+    failingUnits.slice(0, mostOfFacts.exits).map(async ({ unit }) => {
+      const kind = cephNode.kinds.typeOfUnit(unit);
+      const error = await lastComplaint(cephNode.deps, unit);
+      return { kind, error, ...(kind === "osd" && { osd: Number(unit.slice("osd.".length)) }) };
+    }),
+  );
+  const devices = await Promise.all(osds.map(({ osd }) => readDeviceRecords(cephNode.deps.paths, osd)));
   const faults: Partial<NodeFacts> = {};
   for (const { kind, daemon } of cephNode.daemons.all()) {
     if (services.includes(kind.type)) Object.assign(faults, await daemon.faults?.());
@@ -26,12 +38,14 @@ export async function readDaemonFacts(cephNode: CephNode, now: number): Promise<
   const allRun = [...units, ...osds].every(({ state }) => state === "running");
   return {
     facts: {
-      osds: osds.map(({ osd, path, uuid, state, reason }) => ({
+      osds: osds.map(({ osd, path, uuid, state, reason }, at) => ({
         ...{ osd, path, uuid, state },
         ...(reason === null ? {} : { reason: reason.slice(0, 500) }),
+        ...(devices[at]?.length ? { devices: devices[at].map(publishedDevice) } : {}),
       })),
       services,
       failing,
+      ...(exits.length > 0 && { exits }),
       ...faults,
     },
     isWell:
@@ -39,6 +53,10 @@ export async function readDaemonFacts(cephNode: CephNode, now: number): Promise<
       failing.length + Object.keys(faults).length === 0 &&
       osds.every(({ reason }) => reason === null),
   };
+}
+
+function publishedDevice({ role, name, model, serial, bytes, signs = [] }: DeviceRecord): OsdDevice {
+  return { role, name, model, serial, bytes, ...(signs.length > 0 && { signs }) };
 }
 
 /** A daemon in a crash loop runs for a moment at each turn, which is no news for the document. */

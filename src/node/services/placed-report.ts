@@ -3,7 +3,7 @@ import type { ClusterState, VirtualIp } from "../../control/services/daemon-kind
 import { type Deployed, deployedDaemons } from "../../control/services/placed-daemons.ts";
 import { desiredSpec, type PlacementSpec, type ServiceKind } from "../../control/services/service-kind.ts";
 import type { PeerId } from "../../ids/ids.ts";
-import { type NamedMember, namedMembers } from "../member/cluster-report.ts";
+import { type NamedMember, namedMembers, presenceOf } from "../member/cluster-report.ts";
 import type { MemberContext } from "../member/member-context.ts";
 
 /** The desired state of a service, without the members that have been removed from the cluster. */
@@ -51,7 +51,8 @@ export function placedReport(cluster: MemberContext, kind: ServiceKind): PlacedR
     const isNamed = spec?.targets.includes(id) === true;
     const config = deployed?.config ?? (spec !== null && isNamed ? kind.configFor(spec, id) : undefined);
     if (config === undefined) return [];
-    const settled = facts[id]?.failing?.includes(kind.type) ? "waiting" : "placed";
+    const isOffline = ["failed", "left"].includes(presenceOf(cluster, id));
+    const settled = isOffline || facts[id]?.failing?.includes(kind.type) ? "waiting" : "placed";
     const state = deployed === undefined ? "waiting" : deployed.open ? "being placed" : settled;
     const address = (spec && kind.virtualIp?.(spec).address) ?? cluster.publicAddress(id);
     const url = address === null ? null : (kind.url?.(config, address, { spec, services }) ?? null);

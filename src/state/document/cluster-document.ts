@@ -18,6 +18,19 @@ export interface HeldVirtualIp {
   readonly since: string;
 }
 
+/** A physical disk below an OSD. */
+export interface OsdDevice {
+  readonly role: "data" | "db" | "wal";
+  /** The kernel's name of the disk, or the path of an OSD that has none. */
+  readonly name: string;
+  readonly model: string;
+  readonly serial: string;
+  /** The size of the OSD's device, which may be only a part of the disk. */
+  readonly bytes: number;
+  /** Sentences that speak against the disk; absent while there is none. */
+  readonly signs?: readonly string[] | undefined;
+}
+
 /** What a node says of itself; written and signed only by that node. No liveness, nothing that flaps. */
 export interface NodeFacts {
   readonly name: string;
@@ -38,10 +51,15 @@ export interface NodeFacts {
     /** What its supervisor says of it, and why it does not run; absent from nodes of an earlier version. */
     readonly state?: string | undefined;
     readonly reason?: string | undefined;
+    readonly devices?: readonly OsdDevice[] | undefined;
   }[];
   readonly services: readonly string[];
   /** Those whose program has ended and waits to be started again; absent from nodes of an earlier version. */
   readonly failing?: readonly string[] | undefined;
+  /** Some of the daemons behind `failing`, each with its last error; absent while there is none. */
+  readonly exits?:
+    | readonly { readonly kind: string; readonly osd?: number | undefined; readonly error: string | null }[]
+    | undefined;
   /** Some of the exports that its NFS gateway could not mount; absent while there is none. */
   readonly missingExports?: readonly string[] | undefined;
   /** Some of the members that it does not reach although others do; absent while there is none. */

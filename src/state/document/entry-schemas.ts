@@ -66,11 +66,21 @@ export const mostOfFacts = {
   addresses: 64,
   osds: 512,
   services: 128,
+  exits: 16,
   unreached: 32,
   missingExports: 4,
   cephLinks: 4,
   virtualIps: 4,
 } as const;
+
+const osdDevice = z.object({
+  role: z.enum(["data", "db", "wal"]),
+  name: z.string().max(128),
+  model: z.string().max(128),
+  serial: z.string().max(128),
+  bytes: z.number(),
+  signs: z.array(z.string().max(200)).max(8).optional(),
+});
 
 /** Unknown fields are kept: a later version may say more of itself. */
 export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
@@ -91,11 +101,22 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
         uuid: z.string().max(64),
         state: z.string().max(32).optional(),
         reason: z.string().max(1000).optional(),
+        devices: z.array(osdDevice).max(8).optional(),
       }),
     )
     .max(mostOfFacts.osds),
   services: z.array(z.string().max(128)).max(mostOfFacts.services),
   failing: z.array(z.string().max(128)).max(mostOfFacts.services).optional(),
+  exits: z
+    .array(
+      z.object({
+        kind: z.string().max(128),
+        osd: z.int().optional(),
+        error: z.string().max(1000).nullable(),
+      }),
+    )
+    .max(mostOfFacts.exits)
+    .optional(),
   missingExports: z.array(z.string().max(1024)).max(mostOfFacts.missingExports).optional(),
   unreached: z.array(z.string().max(128)).max(mostOfFacts.unreached).optional(),
   namesMemory: z.boolean().optional(),

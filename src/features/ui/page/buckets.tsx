@@ -85,7 +85,7 @@ async function createBucket(name: string, owner: string, status: StatusReport, t
   if (!bucketName.pattern.test(name)) throw new Refusal("USAGE", bucketName.rule);
   await assertStorage();
   const gateways = await call("gateways", {});
-  if (servingUrls(gateways).length === 0) {
+  if (gateways.nodes.length === 0) {
     const count = gateways.wanted?.count || Math.min(2, status.members.length);
     await finish(await call("enableGateway", { count }), (step) => tell(`S3 gateway: ${step}`));
   }

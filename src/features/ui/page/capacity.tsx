@@ -2,8 +2,9 @@ import type { VNode } from "preact";
 import { ago, bytes } from "../../../cli/render/words.ts";
 import type { Capacity, Space } from "../../capacity/contract.ts";
 import { listed } from "../../capacity/words.ts";
+import { sentence } from "../../incidents/words.ts";
 import type { CephHealth } from "../../status/contract.ts";
-import { sentence, spreadOf } from "../sentences.ts";
+import { spreadOf } from "../sentences.ts";
 import { Fill, Why } from "./parts.tsx";
 
 interface Props {

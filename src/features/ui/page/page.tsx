@@ -8,6 +8,7 @@ import { Disks } from "./disks.tsx";
 import { Doctor } from "./doctor.tsx";
 import { History } from "./history.tsx";
 import { useAnswer } from "./hooks.ts";
+import { Incidents } from "./incidents.tsx";
 import { Fresh } from "./joining.tsx";
 import { Overview } from "./overview.tsx";
 import { Lines, Refused, Section } from "./parts.tsx";
@@ -58,6 +59,7 @@ function Page({ linkRefusal }: { readonly linkRefusal: Refusal | undefined }): V
         <section class={`verdict ${verdict.tone}`} aria-label="Health">
           <p role="status">{verdict.sentence}</p>
           {verdict.more.length > 0 && <Lines lines={verdict.more} />}
+          <Incidents incidents={verdict.incidents ?? []} />
         </section>
         <div class={refusal === undefined ? "" : "stale"}>
           {status && (isMember ? <View status={status} /> : <Fresh status={status} />)}

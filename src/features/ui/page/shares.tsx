@@ -27,7 +27,8 @@ export function Shares(): VNode {
       <Section title="Shares">
         <Shown answer={shares}>
           {([exports, gateways, ingress]) => {
-            const url = commonUrl(ingress) ?? servingUrls(gateways)[0];
+            const [direct] = servingUrls(gateways);
+            const url = direct === undefined ? undefined : (commonUrl(ingress) ?? direct);
             return (
               <ul class="lines">
                 {exports.length === 0 && <li class="quiet">None yet.</li>}

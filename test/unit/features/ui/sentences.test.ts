@@ -1,7 +1,9 @@
 import { expect, it } from "vitest";
+import { deriveIncidents } from "../../../../src/features/incidents/derive.ts";
 import type { CephHealth, StatusReport } from "../../../../src/features/status/contract.ts";
 import { refusalSentence, spreadOf, verdictOf } from "../../../../src/features/ui/sentences.ts";
 import { healthyStatus } from "../../api/stub-operations.ts";
+import { check, factsAfter } from "../incidents/scenario.ts";
 
 const well = { ...healthyStatus(), conditions: [] };
 const ceph = (change: Partial<CephHealth>): Partial<StatusReport> => ({
@@ -17,20 +19,12 @@ it("names a refused field without the API's words", () => {
 it.each<[string, string, Partial<StatusReport>]>([
   ["ok", "The cluster is healthy: 3 nodes", {}],
   ["warning", "Ceph has not answered", { health: null }],
-  ["warning", "The cluster has no disks", ceph({ osds: { total: 0, up: 0, in: 0 } })],
   ["warning", "Some disks are offline", ceph({ osds: { total: 4, up: 3, in: 3 } })],
   ["warning", "Ceph says HEALTH_WARN", ceph({ status: "HEALTH_WARN" })],
   [
     "warning",
     "n1 does not answer",
     { members: well.members.map((one) => ({ ...one, presence: "suspect" })) },
-  ],
-  ["warning", "A fault.", { conditions: [{ code: "ANY", severity: "warning", text: "a fault" }] }],
-  ["error", "Too few nodes", { lease: { ...well.lease, quorum: "lost" } }],
-  [
-    "error",
-    "An OSD is full",
-    ceph({ status: "HEALTH_ERR", checks: [{ code: "OSD_FULL", severity: "HEALTH_ERR", summary: "" }] }),
   ],
 ])("says %s: %s", (tone, words, change) => {
   expect(verdictOf({ ...well, ...change })).toMatchObject({ tone, sentence: expect.stringContaining(words) });
@@ -44,18 +38,13 @@ it.each([
   expect(spreadOf({ erasure: false, size, failure_domain })).toBe(words);
 });
 
-it("blames a quota only if no OSD is full, and prefers the condition that names the OSD", () => {
-  const poolFull = { code: "POOL_FULL", severity: "HEALTH_WARN", summary: "" };
-  const osdFull = { code: "OSD_FULL", severity: "HEALTH_ERR", summary: "" };
-  const full = { ...well, ...ceph({ status: "HEALTH_ERR", checks: [osdFull, poolFull] }) };
-  expect(verdictOf(full).more).toEqual([]);
-  const conditions = [{ code: "OSD_FULL", severity: "error", text: "osd.1 on n2 is full" }] as const;
-  expect(verdictOf({ ...full, conditions })).toEqual({
-    tone: "error",
-    sentence: "osd.1 on n2 is full.",
-    more: [],
-  });
-  expect(verdictOf({ ...well, ...ceph({ status: "HEALTH_WARN", checks: [poolFull] }) }).sentence).toContain(
-    "quota",
+it("makes the most severe incident the headline", () => {
+  const incidents = deriveIncidents(
+    factsAfter(check("OSDMAP_FLAGS", "noout flag(s) set"), check("OSD_FULL!")),
   );
+  expect(verdictOf({ ...well, incidents })).toMatchObject({
+    tone: "error",
+    sentence: expect.stringContaining("An OSD is full"),
+    incidents,
+  });
 });

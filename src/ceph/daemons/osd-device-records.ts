@@ -1,0 +1,48 @@
+import { join } from "node:path";
+import { z } from "zod";
+import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
+import type { OsdId } from "../../ids/ids.ts";
+import type { CephPaths } from "../config/ceph-paths.ts";
+
+const label = z.string().max(128);
+const sentences = z.array(z.string().max(200)).max(8);
+const mostRecords = 8;
+
+/** A physical disk below an OSD, as its node last saw it. */
+const deviceRecord = z.object({
+  role: z.enum(["data", "db", "wal"]),
+  /** The kernel's name of the disk, or the path of an OSD that has none. */
+  name: label,
+  model: label,
+  serial: label,
+  /** The sysfs file that switches the LED of its slot. */
+  led: z.string().max(1024).nullable(),
+  /** The size of the OSD's device, which may be only a part of the disk. */
+  bytes: z.number(),
+  /** `baseline` is the number of defects that SMART reported first. */
+  smart: z.object({ signs: sentences, baseline: z.number() }).optional(),
+  ioErrors: z.object({ count: z.int(), lastAt: z.number() }).optional(),
+  /** Everything that speaks against the disk now. */
+  signs: sentences.optional(),
+});
+export type DeviceRecord = Readonly<z.infer<typeof deviceRecord>>;
+
+const fileOf = (paths: CephPaths, osd: OsdId): string => join(paths.dataDir("osd", osd), "devices.json");
+
+/** Empty if there is no readable record. It is then written again. */
+export async function readDeviceRecords(paths: CephPaths, osd: OsdId): Promise<DeviceRecord[]> {
+  try {
+    const text = (await readFileIfPresent(fileOf(paths, osd))) ?? "[]";
+    return z.array(deviceRecord).max(mostRecords).parse(JSON.parse(text));
+  } catch {
+    return [];
+  }
+}
+
+export function writeDeviceRecords(
+  paths: CephPaths,
+  osd: OsdId,
+  records: readonly DeviceRecord[],
+): Promise<void> {
+  return writeFileAtomic(fileOf(paths, osd), JSON.stringify(records.slice(0, mostRecords)));
+}

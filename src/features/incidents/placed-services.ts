@@ -1,0 +1,45 @@
+import type { MemberContext } from "../../node/member/member-context.ts";
+import type { NodeContext } from "../../node/node-context.ts";
+import { placedOn, specOf } from "../../node/services/placed-report.ts";
+import { info } from "../status/condition.ts";
+import type { Condition } from "../status/contract.ts";
+import type { ServiceFacts } from "./facts.ts";
+
+/** The services that are enabled, as the journal and the document have them. */
+export function placedServices(cluster: MemberContext): ServiceFacts[] {
+  return cluster.deps.cephNode.kinds.services.flatMap((kind) => {
+    const spec = specOf(cluster, kind);
+    if (spec === null || spec.count + spec.targets.length === 0) return [];
+    const placed = placedOn(cluster, kind);
+    const hosts = placed.flatMap(([member, daemon]) => (daemon === undefined ? [] : [member]));
+    const canMove = placed.some(([{ alive }, daemon]) => alive && daemon === undefined);
+    return {
+      kind: kind.type,
+      title: kind.title,
+      outage: kind.outage,
+      nodes: hosts.map(({ name }) => name),
+      movable: hosts.filter(({ id }) => canMove && !spec.targets.includes(id)).map(({ name }) => name),
+    };
+  });
+}
+
+/** Names the services that go offline with one host, in a cluster that has other hosts for them. */
+export function singleHostConditions({ cluster }: Pick<NodeContext, "cluster">): Condition[] {
+  if (cluster === null || cluster.journal.members().size < 2) return [];
+  return placedServices(cluster).flatMap(({ kind, title, nodes: [node, second] }) => {
+    if (node === undefined || second !== undefined) return [];
+    const text = `only ${node} runs the ${title}, so it is offline whenever ${node} is; \`microceph enable ${kind} --help\` shows how to run it on more hosts`;
+    return [{ ...info("SERVICE_NOT_REDUNDANT", text), subject: { node, service: kind } }];
+  });
+}
+
+/** What goes offline while these members are off, because no other member runs it. */
+export function outageWarnings(
+  services: readonly ServiceFacts[],
+  off: readonly string[],
+  node: string,
+): string[] {
+  return services
+    .filter(({ nodes }) => nodes.includes(node) && nodes.every((host) => off.includes(host)))
+    .map(({ title, outage }) => `no other member runs the ${title}. While ${node} is down: ${outage}`);
+}

@@ -1,0 +1,181 @@
+// Faults of disks and of Ceph's settings. Each yields one incident, whose action restores HEALTH_OK.
+import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { basename } from "node:path";
+import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import { isRootless } from "../../scripts/lab/machine.ts";
+import type { ConfiguredDisk } from "../../src/features/disks/contract.ts";
+import { type LabCluster, minutes } from "../lab/support/cluster.ts";
+import { healthyTrio } from "../lab/support/healthy-trio.ts";
+import { LabIncidents } from "../lab/support/incidents.ts";
+import type { Lab } from "../lab/support/lab.ts";
+import { labSuite, rootTest } from "../lab/support/lab-suite.ts";
+import { pidOf } from "../lab/support/supervised.ts";
+
+labSuite("incidents of disks and settings", () => {
+  let lab: Lab;
+  let cluster: LabCluster;
+  let incidents: LabIncidents;
+
+  const diskOn = async (node: string): Promise<ConfiguredDisk> => {
+    const disk = (await lab.cephStatus("n1")).disks.find(({ location }) => location === node);
+    if (disk === undefined) throw new Error(`${node} has no OSD`);
+    return disk;
+  };
+  /** Follows the incidents that remain after a disk was replaced, which must have one of these codes. */
+  const followRemaining = (...codes: string[]): Promise<unknown> =>
+    lab.waitFor(
+      "no incident to remain",
+      async (note) => {
+        const remaining = await incidents.list("n1");
+        note(remaining);
+        const next = remaining.some(({ code }) => code === "RECOVERING")
+          ? []
+          : remaining.filter(({ code }) => codes.includes(code));
+        for (const incident of next) await incidents.follow("n1", incident);
+        return remaining.length === 0;
+      },
+      { ...minutes(1.5), everyMs: 3000 },
+    );
+
+  beforeAll(async () => {
+    ({ lab, cluster } = await healthyTrio("inc-disks", { devices: !isRootless() }));
+    incidents = new LabIncidents(cluster);
+    await cluster.ceph("n1", "config", "set", "osd", "bluestore_debug_inject_read_err", "true");
+    await incidents.none("n1");
+  });
+  afterEach(() => incidents.none("n1"), 120_000);
+  afterAll(async () => {
+    await lab?.down();
+  });
+
+  it("reports an OSD that an operator stopped, in the same words in every view", async () => {
+    const { osd } = await diskOn("n2");
+    await cluster.run("n1", "disk", "stop", String(osd));
+    const parts = ["2 of 3 copies remain. Another failure on n1 or n3", "cannot restore the missing copies"];
+    const incident = await incidents.only("n1", "OSD_STOPPED", `osd.${osd} on n2`, ...parts);
+    expect(await incidents.only("n3", "OSD_STOPPED", ...parts)).toMatchObject({
+      id: incident.id,
+      planned: true,
+    });
+    const [status, doctor, plan] = await Promise.all(
+      ["status", "doctor", "plan"].map((view) => cluster.cli("n1", view)),
+    );
+    for (const text of [status?.stderr, doctor?.stdout, plan?.stdout]) {
+      expect(text).toContain(incident.title);
+      expect(text).toContain(incident.action.command);
+    }
+    await incidents.follow("n1", incident);
+  });
+
+  it("reports forgotten flags, and says that a pause blocks the clients", async () => {
+    await cluster.ceph("n1", "osd", "set", "noout");
+    await cluster.ceph("n1", "osd", "set", "pause");
+    await incidents.follow(
+      "n2",
+      await incidents.only("n2", "FLAGS_SET", "pause and noout", "All reads and writes wait."),
+    );
+  });
+
+  it("reports a flag on one host", async () => {
+    await cluster.ceph("n1", "osd", "set-group", "noout", "n3");
+    await incidents.follow("n1", await incidents.only("n1", "FLAGS_SET", "noout on n3"));
+  });
+
+  it("reports a pool that has more copies than there are hosts", async () => {
+    await cluster.ceph("n1", "osd", "pool", "set", "data", "size", "4");
+    await incidents.only("n1", "TOO_FEW_DISKS", "pool data", "3 of 4 copies");
+    await cluster.run("n1", "pool", "set-rf", "--size", "3", "data");
+  });
+
+  it("reports a pool that has used up its quota", async () => {
+    await cluster.ceph("n1", "osd", "pool", "set-quota", "data", "max_bytes", "1");
+    await incidents.only("n1", "POOL_FULL", "pool data", "ceph osd pool set-quota data max_bytes SIZE");
+    await cluster.ceph("n1", "osd", "pool", "set-quota", "data", "max_bytes", "0");
+  });
+
+  it("names the host whose system disk is filling up", async () => {
+    const warnBelow = (percent: string): Promise<string> =>
+      cluster.ceph("n3", "daemon", "mon.n3", "config", "set", "mon_data_avail_warn", percent);
+    await warnBelow("100");
+    await incidents.only("n1", "SYSTEM_DISK_FULL", "The system disk of n3").finally(() => warnBelow("1"));
+  });
+
+  it("names the disk on which a scrub found an unreadable copy", async () => {
+    const { osd } = await diskOn("n3");
+    await cluster.ceph("n3", "daemon", `osd.${osd}`, "injectdataerr", "data", "before");
+    const { pgid } = await cluster.cephJson<{ pgid: string }>("n1", "osd", "map", "data", "before");
+    await cluster.ceph("n1", "pg", "deep-scrub", pgid);
+    await incidents.follow(
+      "n1",
+      await incidents.only("n1", "DISK_DAMAGED_DATA", `in n3 has returned damaged data (osd.${osd})`),
+    );
+  });
+
+  it("says that a disk has no LED, and names the disk", async () => {
+    const { osd, path } = await diskOn("n2");
+    const { exitCode, stderr } = await cluster.cli("n1", "disk", "locate", `osd.${osd}`);
+    expect(exitCode).toBe(4);
+    expect(stderr).toContain("not in an enclosure");
+    expect(stderr).toContain(basename(path));
+  });
+
+  rootTest("names a disk that has lost its contents, and replaces it", "block devices", async () => {
+    const { osd, path } = await diskOn("n2");
+    const [spare = ""] = await lab.disk("n2", "1G");
+    await lab
+      .run("n2", ["blkdiscard", "--force", path])
+      .catch(() =>
+        lab.run(
+          "n2",
+          ["dd", "if=/dev/zero", `of=${path}`, "bs=1M", "count=1024", "oflag=direct"],
+          minutes(1),
+        ),
+      );
+    await cluster.ceph("n2", "daemon", `osd.${osd}`, "cache", "drop");
+    const { pgid } = await cluster.cephJson<{ pgid: string }>("n1", "osd", "map", "data", "before");
+    await cluster.ceph("n1", "pg", "deep-scrub", pgid);
+    const { id } = await incidents.only("n1", "DISK_DAMAGED_DATA", `Disk ${basename(path)} in n2`);
+    process.kill(await pidOf(lab, "n2", `osd.${osd}`), "SIGKILL");
+    const title = `Disk ${basename(path)} in n2 has failed (osd.${osd}).`;
+    const incident = await incidents.only(
+      "n1",
+      "DISK_FAILED",
+      title,
+      `microceph disk replace ${osd} ${spare}`,
+    );
+    expect(incident.id).toBe(id);
+    await incidents.follow("n1", incident);
+    // Ceph keeps the result of the scrub until the placement group is scrubbed again.
+    await followRemaining("COPIES_DIFFER");
+    expect(await cluster.object("n1", "data", "before")).toBe("written when all was well");
+  });
+
+  rootTest("names a disk that had I/O errors, although its OSD runs again", "block devices", async () => {
+    const { osd, path } = await diskOn("n3");
+    const [spare = ""] = await lab.disk("n3", "1G");
+    const pid = await pidOf(lab, "n3", `osd.${osd}`);
+    // A loop device turns the refusal to write to an immutable file into EIO.
+    const file = readFileSync(`/sys/class/block/${basename(path)}/loop/backing_file`, "utf8").trim();
+    execFileSync("chattr", ["+i", file]);
+    try {
+      await lab.waitFor(
+        `osd.${osd} to crash`,
+        async () => {
+          await cluster.put("n1", "data", "during", "written during the errors");
+          return (await pidOf(lab, "n3", `osd.${osd}`).catch(() => null)) !== pid;
+        },
+        minutes(0.5),
+      );
+    } finally {
+      execFileSync("chattr", ["-i", file]);
+    }
+    const title = `Disk ${basename(path)} in n3 is failing (osd.${osd}).`;
+    await incidents.follow(
+      "n1",
+      await incidents.only("n1", "DISK_FAILING", title, "I/O error", "all its copies", spare),
+    );
+    await followRemaining("DAEMON_CRASHED");
+    expect(await cluster.object("n1", "data", "during")).toBe("written during the errors");
+  });
+});

@@ -1,0 +1,120 @@
+// Faults of hosts, daemons and the network. Each yields one incident, whose action restores HEALTH_OK.
+import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import type { PlacedReport } from "../../src/api/contract/services.ts";
+import { type LabCluster, minutes } from "../lab/support/cluster.ts";
+import { healthyTrio, trio } from "../lab/support/healthy-trio.ts";
+import { LabIncidents, textOf } from "../lab/support/incidents.ts";
+import type { Lab } from "../lab/support/lab.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
+import { pidOf } from "../lab/support/supervised.ts";
+
+labSuite("incidents of hosts and daemons", () => {
+  let lab: Lab;
+  let cluster: LabCluster;
+  let incidents: LabIncidents;
+
+  beforeAll(async () => {
+    ({ lab, cluster } = await healthyTrio("inc-hosts"));
+    incidents = new LabIncidents(cluster);
+    await incidents.none("n1");
+  });
+  afterEach(() => incidents.none("n1"), 120_000);
+  afterAll(async () => {
+    await lab?.down();
+  });
+
+  it("reports the death of the leader as one dead host, and never recommends a recovery", async () => {
+    const { name: leader } = await cluster.holder("n1");
+    const [witness = "", other = ""] = trio.filter((node) => node !== leader);
+    await lab.kill(leader, "all");
+    const seen: string[] = [];
+    await lab.waitFor(
+      "another leader",
+      async () => {
+        const { conditions, incidents: listed = [], lease, members } = await lab.cephStatus(witness);
+        seen.push(...conditions.map(({ text }) => text), ...listed.map(textOf));
+        return (
+          lease.quorum === "ok" && members.some(({ id, name }) => id === lease.holder && name !== leader)
+        );
+      },
+      { ...minutes(1), everyMs: 100 },
+    );
+    expect(seen.filter((text) => text.includes("cluster recover"))).toEqual([]);
+    const risk = `Your data is safe and available: 2 of 3 copies remain. Another failure on ${witness} or ${other}`;
+    await incidents.only(witness, "HOST_DOWN", `Host ${leader} does not answer.`, risk);
+    await lab.start(leader);
+  });
+
+  it("reports a lost majority without a leader or a monitor, and does not guess the state of the data", async () => {
+    await Promise.all([lab.cut("n2"), lab.cut("n3")]);
+    await incidents
+      .only("n1", "QUORUM_LOST", "n2 and n3 do not answer", "The state of your data is unknown")
+      .finally(() => lab.heal());
+  });
+
+  it("tells a stopped microcephd from a dead host", async () => {
+    await lab.kill("n3", "daemon");
+    await incidents
+      .only("n1", "DAEMON_DOWN", "microcephd on n3", "with all its copies")
+      .finally(() => lab.start("n3"));
+  });
+
+  it("names a monitor that hangs", async () => {
+    await lab.pause("n3", "ceph-mon");
+    await incidents.only("n1", "MON_DOWN", "The monitor on n3").finally(() => lab.resume("n3"));
+  });
+
+  it("names the last error of an S3 gateway that cannot start", async () => {
+    await cluster.run("n1", "enable", "rgw", "--target", "n2", "--port", "8080");
+    const occupy = `import socket, time
+s = socket.socket()
+s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+while True:
+    try: s.bind(("", 8080)); break
+    except OSError: time.sleep(0.01)
+s.listen(); time.sleep(300)`;
+    await lab.run("n2", ["sh", "-c", 'setsid python3 -c "$0" occupant </dev/null >/dev/null 2>&1 &', occupy]);
+    process.kill(await pidOf(lab, "n2", "rgw.n2"), "SIGKILL");
+    try {
+      const incident = await incidents.only(
+        "n1",
+        "SERVICE_DOWN",
+        "on n2",
+        "Stop the program that uses its port",
+      );
+      expect(incident).toMatchObject({ severity: "error", nodes: ["n2"] });
+    } finally {
+      for (const { pid, args } of lab.processes("n2"))
+        if (args.includes("occupant")) process.kill(pid, "SIGKILL");
+    }
+    await incidents.none("n1");
+    await cluster.run("n1", "disable", "rgw", "--target", "n2");
+  });
+
+  it("warns before the maintenance of the only NFS gateway's host, and treats the maintenance as planned", async () => {
+    await cluster.run("n1", "fs", "create", "shares");
+    await cluster.run("n1", "enable", "nfs", "--cluster-id", "shares", "--target", "n3");
+    await incidents.none("n1");
+    const { conditions } = await lab.cephStatus("n1");
+    expect(conditions.find(({ code }) => code === "SERVICE_NOT_REDUNDANT")?.text).toContain(
+      "only n3 runs the",
+    );
+    const { stderr } = await cluster.cli("n1", "cluster", "maintenance", "enter", "n3");
+    expect(stderr).toMatch(/While n3 is down: .*offline/);
+    const incident = await incidents.only("n1", "IN_MAINTENANCE", "n3 is in maintenance.");
+    expect(incident.planned).toBe(true);
+    await incidents.follow("n1", incident);
+  });
+
+  it("says that the shares are offline when the only NFS gateway's host dies", async () => {
+    await lab.kill("n3", "all");
+    try {
+      const incident = await incidents.only("n1", "HOST_DOWN", "Host n3", "offline", "2 of 3 copies remain");
+      expect(incident.severity).toBe("error");
+      const { nodes } = (await lab.get("n1", "/1.0/services/nfs")) as PlacedReport;
+      expect(nodes).toMatchObject([{ node: "n3", state: "waiting" }]);
+    } finally {
+      await lab.start("n3");
+    }
+  });
+});

@@ -1,0 +1,118 @@
+import { expect, it } from "vitest";
+import { deriveIncidents } from "../../../../src/features/incidents/derive.ts";
+import { outageWarnings } from "../../../../src/features/incidents/placed-services.ts";
+import {
+  all,
+  type Change,
+  check,
+  condition,
+  disk,
+  factsAfter,
+  gateway,
+  hostDead,
+  member,
+  monitorDown,
+  osdDown,
+  osdExited,
+  quorumLost,
+  set,
+  threeHosts,
+} from "./scenario.ts";
+
+const idsAfter = (...changes: Change[]): string[] =>
+  deriveIncidents(factsAfter(...changes)).map(({ id }) => id);
+const broken = osdExited(2, "No valid bdev label found");
+
+it.each<[string, Change]>([
+  ["a healthy cluster", all()],
+  ["a notice", condition("VERSION_UNTESTED", "untested", { severity: "info" })],
+  ["a denied node", condition("DENIED_NODE", "n4 was denied")],
+  ["a member that is only suspect", member("n2", { presence: "suspect" })],
+  ["a new OSD that is starting", disk(3, { process: "starting", map: { up: false, in: true } })],
+])("reports nothing for %s", (_, change) => {
+  expect(idsAfter(change)).toEqual([]);
+});
+
+it("keeps independent causes apart", () => {
+  expect(idsAfter(hostDead(3), broken, check("OSDMAP_FLAGS", "noout flag(s) set")).sort()).toEqual([
+    "flags",
+    "host:n3",
+    "osd:2",
+  ]);
+});
+
+it("does not blame a dead host for the monitor of another host", () => {
+  expect(idsAfter(hostDead(3), monitorDown("n2"))).toEqual(["host:n3", "service:mon:n2"]);
+});
+
+it("keeps reporting a failed disk while its host is off", () => {
+  expect(idsAfter(broken, hostDead(2))).toEqual(["host:n2", "osd:2"]);
+});
+
+it("does not hide a foreign flag or a failed disk behind a maintenance", () => {
+  const flags = check("OSD_FLAGS", "2 have flags", "host n2 has flags noout", "host n1 has flags noup");
+  const incidents = deriveIncidents(factsAfter(member("n2", { maintenance: true }), flags, broken));
+  expect(incidents.map(({ id, planned }) => [id, planned])).toEqual([
+    ["osd:2", false],
+    ["host-flags", false],
+    ["maintenance:n2", true],
+  ]);
+  expect(incidents[1]?.action.command).toBe("ceph osd unset-group noup n1");
+});
+
+it("does not call a maintenance planned once it blocks the data", () => {
+  const incidents = deriveIncidents(factsAfter(member("n3", { maintenance: true }), hostDead(3), broken));
+  expect(incidents.find(({ id }) => id === "maintenance:n3")).toMatchObject({
+    planned: false,
+    severity: "error",
+  });
+});
+
+it("does not advise replacing a disk that may hold the only copy", async () => {
+  const [incident] = deriveIncidents(factsAfter(broken, set({ snapshot: await threeHosts({ size: 1 }) })));
+  expect(incident).toMatchObject({
+    severity: "error",
+    data: { state: "blocked", text: expect.stringContaining("no usable copy") },
+    action: { text: expect.stringContaining("Do not erase"), command: null },
+  });
+});
+
+it("does not recommend a recovery while most voters are online", () => {
+  for (const seconds of [2, 600]) {
+    expect(JSON.stringify(deriveIncidents(factsAfter(hostDead(2), quorumLost(seconds))))).not.toContain(
+      "cluster recover",
+    );
+  }
+});
+
+it.each<[string, Change, string, string]>([
+  ["a second OSD is down", osdDown(2), "blocked", "only 1 of 3 copies remains. No data is lost."],
+  ["the model has no reading", set({ snapshot: null }), "unknown", "no Ceph manager"],
+  ["groups are peering", set({ groupStates: ["peering"] }), "unknown", "no current report"],
+  ["Ceph knows of a blockage before the model", set({ groupStates: ["down"] }), "blocked", "cannot be read"],
+  ["another disk is full", check("OSD_FULL!"), "blocked", "a disk is full"],
+  [
+    "the pool has two copies",
+    set({ snapshot: await threeHosts({ size: 2, minSize: 1 }) }),
+    "reduced",
+    "would lose data in pool data",
+  ],
+])("does not call the data of a dead host safe if %s", (_, change, state, words) => {
+  const { data } = deriveIncidents(factsAfter(hostDead(3), change)).find(({ id }) => id === "host:n3") ?? {};
+  expect(data).toEqual({ state, text: expect.stringContaining(words) });
+  expect(data?.text).not.toContain("safe");
+});
+
+it("promises no healing while a flag prevents it", () => {
+  const flag = check("OSD_FLAGS", "1 has flags", "host n3 has flags noout");
+  const [incident] = deriveIncidents(factsAfter(hostDead(3), set({ canHeal: true }), flag));
+  expect(incident?.automatic).toContain("while the flag noout is set");
+});
+
+it("warns that a service goes offline only if no other host is left for it", () => {
+  const { services } = factsAfter(gateway(["n2", "n3"]));
+  expect(outageWarnings(services, ["n3"], "n3")).toEqual([]);
+  expect(outageWarnings(services, ["n3", "n2"], "n3")).toEqual([
+    expect.stringContaining("All shares are offline."),
+  ]);
+});

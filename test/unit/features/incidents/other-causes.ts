@@ -1,0 +1,304 @@
+import {
+  all,
+  type Case,
+  type Change,
+  check,
+  condition,
+  crashes,
+  gateway,
+  health,
+  hostDead,
+  member,
+  monitorDown,
+  monitorsSilent,
+  osdDown,
+  quorumLost,
+  set,
+  silent,
+  threeHosts,
+} from "./scenario.ts";
+
+const skew = (...names: string[]): Change =>
+  check(
+    "MON_CLOCK_SKEW",
+    "clock skew detected",
+    ...names.map((name) => `mon.${name} clock skew 4.9s > max 0.05s (latency 0.001s)`),
+  );
+const maintained = all(
+  member("n3", { maintenance: true }),
+  condition("IN_MAINTENANCE", "n3 is in maintenance", { severity: "info" }),
+  check("OSD_FLAGS", "1 OSDs or CRUSH nodes have flags set", "host n3 has flags noout"),
+);
+const wider = await threeHosts({ size: 4 });
+
+export const otherCauses: Case[] = [
+  [
+    "a gateway that cannot be placed",
+    gateway([]),
+    "warning service:share SERVICE_DOWN",
+    "microceph explain share",
+  ],
+  [
+    "a dead host",
+    hostDead(3),
+    "warning host:n3 HOST_DOWN",
+    "Host n3 does not answer.",
+    "safe and available: 2 of 3 copies remain. Another failure on n1 or n2 would pause",
+    "cannot restore",
+  ],
+  [
+    "a dead host whose data has room elsewhere",
+    all(hostDead(3), set({ canHeal: true })),
+    "warning host:n3 HOST_DOWN",
+    "on other disks within 8 minutes",
+  ],
+  [
+    "a host that Ceph does not miss yet",
+    silent("n3", 5),
+    "warning host:n3 HOST_DOWN",
+    "2 of 3 copies remain",
+  ],
+  ["a dead leader", all(silent("n2", 3), quorumLost(3)), "warning host:n2 HOST_DOWN"],
+  [
+    "the dead host of the only gateway",
+    all(gateway(["n3"], ["n3"]), hostDead(3)),
+    "error host:n3 HOST_DOWN",
+    "All shares are offline.",
+    "takes over its share gateway within 8 minutes",
+  ],
+  [
+    "the dead host of one of two gateways",
+    all(gateway(["n1", "n3"]), hostDead(3)),
+    "warning host:n3 HOST_DOWN",
+    "offline on n3, but still runs on n1",
+  ],
+  [
+    "the dead host of the active metadata server",
+    all(hostDead(3), check("FS_DEGRADED")),
+    "warning host:n3 HOST_DOWN",
+    "File systems wait",
+  ],
+  [
+    "a stopped microcephd",
+    silent("n3"),
+    "warning host:n3 DAEMON_DOWN",
+    "with all its copies",
+    "systemctl restart microcephd",
+  ],
+  [
+    "two dead hosts",
+    all(silent("n2"), silent("n3"), quorumLost(100), monitorsSilent),
+    "error quorum QUORUM_LOST",
+    "n2 and n3 do not answer",
+    "data is unknown",
+    "network of n1",
+  ],
+  ["an election", quorumLost(2), "warning quorum ELECTION", "No action is needed."],
+  [
+    "voters that are online without a quorum",
+    quorumLost(60),
+    "error quorum VOTERS_STALLED",
+    "stalled system disk",
+  ],
+  [
+    "maintenance",
+    maintained,
+    "warning maintenance:n3 IN_MAINTENANCE",
+    "microceph cluster maintenance exit n3",
+  ],
+  [
+    "a reboot during maintenance",
+    all(maintained, hostDead(3)),
+    "warning maintenance:n3 IN_MAINTENANCE",
+    "2 of 3 copies remain",
+  ],
+  [
+    "a start after a shutdown",
+    all(
+      hostDead(3),
+      check("OSDMAP_FLAGS", "noout flag(s) set"),
+      condition("CLUSTER_STARTING", "The cluster is starting, and waits for: n3. Power them on."),
+    ),
+    "warning shutdown CLUSTER_STARTING",
+    "waits for: n3.\n",
+    "\nPower them on.",
+  ],
+  [
+    "a cable of Ceph's network",
+    all(
+      osdDown(3),
+      monitorDown("n3"),
+      condition("NETWORK_LINK_DOWN", "eth1 of n3 has no carrier; check the cable", {
+        subject: { node: "n3" },
+      }),
+    ),
+    "warning network:n3 NETWORK_LINK_DOWN",
+    "eth1 of n3 has no carrier.",
+    "Check the cable.",
+  ],
+  [
+    "a broken link",
+    all(
+      check("SLOW_OPS"),
+      check("OSD_SLOW_PING_TIME_BACK"),
+      condition(
+        "LINK_BROKEN",
+        "n1 cannot reach n2, although other members can: repair the network between them",
+      ),
+    ),
+    "warning symptom:LINK_BROKEN LINK_BROKEN",
+    "Repair the network between them.",
+  ],
+  [
+    "a hung monitor",
+    monitorDown("n2"),
+    "warning service:mon:n2 MON_DOWN",
+    "The monitor on n2 is out of quorum.",
+    "stops if another monitor fails",
+  ],
+  [
+    "a monitor on a full disk",
+    all(monitorDown("n2"), set({ exits: [{ node: "n2", kind: "mon", error: "No space left on device" }] })),
+    "warning service:mon:n2 MON_DOWN",
+    "Free space on the system disk of n2.",
+  ],
+  [
+    "monitors that lost their stores",
+    all(
+      monitorsSilent,
+      condition("MONITORS_SILENT", "silent", { severity: "error" }),
+      set({
+        exits: ["n1", "n2", "n3"].map((node) => ({ node, kind: "mon", error: "store.db does not exist" })),
+      }),
+    ),
+    "error monitors MONITORS_SILENT",
+    "--monitors-from-osds",
+  ],
+  [
+    "a manager in a crash loop",
+    all(set({ exits: [{ node: "n2", kind: "mgr", error: null }] }), crashes("mgr.n2", 4)),
+    "warning service:mgr:n2 SERVICE_DOWN",
+    "The manager on n2 keeps exiting.",
+  ],
+  [
+    "a gateway whose port is taken",
+    all(
+      gateway(["n2"]),
+      set({
+        exits: [{ node: "n2", kind: "share", error: "failed to bind address: Address already in use" }],
+      }),
+    ),
+    "error service:share:n2 SERVICE_DOWN",
+    "All shares are offline.",
+    "Stop the program that uses its port.",
+  ],
+  [
+    "a gateway that does not answer its probe",
+    all(
+      gateway(["n1", "n2"]),
+      condition("SERVICE_NOT_ANSWERING", "no reply in 2 s", { subject: { node: "n2", service: "share" } }),
+    ),
+    "warning service:share:n2 SERVICE_DOWN",
+    "The share gateway on n2 does not answer.",
+    "No reply in 2 s.",
+  ],
+  ["a wrong clock", skew("n2"), "warning clock CLOCK_SKEW", "The clock of n2 differs"],
+  [
+    "a wrong clock of the monitors' leader",
+    skew("n2", "n3"),
+    "warning clock CLOCK_SKEW",
+    "The clock of n1 differs",
+  ],
+  [
+    "a full system disk",
+    check("MON_DISK_CRIT!", "mon n1 is very low on available space", "mon.n1 has 4% avail"),
+    "error system-disk:n1 SYSTEM_DISK_FULL",
+    "Free space on n1",
+  ],
+  [
+    "a pause",
+    check("OSDMAP_FLAGS", "pauserd,pausewr,noout flag(s) set"),
+    "error flags FLAGS_SET",
+    "ceph osd unset pause && ceph osd unset noout",
+  ],
+  [
+    "a flag on an OSD",
+    check("OSD_FLAGS", "flags set", "osd.1 has flags noin,noout"),
+    "warning host-flags FLAGS_SET",
+    "ceph osd unset-group noin,noout osd.1",
+  ],
+  [
+    "a full OSD",
+    all(
+      check("POOL_FULL"),
+      check("OSD_NEARFULL"),
+      check("POOL_NEARFULL"),
+      check("OSD_FULL!"),
+      condition("OSD_FULL", "osd.1 is full; see the doctor", { severity: "error" }),
+      set({
+        findings: [
+          {
+            code: "OSD_FULL",
+            severity: "error",
+            text: "osd.1 on n1 is 95 % full",
+            remedy: "add a disk to n1",
+          },
+        ],
+      }),
+    ),
+    "error space OSD_FULL",
+    "osd.1 on n1 is 95 % full.",
+    "Writes wait",
+    "Add a disk to n1.",
+  ],
+  [
+    "a quota",
+    check("POOL_FULL", "1 pool(s) full", "pool 'data' is full (running out of quota)"),
+    "warning symptom:POOL_FULL POOL_FULL",
+    "quota",
+    "pool 'data' is full",
+  ],
+  [
+    "a recovery",
+    all(
+      check("PG_DEGRADED"),
+      set({ groupStates: ["active+recovering+degraded"] }),
+      health({ recovery: { degraded: 9, misplaced: 0, percent: 50, secondsLeft: 200 } }),
+    ),
+    "warning recovery RECOVERING",
+    "about 4 minutes",
+  ],
+  [
+    "more copies than hosts",
+    all(check("PG_DEGRADED"), set({ snapshot: wider })),
+    "warning disks TOO_FEW_DISKS",
+    "all copies of pool data",
+    "3 of 4 copies",
+  ],
+  [
+    "no disks",
+    all(set({ disks: [] }), health({ osds: { total: 0, up: 0, in: 0 } }), check("TOO_FEW_OSDS")),
+    "warning disks NO_DISKS",
+    "microceph disk add PATH",
+  ],
+  [
+    "lost objects",
+    all(check("PG_DAMAGED!"), check("PG_DEGRADED"), check("OBJECT_UNFOUND")),
+    "error symptom:OBJECT_UNFOUND OBJECT_UNFOUND",
+    "erase none",
+  ],
+  [
+    "a fault of this node",
+    condition("VOTER_SILENT", "etcd on this node does not respond"),
+    "warning symptom:VOTER_SILENT:n1 VOTER_SILENT",
+    "etcd on n1",
+    "Restart microcephd on n1.",
+  ],
+  [
+    "a check of a later Ceph",
+    check("NEW_CHECK!", "something new", "in detail"),
+    "error symptom:NEW_CHECK NEW_CHECK",
+    "something new",
+    "in detail",
+  ],
+];
