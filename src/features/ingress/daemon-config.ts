@@ -13,22 +13,22 @@ export interface Backend {
   readonly address: string;
   readonly port: number | null;
   readonly tlsPort: number | null;
-  /** A manager, where it is one and no gateway: the ingress listens on the port after its own. */
+  /** Set if the backend is a manager module and not a gateway. The ingress listens on the module's port plus one. */
   readonly panel?: Panel | undefined;
-  /** Of an NFS gateway: what it is to clients. */
+  /** Set if the backend is an NFS gateway. The rank identifies the gateway to its clients. */
   readonly rank?: number | undefined;
 }
 
-/** Of a network interface: Linux takes more, but nothing that means something to keepalived. */
+/** The name of a network interface. Linux allows more characters, but keepalived could read those as syntax. */
 export const interfaceName = z.string().regex(/^[A-Za-z0-9._@:-]{1,32}$/);
 
-/** What stands behind the common address, and the digest of the certificate with which it speaks TLS. */
+/** The backends behind the virtual IP, and the digest of the certificate with which haproxy terminates TLS. */
 export interface Front {
   readonly backends: readonly Backend[];
   readonly certificate: string | null;
-  /** Whether it is the address of S3 gateways, also while there is none. */
+  /** True if the virtual IP serves S3, even while no S3 gateway is deployed. */
   readonly s3: boolean;
-  /** Of NFS gateways, whether there is one of each or not: clients are spread over these. */
+  /** The NFS ranks over which clients are distributed, including ranks that have no gateway at the moment. */
   readonly ranks: readonly number[];
 }
 
@@ -39,44 +39,47 @@ export interface IngressPaths {
 }
 
 /**
- * haproxy's configuration. A request whose connection a gateway refuses goes to another; which gateways answer is
- * looked at once a second. `nobody`: whether its workers give root up. `certificate`: path of one with its key; null
- * while it is not here, and TLS is passed on as it is.
+ * Renders haproxy's configuration. haproxy checks the S3 gateways once a second, and retries a request on another
+ * gateway if the connection is refused.
+ * @param certificate the path of a certificate with its key. If it is null, haproxy passes TLS through to the gateways.
+ * @param dropsRoot whether the workers run as the user nobody
  */
 export function haproxyConfig(
   { vip, port, tlsPort = defaultTlsPort, nfsPort }: IngressConfig,
   { backends, s3, ranks }: Omit<Front, "certificate">,
   { socket, certificate }: Pick<IngressPaths, "socket"> & { readonly certificate: string | null },
-  nobody: boolean,
+  dropsRoot: boolean,
 ): string {
-  const servers = (of: "port" | "tlsPort", panel?: Panel): string[] =>
+  const servers = (portField: "port" | "tlsPort", panel?: Panel): string[] =>
     backends
       .filter((one) => one.panel === panel && one.rank === undefined)
       .sort((a, b) => (a.handle < b.handle ? -1 : 1))
       .flatMap((one) => {
-        const at = one[of];
-        return at === null ? [] : [`  server ${one.handle} ${place(one.address, at)} check`];
+        const backendPort = one[portField];
+        return backendPort === null
+          ? []
+          : [`  server ${one.handle} ${endpoint(one.address, backendPort)} check`];
       });
   const plain = servers("port");
   const encrypted = servers("tlsPort");
-  const watched = ["  balance leastconn", "  option httpchk HEAD /"];
-  // One that restarts refuses connections, which go to another at once: it need not be called down for that, and two
-  // that restart one after the other are never both down.
-  const pace = "inter 1s fall 3 rise 1 downinter 200ms";
+  const healthCheck = ["  balance leastconn", "  option httpchk HEAD /"];
+  // A restarting gateway refuses connections, and haproxy retries them on another gateway at once. The gateway
+  // therefore need not be marked down quickly, and two gateways that restart in turn are never down at the same time.
+  const checkTiming = "inter 1s fall 3 rise 1 downinter 200ms";
   const retry = "  retry-on conn-failure empty-response";
-  const [figures] = backends.filter(({ panel }) => panel === "prometheus");
+  const [prometheus] = backends.filter(({ panel }) => panel === "prometheus");
   const [dashboard] = backends.filter(({ panel }) => panel === "dashboard");
   const lines = [
     "# Written by microcephd from the gateways that are placed; changes here are overwritten.",
     "global",
-    ...(nobody ? ["  user nobody", "  group nogroup"] : []),
-    // A reload hands the listening sockets over, so that no connection is refused meanwhile.
+    ...(dropsRoot ? ["  user nobody", "  group nogroup"] : []),
+    // A reload passes the listening sockets to the new process, so that no connection is refused during the reload.
     `  stats socket ${socket} mode 600 level admin expose-fd listeners`,
     "  log stdout format raw local0 notice",
     "defaults",
     "  mode http",
     "  log global",
-    // A host that lost its power refuses nothing: how long a request waits before it goes to another gateway.
+    // A host without power does not refuse connections, so a request waits this long before it goes to another gateway.
     "  timeout connect 1s",
     "  timeout check 3s",
     "  timeout client 10m",
@@ -86,13 +89,13 @@ export function haproxyConfig(
     ...(s3
       ? [
           "frontend s3",
-          // The address is another node's most of the time: this one is ready for it.
-          `  bind ${place(vip, port)} transparent`,
+          // `transparent` lets haproxy bind the virtual IP while another node holds it.
+          `  bind ${endpoint(vip, port)} transparent`,
           "  default_backend gateways",
           "backend gateways",
-          ...watched,
+          ...healthCheck,
           retry,
-          `  default-server ${pace}`,
+          `  default-server ${checkTiming}`,
           ...plain,
         ]
       : []),
@@ -101,21 +104,22 @@ export function haproxyConfig(
       : [
           "frontend s3-tls",
           ...(certificate === null ? ["  mode tcp"] : []),
-          `  bind ${place(vip, tlsPort)} transparent${certificate === null ? "" : ` ssl crt ${certificate}`}`,
+          `  bind ${endpoint(vip, tlsPort)} transparent${certificate === null ? "" : ` ssl crt ${certificate}`}`,
           "  default_backend gateways-tls",
           "backend gateways-tls",
           ...(certificate === null ? ["  mode tcp"] : [retry]),
-          ...watched,
-          // Its certificate is for the names that clients use; what goes to a gateway cannot be read on the way.
-          `  default-server ${pace} ${certificate === null ? "check-ssl" : "ssl"} verify none`,
+          ...healthCheck,
+          // A gateway's certificate covers the names that clients use, so it is not verified. The traffic is still
+          // encrypted.
+          `  default-server ${checkTiming} ${certificate === null ? "check-ssl" : "ssl"} verify none`,
           ...encrypted,
         ]),
-    // Of the managers only the one that is active has something to show.
-    ...(figures?.port == null
+    // Only the active manager serves the metrics and the dashboard, so the checks select that manager.
+    ...(prometheus?.port == null
       ? []
       : [
           "frontend prometheus",
-          `  bind ${place(vip, figures.port + 1)} transparent`,
+          `  bind ${endpoint(vip, prometheus.port + 1)} transparent`,
           "  default_backend prometheus",
           "backend prometheus",
           "  option httpchk GET /metrics",
@@ -128,7 +132,7 @@ export function haproxyConfig(
       : [
           "frontend dashboard",
           "  mode tcp",
-          `  bind ${place(vip, dashboard.tlsPort + 1)} transparent`,
+          `  bind ${endpoint(vip, dashboard.tlsPort + 1)} transparent`,
           "  default_backend dashboard",
           "backend dashboard",
           "  mode tcp",
@@ -137,38 +141,41 @@ export function haproxyConfig(
           "  default-server inter 2s fall 2 rise 1 check-ssl verify none",
           ...servers("tlsPort", "dashboard"),
         ]),
-    ...(nfsPort === undefined || ranks.length === 0 ? [] : nfsFront({ vip, port: nfsPort }, ranks, backends)),
+    ...(nfsPort === undefined || ranks.length === 0
+      ? []
+      : nfsSections({ vip, port: nfsPort }, ranks, backends)),
   ];
-  // By it the one that runs says with which of these it does.
+  // The running haproxy reports this digest, which shows which configuration it has loaded.
   lines.splice(2, 0, `  description ${createHash("sha256").update(lines.join("\n")).digest("hex")}`);
   return configText(lines);
 }
 
-function place(address: string, port: number): string {
+function endpoint(address: string, port: number): string {
   return hostPort(written("address", address), port);
 }
 
-/** The `description` in a configuration that `haproxyConfig` made. */
+/** The `description` of a configuration that `haproxyConfig` has rendered. */
 export function descriptionOf(config: string): string | null {
   return /^ {2}description (\S+)$/m.exec(config)?.[1] ?? null;
 }
 
 /**
- * NFS: each client has its own gateway, which knows what it has open and locked, and waits for that one rather than be
- * sent to another. A connection to one whose host is silent is cut, so that the client comes again (RFC 8881, 2.10.13).
- * A gateway knows a client again by the address, too, from which it sees it come (`check_clid`): that must be the same
- * whichever node the common address is at. Who does not have the address cannot look whether gateways answer.
+ * The NFS frontend and its backends. Each client is mapped to one rank, because only that gateway knows the client's
+ * open files and locks. The client waits for that gateway and is never sent to another. haproxy closes the connection
+ * to a host that stops responding, so that the client reconnects (RFC 8881, 2.10.13).
+ * A gateway also recognises a client by its source address (`check_clid`), so haproxy connects from the virtual IP on
+ * every node. There are no health checks, because a node that does not hold the virtual IP could not run them.
  */
-function nfsFront(
-  at: { readonly vip: string; readonly port: number },
+function nfsSections(
+  listener: { readonly vip: string; readonly port: number },
   ranks: readonly number[],
   backends: readonly Backend[],
 ): string[] {
-  const source = `source ${place(at.vip, 0)}`;
+  const source = `source ${endpoint(listener.vip, 0)}`;
   return [
     "frontend nfs",
     "  mode tcp",
-    `  bind ${place(at.vip, at.port)} transparent`,
+    `  bind ${endpoint(listener.vip, listener.port)} transparent`,
     `  use_backend nfs-%[src,crc32(1),mod(${ranks.length})]`,
     ...ranks.flatMap((rank, index) => [
       `backend nfs-${index}`,
@@ -177,23 +184,26 @@ function nfsFront(
         .filter((one) => one.rank === rank && one.port !== null)
         .map(
           ({ handle, address, port }) =>
-            `  server ${handle} ${place(address, port ?? 0)} ${source} tcp-ut 5s`,
+            `  server ${handle} ${endpoint(address, port ?? 0)} ${source} tcp-ut 5s`,
         ),
     ]),
   ];
 }
 
 /**
- * Bits with which a node has the common address: it stands alone in its network. With others it becomes the source of
- * the node's own connections: in IPv4 those to what its network has and the node's own has not, in IPv6 all, unless
- * keepalived marks it as deprecated (RFC 6724, rule 3), as it does with one that stands alone (vrrp_ipaddress.c). And
- * Linux drops an IPv4 address with the first one in its network, as when that is renewed.
+ * The prefix length with which a node assigns the virtual IP. It is a host prefix, because with a shorter one:
+ * - The virtual IP becomes the source of the node's own connections. In IPv4, that affects destinations that are in the
+ * virtual IP's network but not in the node's. In IPv6 it affects all, unless keepalived marks the address as deprecated
+ * (RFC 6724, rule 3), which it does for a host prefix (vrrp_ipaddress.c).
+ * - Linux removes an IPv4 address together with the primary address of its network, for example when that is renewed.
  */
 export function heldPrefix(vip: string): number {
   return isIPv6(vip) ? 128 : 32;
 }
 
-/** keepalived's configuration: the address goes to one of those whose haproxy runs (VRRP, RFC 5798). */
+/**
+ * Renders keepalived's configuration. VRRP (RFC 5798) assigns the virtual IP to one of the hosts whose haproxy runs.
+ */
 export function keepalivedConfig(
   { vip }: Pick<IngressConfig, "vip">,
   handle: Handle,
@@ -204,7 +214,7 @@ export function keepalivedConfig(
     "# Written by microcephd; changes here are overwritten.",
     "global_defs {",
     `  router_id ${handle}`,
-    // Its third version knows parts of a second: the address moves after three adverts that did not come.
+    // Version 3 allows intervals below one second. The virtual IP moves after three missed advertisements.
     "  vrrp_version 3",
     "  script_user root",
     "  enable_script_security",
@@ -216,7 +226,7 @@ export function keepalivedConfig(
     "  rise 1",
     "}",
     "vrrp_instance s3 {",
-    // Whoever has it keeps it: it moves when its node fails, not when another one comes back.
+    // The virtual IP moves when the node that holds it fails, but not when another node comes back.
     "  state BACKUP",
     "  nopreempt",
     `  interface ${interfaceName.parse(networkInterface)}`,
@@ -234,19 +244,25 @@ export function keepalivedConfig(
   ]);
 }
 
-/** Exit 0 while haproxy's master runs. The shell's own `kill`: the program is in a package that may be missing. */
+/**
+ * A script that exits with 0 while haproxy's master runs. It uses the shell's built-in `kill`, because the binary may
+ * not be installed.
+ */
 export function checkScript({ pid }: Pick<IngressPaths, "pid">): string {
   return `#!/bin/sh\nkill -0 "$(cat '${pid}')"\n`;
 }
 
 const byteOf = (text: string): number => createHash("sha256").update(text).digest()[0] ?? 0;
 
-/** 1 to 255, the same on all nodes of one address, and seldom that of another router of the network. */
+/**
+ * The VRRP router ID, from 1 to 255. All nodes of one virtual IP get the same ID, and it rarely collides with another
+ * router's.
+ */
 function routerId(vip: string): number {
   return (byteOf(vip) % 255) + 1;
 }
 
-/** 50 to 200; of equal ones VRRP prefers the higher address. */
+/** The VRRP priority, from 50 to 200. If two priorities are equal, VRRP prefers the host with the higher address. */
 function priority(handle: Handle): number {
   return 50 + (byteOf(handle) % 151);
 }

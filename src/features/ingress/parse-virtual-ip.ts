@@ -4,15 +4,15 @@ import { canonicalAddress } from "../../ids/address.ts";
 import { subnetOf } from "../../mesh/membership/cidr.ts";
 import { addressIn } from "../../node/interface-facts.ts";
 
-/** A common address, and the bits of its network. */
+/** A virtual IP and the prefix length of its network. */
 export interface AddressWithPrefix {
   readonly vip: string;
   readonly prefix: number;
 }
 
 /**
- * What is meant by `192.0.2.10/24`, or by the address alone: then it keeps the bits that it had, or has those of the
- * first of these networks (CIDR, each may be a comma list) that it lies in. Throws USAGE.
+ * Parses `192.0.2.10/24` or a bare address. A bare address keeps its previous prefix length, or else gets the prefix
+ * length of the first of `networks` that contains it. Each network is a CIDR or a comma-separated list. Throws USAGE.
  */
 export function parseVirtualIp(
   text: string,
@@ -23,8 +23,8 @@ export function parseVirtualIp(
   const vip = canonicalAddress(given);
   if (bits === undefined) {
     if (before !== null && canonicalAddress(before.vip) === vip) return { vip, prefix: before.prefix };
-    const near = networks.flatMap((list) => list.split(",")).find((one) => addressIn([vip], one) !== null);
-    const prefix = near === undefined ? undefined : subnetOf(near.trim())?.prefix;
+    const network = networks.flatMap((list) => list.split(",")).find((one) => addressIn([vip], one) !== null);
+    const prefix = network === undefined ? undefined : subnetOf(network.trim())?.prefix;
     if (prefix !== undefined) return hostAddress(vip, String(prefix));
     throw new MicrocephError(
       "USAGE",
@@ -34,16 +34,16 @@ export function parseVirtualIp(
   return hostAddress(vip, bits);
 }
 
-/** Throws USAGE for an address that no host may have in its network. */
+/** Throws USAGE if the address is the network address or the broadcast address of its network. */
 function hostAddress(vip: string, bits: string): AddressWithPrefix {
   const text = `${vip}/${bits}`;
   const subnet = subnetOf(text);
-  // Networks of one or two addresses have none for themselves (RFC 3021).
-  const spare = subnet === undefined ? 0 : subnet.bytes.length * 8 - subnet.prefix;
+  // A network of one or two addresses has no network address and no broadcast address (RFC 3021).
+  const hostBits = subnet === undefined ? 0 : subnet.bytes.length * 8 - subnet.prefix;
   if (
     subnet === undefined ||
     subnet.prefix === 0 ||
-    (subnet.text === `${vip}/${subnet.prefix}` && spare > 1)
+    (subnet.text === `${vip}/${subnet.prefix}` && hostBits > 1)
   ) {
     throw new MicrocephError(
       "USAGE",
@@ -52,8 +52,8 @@ function hostAddress(vip: string, bits: string): AddressWithPrefix {
   }
   if (
     !isIPv6(vip) &&
-    spare > 1 &&
-    (Buffer.from(vip.split(".").map(Number)).readUInt32BE() + 1) % 2 ** spare === 0
+    hostBits > 1 &&
+    (Buffer.from(vip.split(".").map(Number)).readUInt32BE() + 1) % 2 ** hostBits === 0
   ) {
     throw new MicrocephError(
       "USAGE",

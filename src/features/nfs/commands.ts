@@ -34,14 +34,14 @@ export const commands: CliCommand[] = [
     .run(async (session, pseudo, { fs, path, readOnly = false, squash, client: clients }) => {
       const { client, print, tell } = session;
       const request = { pseudo_path: pseudo, fs, path, read_only: readOnly, squash, clients };
-      const made = await client.createExport(request);
+      const created = await client.createExport(request);
       const gateways = await client.nfs();
       await print(
-        { made, gateways },
-        (clean) => madeText(clean.made, clean.gateways),
-        (all) => all.made,
+        { created, gateways },
+        (clean) => createdText(clean.created, clean.gateways),
+        (all) => all.created,
       );
-      tell(made, openAccessText);
+      tell(created, openAccessText);
       await remindOfAdmission(session);
       if (path === "/") return;
       const isServed = (await client.fileSystems()).some((one) => one.name === fs && one.active.length > 0);
@@ -70,13 +70,17 @@ function exportTable(rows: readonly NfsExportRow[]): Table {
   return {
     header: ["PSEUDO PATH", "FILE SYSTEM", "PATH", "ACCESS", "SQUASH", "CLIENTS"],
     rows: rows.map(({ pseudo_path, fs, path, read_only, squash, clients }) => [
-      ...[pseudo_path, fs, path, read_only ? "read only" : "read and write", squash],
+      pseudo_path,
+      fs,
+      path,
+      read_only ? "read only" : "read and write",
+      squash,
       clients.length === 0 ? "all" : clients.join(","),
     ]),
   };
 }
 
-function madeText({ pseudo_path }: NfsExportRow, { wanted, nodes }: PlacedReport): string {
+function createdText({ pseudo_path }: NfsExportRow, { wanted, nodes }: PlacedReport): string {
   const first = nodes.find(({ state, url }) => state === "placed" && url !== null);
   if (wanted === null || first?.url == null) {
     return `Created the export ${pseudo_path}. No NFS gateway is running yet; to start one, run: microceph enable nfs --cluster-id NAME\n`;

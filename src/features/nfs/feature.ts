@@ -16,7 +16,7 @@ import {
 } from "./nfs.ts";
 import { nfsUpkeep } from "./upkeep.ts";
 
-/** NFS gateways, and what they show. */
+/** The NFS gateways and their exports. */
 export const feature: Feature<typeof nfsEndpoints> = {
   endpoints: nfsEndpoints,
   services: [nfsKind],

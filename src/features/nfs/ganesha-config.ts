@@ -5,46 +5,49 @@ import { ipAddress, isIpNetwork } from "../../ids/address.ts";
 import { type NfsIdentity, nfsClient, nfsClusterId, nfsName, nfsPath, nfsSquash, nfsUser } from "./names.ts";
 
 const port = z.int().min(1).max(65_535);
-/** What a gateway is told: where it listens, and which versions of NFS it speaks. */
+/** The settings of a gateway: where it listens, and which NFS versions it accepts. */
 export const nfsSettings = z.object({
   cluster: nfsClusterId,
   port,
-  /** Null: all of the host's addresses. */
+  /** Null means all addresses of the host. */
   bind: ipAddress.nullable(),
-  /** Lowest minor version of NFS 4. */
+  /** The lowest accepted minor version of NFSv4. */
   minVersion: z.int().min(0).max(2),
 });
 export type NfsSettings = z.infer<typeof nfsSettings>;
 
-/** A folder of a file system that clients can mount (ganesha-export-config(8)). */
+/** A directory of a file system that clients can mount (ganesha-export-config(8)). */
 export const nfsExport = z.object({
-  /** Part of the handles that clients hold, so the same at every gateway, and for good. */
+  /** The ID is part of the clients' file handles, so it is the same on every gateway and never changes. */
   id: z.int().min(1).max(65_535),
-  /** The path by which clients know it. */
+  /** The path that clients mount. */
   pseudo: nfsPath,
   fs: z.string().regex(/^[A-Za-z0-9._-]{1,200}$/),
   path: nfsPath,
   readOnly: z.boolean(),
   squash: nfsSquash,
-  /** None: whoever reaches the gateway. */
+  /** If the list is empty, every client that reaches the gateway may mount the export. */
   clients: z.array(nfsClient).max(64),
 });
 export type NfsExport = z.infer<typeof nfsExport>;
 
-/** How ganesha keeps in RADOS who may claim locks again after a restart (ganesha-core-config(8), RecoveryBackend). */
+/**
+ * How ganesha records in RADOS which clients may reclaim locks after a restart (ganesha-core-config(8),
+ * RecoveryBackend).
+ */
 export type NfsRecovery = "rados_ng" | "rados_cluster";
-/** Where gateways keep who may claim locks again; in a namespace of the service's name. */
+/** The pool in which the gateways record which clients may reclaim locks. Each NFS cluster has its own namespace. */
 export const nfsPool = ".nfs";
-/** There: whether the gateway of this number waits for its clients (`rados_cluster`). */
+/** The object in that pool that records whether the gateway with this rank is in its grace period (`rados_cluster`). */
 export const graceOf = (rank: number): string => `grace_node${rank}`;
 
-const squashWords = { none: "No_Root_Squash", root: "Root_Squash", all: "All_Squash" } as const;
+const squashModes = { none: "No_Root_Squash", root: "Root_Squash", all: "All_Squash" } as const;
 const versions = [0, 1, 2];
 
 /**
- * Configuration of `ganesha.nfsd` (ganesha-config(8), ganesha-core-config(8), ganesha-ceph-config(8)). Which clients may
- * claim locks again, it keeps in RADOS under the number of its `rank`; clients and metadata servers know it by names
- * that say nothing of its host. `conf`: path of ceph.conf.
+ * Renders the configuration of `ganesha.nfsd` (ganesha-config(8), ganesha-core-config(8), ganesha-ceph-config(8)). The
+ * recovery records in RADOS, and the names by which clients and metadata servers know the gateway, derive from its rank
+ * and not from its host. `conf` is the path of ceph.conf.
  */
 export function ganeshaConfig(
   settings: NfsSettings,
@@ -56,29 +59,30 @@ export function ganeshaConfig(
   if (!/^[A-Za-z0-9._-]+$/.test(user) || !/^\/[A-Za-z0-9._/-]+$/.test(own.conf)) {
     throw new MicrocephError("USAGE", "not a name or file for an NFS gateway", { data: { user, ...own } });
   }
-  const { port: at, bind, minVersion } = settings;
+  const { port: listenPort, bind, minVersion } = settings;
   const seen = new Set<number>();
   const blocks = [...exports]
     .sort((a, b) => (a.pseudo < b.pseudo ? -1 : 1))
-    // Two that were made at once on two nodes may have one number: the gateway would refuse both.
+    // Two exports that were created at the same time on two nodes may have the same ID, and ganesha would reject both.
     .filter(({ id }) => !seen.has(id) && seen.add(id))
     .flatMap((one) => exportBlock(one, user));
   return configText([
     "# Written by microcephd; changes here are overwritten.",
     "NFS_CORE_PARAM {",
-    // What it keeps in RADOS is named by its number (-I), not by its host.
+    // With this option, ganesha names its records in RADOS after its rank (-I) instead of its host.
     "\tClustered = true;",
     "\tEnable_NLM = false;",
     "\tEnable_RQUOTA = false;",
-    // Since ganesha 6 it would end in a container without CAP_SYS_RESOURCE; earlier ones say that they don't know it.
+    // Without this option, ganesha 6 and later exit in a container that lacks CAP_SYS_RESOURCE. Earlier versions only
+    // log that the option is unknown.
     "\tAllow_Set_Io_Flusher_Fail = true;",
     "\tProtocols = 4;",
-    `\tNFS_Port = ${at};`,
+    `\tNFS_Port = ${listenPort};`,
     ...(bind === null ? [] : [`\tBind_Addr = ${written("address", bind)};`]),
     "}",
     "NFSv4 {",
     "\tDelegations = false;",
-    // As clients send them: users need no name that both sides know.
+    // Owners are sent as numeric IDs, so clients and gateways need no common user names.
     "\tOnly_Numeric_Owners = true;",
     `\tRecoveryBackend = ${own.recovery};`,
     `\tServer_Owner = "${nfsName(identity)}";`,
@@ -93,7 +97,8 @@ export function ganeshaConfig(
     `\tnamespace = "${settings.cluster}";`,
     ...(own.recovery === "rados_cluster" ? [`\tgrace_oid = "${graceOf(own.rank)}";`] : []),
     "}",
-    // Without it the host's name is looked up twice, ten seconds each, before it serves.
+    // With Kerberos active, ganesha resolves the host name twice before it serves, and each lookup can take ten
+    // seconds.
     "NFS_KRB5 {",
     "\tActive_krb5 = false;",
     "}",
@@ -109,7 +114,7 @@ export function ganeshaConfig(
 function exportBlock(one: NfsExport, user: string): string[] {
   const access = one.readOnly ? "RO" : "RW";
   const isOpen = one.clients.length === 0;
-  const squash = `Squash = ${squashWords[one.squash]};`;
+  const squash = `Squash = ${squashModes[one.squash]};`;
   return [
     "EXPORT {",
     `\tExport_Id = ${one.id};`,

@@ -2,16 +2,19 @@ import { readFile } from "node:fs/promises";
 import { type DaemonDeps, unitName } from "../../ceph/daemons/deps.ts";
 import type { Handle } from "../../ids/ids.ts";
 
-const programMs = 20_000;
+const programTimeoutMs = 20_000;
 
 export interface NfsProgram {
-  /** `nfs-ganesha 4.3` */
+  /** For example `nfs-ganesha 4.3`. */
   readonly installed: string;
-  /** The running one was started before what is installed was put there. */
+  /** True if the running gateway was started before the installed files were installed. */
   readonly replaced: boolean;
 }
 
-/** What this node has of nfs-ganesha, and whether its gateway runs that; null where none runs, or it is not installed. */
+/**
+ * The installed version of nfs-ganesha, and whether this node's gateway runs it; null if no gateway runs or ganesha is
+ * not installed.
+ */
 export async function nfsProgram(
   deps: Pick<DaemonDeps, "run" | "runner">,
   handle: Handle,
@@ -26,13 +29,13 @@ export async function nfsProgram(
   return { installed: `nfs-ganesha ${version}`.trim(), replaced: runsReplacedFiles(maps) };
 }
 
-/** `4.3`, as the installed program says it; null where there is none. */
+/** The version that the installed ganesha reports, such as `4.3`; null if ganesha is not installed. */
 export async function nfsVersion(deps: Pick<DaemonDeps, "run">): Promise<string | null> {
-  const said = await deps.run("ganesha.nfsd", ["-v"], { deadlineMs: programMs }).catch(() => null);
-  return said === null ? null : (/\bV(\d\S*)/.exec(said.stdout)?.[1] ?? "");
+  const result = await deps.run("ganesha.nfsd", ["-v"], { deadlineMs: programTimeoutMs }).catch(() => null);
+  return result === null ? null : (/\bV(\d\S*)/.exec(result.stdout)?.[1] ?? "");
 }
 
-/** Whether a process has loaded a file of ganesha's, or of Ceph's libraries, that is gone (proc(5)). */
+/** Whether the memory maps of a process (proc(5)) list a deleted file of ganesha or of Ceph's libraries. */
 export function runsReplacedFiles(maps: string): boolean {
   return /\/(?:ganesha\.nfsd|lib(?:ganesha|fsal|ntirpc|ceph|rados)[^/\n]*) \(deleted\)$/m.test(maps);
 }

@@ -4,67 +4,71 @@ import { readFileIfPresent } from "../../files/atomic-file.ts";
 import { graceOf, type NfsRecovery, nfsPool } from "./ganesha-config.ts";
 import { nfsVersion } from "./ganesha-program.ts";
 
-const programMs = 20_000;
+const programTimeoutMs = 20_000;
 
 /**
- * The way that the installed ganesha is right with. `rados_ng` loses nobody over any number of restarts up to ganesha 6.
- * In ganesha 9 it forgets who claimed in time, and its FSAL for Ceph frees at each mount the name that `rados_ng` and
- * `rados_kv` lend it (`rados_kv_get_nodeid`): the second export, or one more after the start, ends the gateway.
+ * The recovery backend that works with the installed ganesha. Up to ganesha 6, `rados_ng` loses no client over any
+ * number of restarts. In ganesha 9 it forgets the clients that reclaimed their locks in time. In that version, the Ceph
+ * FSAL also frees at each mount the node ID that `rados_ng` and `rados_kv` lend it (`rados_kv_get_nodeid`), so a second
+ * export, or an export that is added after the start, crashes the gateway.
  */
 export async function nfsRecovery(deps: Pick<DaemonDeps, "run">): Promise<NfsRecovery> {
   return Number.parseInt((await nfsVersion(deps)) ?? "", 10) >= 7 ? "rados_cluster" : "rados_ng";
 }
 
 export interface NfsClients {
-  /** ganesha's configuration file. */
+  /** The path of ganesha's configuration file. */
   readonly config: string;
-  /** Words by which `rados` acts as this gateway. */
+  /** The arguments with which `rados` authenticates as this gateway. */
   readonly identity: readonly string[];
-  /** Name of the service. */
+  /** The ID of the NFS cluster. */
   readonly cluster: string;
   readonly rank: number;
 }
 
-type Ask = (words: readonly string[], input?: string) => Promise<string>;
+type RadosCommand = (args: readonly string[], input?: string) => Promise<string>;
 
 function radosOf(
   deps: Pick<DaemonDeps, "run">,
   { identity, cluster }: Pick<NfsClients, "identity" | "cluster">,
-): Ask {
-  return async (words, input) => {
-    const all = [...identity, "-p", nfsPool, "-N", cluster, ...words];
-    const options = { deadlineMs: programMs, ...(input === undefined ? {} : { input }) };
+): RadosCommand {
+  return async (args, input) => {
+    const all = [...identity, "-p", nfsPool, "-N", cluster, ...args];
+    const options = { deadlineMs: programTimeoutMs, ...(input === undefined ? {} : { input }) };
     return (await deps.run("rados", all, options)).stdout;
   };
 }
 
 /**
- * With `rados_cluster` a gateway starts only as a member of those that wait for each other's clients
- * (ganesha-rados-grace(8)). Each is alone in a list of its own, so that one which is away holds up nobody. Clients that
- * an older ganesha knew may claim their locks, too. Idempotent.
+ * With `rados_cluster`, a gateway starts only if it is a member of a grace database, whose members wait for each
+ * other's clients (ganesha-rados-grace(8)). Each gateway gets a database of its own, so that an offline gateway delays
+ * no other. The client records of an older ganesha are copied, so that those clients can reclaim their locks too.
+ * Idempotent.
  */
 export async function joinGrace(
   deps: Pick<DaemonDeps, "run">,
   { identity, cluster, rank }: Omit<NfsClients, "config">,
 ): Promise<void> {
-  const ask = radosOf(deps, { identity, cluster });
-  const [list, member, former] = [graceOf(rank), `node${rank}`, `node${rank}_recov`];
-  await ask(["touch", list]);
-  if ((await ask(["listomapkeys", list])).includes(member)) return;
-  await ask(["touch", former]);
-  await ask(["--target-nspace", cluster, "cp", former, `rec-${"1".padStart(16, "0")}:${member}`]);
-  // Two numbers of 64 bits: this is the first term, and nobody claims anything from an earlier one.
-  const begin = Buffer.alloc(16);
-  begin.writeBigUInt64LE(1n);
-  await ask(["put", list, "-"], begin.toString("latin1"));
-  // It lets nobody in who would take what others may claim.
-  await ask(["setomapval", list, member, "\u0002"]);
+  const rados = radosOf(deps, { identity, cluster });
+  const [graceObject, member, recoveryObject] = [graceOf(rank), `node${rank}`, `node${rank}_recov`];
+  await rados(["touch", graceObject]);
+  if ((await rados(["listomapkeys", graceObject])).includes(member)) return;
+  await rados(["touch", recoveryObject]);
+  await rados(["--target-nspace", cluster, "cp", recoveryObject, `rec-${"1".padStart(16, "0")}:${member}`]);
+  // The object holds two 64-bit numbers. The current epoch is 1, and the recovery epoch is 0: nothing is being
+  // reclaimed.
+  const epochs = Buffer.alloc(16);
+  epochs.writeBigUInt64LE(1n);
+  await rados(["put", graceObject, "-"], epochs.toString("latin1"));
+  // This flag says that the member enforces the grace period: it grants no lock that another client may still reclaim.
+  await rados(["setomapval", graceObject, member, "\u0002"]);
 }
 
 /**
- * Wait until every client of the former run has claimed its locks again, or ganesha stops waiting for them: then it
- * takes its mark off the list (`rados_cluster`), or writes down at once who they are now (`rados_ng`), if there was one.
- * `since`: by this host's clock, in milliseconds, a moment when it did not run. Throws DEADLINE_EXCEEDED.
+ * Waits until every client of the previous run has reclaimed its locks, or until ganesha stops waiting. With
+ * `rados_cluster`, ganesha then clears its flag in the grace database. With `rados_ng` it rewrites its list of clients,
+ * unless the list was empty. Throws DEADLINE_EXCEEDED.
+ * @param since a time before the gateway's current run, in milliseconds of this host's clock
  */
 export async function waitClaimed(
   deps: Pick<DaemonDeps, "run">,
@@ -72,15 +76,15 @@ export async function waitClaimed(
   since: number,
   wait: WaitOptions,
 ): Promise<void> {
-  const ask = radosOf(deps, { identity, cluster });
-  const former = `node${rank}_recov`;
+  const rados = radosOf(deps, { identity, cluster });
+  const recoveryObject = `node${rank}_recov`;
   const isClustered =
     (await readFileIfPresent(config))?.includes("RecoveryBackend = rados_cluster;") === true;
   const isOver = async (): Promise<boolean> =>
     isClustered
-      ? !needsGrace(await ask(["listomapvals", graceOf(rank)]))
-      : (await ask(["listomapkeys", former])).trim() === "" ||
-        writtenAt(await ask(["stat2", former])) >= since;
+      ? !needsGrace(await rados(["listomapvals", graceOf(rank)]))
+      : (await rados(["listomapkeys", recoveryObject])).trim() === "" ||
+        writtenAt(await rados(["stat2", recoveryObject])) >= since;
   await waitUntil(
     `clients of the NFS gateway ${cluster}.${rank} to reclaim their locks`,
     async () => ((await isOver()) ? true : undefined),
@@ -88,14 +92,17 @@ export async function waitClaimed(
   );
 }
 
-/** Milliseconds; of `.nfs/node0_recov mtime 2026-01-02T03:04:05.678901+0000, size 0` (rados(8), `stat2`). */
-function writtenAt(said: string): number {
-  const [, time = "", zone = ""] = / mtime (\S+\.\d{3})\d*([+-]\d{4}),/.exec(said) ?? [];
+/**
+ * Parses the time in `.nfs/node0_recov mtime 2026-01-02T03:04:05.678901+0000, size 0` (rados(8), `stat2`) to
+ * milliseconds.
+ */
+function writtenAt(output: string): number {
+  const [, time = "", zone = ""] = / mtime (\S+\.\d{3})\d*([+-]\d{4}),/.exec(output) ?? [];
   return Date.parse(`${time}${zone.slice(0, 3)}:${zone.slice(3)}`);
 }
 
-/** Of `value (1 bytes) :`, `00000000  03    |.|`: the lowest bit (rados_grace.c, RADOS_GRACE_NEED_GRACE). */
-function needsGrace(said: string): boolean {
-  const [, flags = "0"] = /^0+ {2}([0-9a-f]{2})\s/m.exec(said) ?? [];
+/** Reads the lowest bit (RADOS_GRACE_NEED_GRACE in rados_grace.c) from a hex dump such as `00000000  03    |.|`. */
+function needsGrace(output: string): boolean {
+  const [, flags = "0"] = /^0+ {2}([0-9a-f]{2})\s/m.exec(output) ?? [];
   return (Number.parseInt(flags, 16) & 1) === 1;
 }

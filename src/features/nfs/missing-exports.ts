@@ -5,12 +5,12 @@ import type { Handle } from "../../ids/ids.ts";
 import { keptNfs } from "./ganesha.ts";
 
 const logBytes = 256 * 1024;
-/** What ganesha says before it reads its exports: at its start, and when it is told to. */
-const readings = ["nfs-ganesha Starting", "Received SIGHUP"];
+/** What ganesha logs before it reads its exports, at its start and at a reload. */
+const reloadMarkers = ["nfs-ganesha Starting", "Received SIGHUP"];
 
 /**
- * Exports that the running gateway of this node could not mount when it last read them. It then serves without them,
- * never tries again, and says so in its log alone.
+ * The exports that this node's running gateway could not mount when it last read them. ganesha then serves without
+ * them, never retries, and reports the failure only in its log.
  */
 export async function missingExports(
   deps: Pick<DaemonDeps, "paths" | "runner">,
@@ -18,11 +18,11 @@ export async function missingExports(
 ): Promise<string[]> {
   const unit = unitName("nfs", handle);
   const log = (await readTail(join(deps.paths.supervisors, unit, "log"), logBytes)) ?? "";
-  const since = log.slice(Math.max(0, ...readings.map((words) => log.lastIndexOf(words))));
+  const latestLog = log.slice(Math.max(0, ...reloadMarkers.map((marker) => log.lastIndexOf(marker))));
   const complaint = "Could not create export for (";
-  if (!since.includes(complaint)) return [];
+  if (!latestLog.includes(complaint)) return [];
   const exports = (await keptNfs(deps, handle))?.exports ?? [];
   return exports
     .map(({ pseudo }) => pseudo)
-    .filter((pseudo) => since.includes(`${complaint}${pseudo}) to (`));
+    .filter((pseudo) => latestLog.includes(`${complaint}${pseudo}) to (`));
 }

@@ -1,6 +1,6 @@
 import { z } from "zod";
 
-/** A path that can stand between quotation marks in a configuration file. */
+/** A path that can be written between quotation marks in a configuration file. */
 const asPath = (text: z.ZodString): z.ZodString =>
   text
     .max(255, "must be at most 255 characters long")
@@ -19,13 +19,13 @@ const asPath = (text: z.ZodString): z.ZodString =>
       "must not contain an empty, '.' or '..' path component",
     );
 export const nfsPath = asPath(z.string());
-/** The same as people type it: `/home/`, `//home`. */
+/** Also accepts a path as people type it, such as `/home/` or `//home`. */
 export const typedNfsPath = asPath(
   z.string().overwrite((path) => path.replace(/\/{2,}/g, "/").replace(/(.)\/$/, "$1")),
 );
-/** Networks or hosts by number: names would be looked up at each request. */
+/** Only numeric addresses and networks are allowed, because ganesha would resolve a host name at each request. */
 export const nfsClient = z.union([z.ipv4(), z.ipv6(), z.cidrv4(), z.cidrv6()]);
-/** The same as in exports(5): `192.168.1.*`, `192.168.1.0/255.255.255.0`, `*` for all. */
+/** Also accepts the forms of exports(5): `192.168.1.*`, `192.168.1.0/255.255.255.0`, and `*` for all clients. */
 export const typedNfsClient = z
   .string()
   .max(64)
@@ -49,7 +49,7 @@ function clientOf(typed: string): string {
 }
 
 export const nfsSquash = z.enum(["none", "root", "all"]);
-/** Name of the service to its clients, as in MicroCeph. */
+/** The name of an NFS cluster, with the same rules as in MicroCeph. */
 export const nfsClusterId = z
   .string()
   .regex(
@@ -57,8 +57,8 @@ export const nfsClusterId = z
     "must be 3 to 63 letters (a to z), digits, '_', '.' or '-', and must not start or end with '.' or '-'",
   );
 /**
- * Which of a service's gateways one is to its clients. It moves to another host with all that they hold; never do two
- * have one at a time.
+ * The rank identifies a gateway to its clients. It moves to another host together with the clients' locks, and no two
+ * gateways have the same rank at the same time.
  */
 export const nfsRank = z.int().min(0).max(999);
 
@@ -67,12 +67,14 @@ export interface NfsIdentity {
   readonly rank: number;
 }
 
-/** Name of a gateway in RADOS and to the metadata servers, which give its locks back to this name alone. */
+/**
+ * The name of a gateway in RADOS and for the metadata servers, which let only this name reclaim the gateway's locks.
+ */
 export function nfsName({ cluster, rank }: NfsIdentity): string {
   return `${cluster}.${rank}`;
 }
 
-/** What a gateway is to the monitors, without "client.". */
+/** The gateway's Ceph user, without `client.`. */
 export function nfsUser(identity: NfsIdentity): string {
   return `nfs.${nfsName(identity)}`;
 }

@@ -12,40 +12,50 @@ type Binds = Pick<NfsSpec, "bind" | "binds">;
 const anyAddress: readonly string[] = ["0.0.0.0", "::"];
 
 /**
- * Where NFS gateways listen, as the document has it. An address is one host's, so it is asked for those members alone:
- * `of`, all where that is empty and the address means any. `only`: the one member that has a gateway, where there is
- * one. Throws USAGE for the address of another.
+ * The `bind` and `binds` fields of the desired state after a request. An address belongs to one host, so it applies
+ * only to `hosts`. If `hosts` is empty, a wildcard address applies to all members, and any other address to this node.
+ * `only` is the member with the gateway if there is exactly one. Throws USAGE if the address does not belong to the
+ * host.
  */
 export function nfsBinds(
-  asked: string | undefined,
-  of: readonly PeerId[],
+  requested: string | undefined,
+  hosts: readonly PeerId[],
   before: Binds | null,
   { members, self, only }: { members: readonly AddressedMember[]; self: PeerId; only: PeerId | undefined },
 ): Binds {
   const ownerOf = (address: string): AddressedMember | undefined =>
     members.find(({ addresses }) => addresses.includes(address));
   const binds = new Map(Object.entries(before?.binds ?? {}));
-  // Older versions have one address for all, which only its owner can listen at.
-  const first = before?.bind == null ? undefined : ownerOf(before.bind);
-  if (first !== undefined && before?.bind != null) binds.set(first.id, before.bind);
-  let bind = first === undefined ? (before?.bind ?? null) : null;
-  if (asked !== undefined) {
+  // Earlier versions store one address for all gateways, although only its owner can listen on it.
+  const legacyOwner = before?.bind == null ? undefined : ownerOf(before.bind);
+  if (legacyOwner !== undefined && before?.bind != null) binds.set(legacyOwner.id, before.bind);
+  let bind = legacyOwner === undefined ? (before?.bind ?? null) : null;
+  if (requested !== undefined) {
     bind = null;
-    const isAny = anyAddress.includes(asked);
-    if (isAny && of.length === 0) binds.clear();
-    for (const id of of.length > 0 || isAny ? of : [self]) {
+    const isAny = anyAddress.includes(requested);
+    if (isAny && hosts.length === 0) binds.clear();
+    for (const id of hosts.length > 0 || isAny ? hosts : [self]) {
       if (isAny) binds.delete(id);
-      else if (ownerOf(asked)?.id === id) binds.set(id, asked);
-      else throw notOf(asked, ownerOf(asked), members.find((one) => one.id === id)?.name ?? id);
+      else if (ownerOf(requested)?.id === id) binds.set(id, requested);
+      else
+        throw foreignAddressError(
+          requested,
+          ownerOf(requested),
+          members.find((one) => one.id === id)?.name ?? id,
+        );
     }
   }
   const single = only !== undefined && binds.size === 1 ? binds.get(only) : undefined;
-  // As older versions have it, as long as they can.
+  // As long as it is possible, the address is stored where earlier versions read it.
   if (single !== undefined) return { bind: single };
   return { bind, ...(binds.size === 0 ? {} : { binds: Object.fromEntries(binds) }) };
 }
 
-function notOf(address: string, owner: AddressedMember | undefined, name: string): MicrocephError {
+function foreignAddressError(
+  address: string,
+  owner: AddressedMember | undefined,
+  name: string,
+): MicrocephError {
   return new MicrocephError(
     "USAGE",
     owner === undefined

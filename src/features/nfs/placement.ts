@@ -58,8 +58,9 @@ export function identitiesInUse({
 }
 
 /**
- * NFS gateways behind the common address whose hosts are away, and do not answer where clients are sent: another takes
- * their clients over at once. `answering`: whether one of a host that is away does answer, so that it is left alone.
+ * The gateways whose hosts are offline and that do not answer on their NFS port. Behind the virtual IP, another host
+ * takes over their clients at once. `answering` is true if the gateway of an offline host still answers, and is
+ * therefore kept.
  */
 async function silentGateways({
   members,
@@ -78,7 +79,7 @@ async function silentGateways({
   return { handles, answering };
 }
 
-/** Whose clients wait when the host of their gateway dies, since nobody may take it over. */
+/** Explains which clients would have to wait if a gateway's host failed, because no other host could take over. */
 function failoverWarnings({ targets }: PlacementSpec, { members, deployed }: Round): string[] {
   const isSpare = ({ handle, alive, leaving }: Round["members"][number]): boolean =>
     alive && leaving === null && !deployed.some((one) => one.handle === handle);
@@ -94,7 +95,7 @@ function failoverWarnings({ targets }: PlacementSpec, { members, deployed }: Rou
       ];
 }
 
-/** The rank of a gateway that is to run on a host: that which it has, or one that nobody has; undefined: none is left. */
+/** Assigns a rank to each host: the rank that the host already has, or else a free one; undefined if none is free. */
 function ranksFor(
   spec: PlacementSpec,
   identities: ReadonlyMap<Handle, NfsIdentity>,

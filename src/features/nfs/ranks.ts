@@ -1,9 +1,9 @@
 /**
- * Ranks of an NFS service: those in use, and so many of the lowest others that there are `wanted` in all. Clients are
- * spread over these, whether a gateway has each of them now or not.
+ * The ranks of an NFS cluster: those in use, and as many of the lowest free ones as are needed to reach `count`.
+ * Clients are distributed over all these ranks, including those that have no gateway at the moment.
  */
-export function nfsRanks(used: ReadonlySet<number>, wanted: number): number[] {
+export function nfsRanks(used: ReadonlySet<number>, count: number): number[] {
   const ranks = new Set(used);
-  for (let rank = 0; ranks.size < wanted; rank += 1) ranks.add(rank);
+  for (let rank = 0; ranks.size < count; rank += 1) ranks.add(rank);
   return [...ranks].sort((a, b) => a - b);
 }

@@ -7,12 +7,14 @@ import { isBehindVirtualIp } from "./spec.ts";
 
 const prefix = "nfs-export.";
 
-/** Under what the document keeps an export: one entry each, so that two nodes never write over each other's. */
+/**
+ * The document key of an export. Each export has its own entry, so that two nodes never overwrite each other's exports.
+ */
 export function exportKey(pseudo: string): string {
   return `${prefix}${createHash("sha256").update(pseudo).digest("hex").slice(0, 32)}`;
 }
 
-/** Exports as the document has them, in the order of their paths; what cannot be read is left out. */
+/** The exports in the document, sorted by their pseudo paths. Entries that cannot be parsed are skipped. */
 export function exportsOf(services: Readonly<Record<string, Json>>): NfsExport[] {
   return Object.entries(services)
     .flatMap(([name, value]): NfsExport[] => {
@@ -22,7 +24,9 @@ export function exportsOf(services: Readonly<Record<string, Json>>): NfsExport[]
     .sort((a, b) => (a.pseudo < b.pseudo ? -1 : 1));
 }
 
-/** What gateways show: nothing that is for some clients only, where they cannot tell who asks. */
+/**
+ * The exports that gateways serve. Behind the virtual IP they cannot identify clients, so they omit restricted exports.
+ */
 export function shownExports({
   services,
   virtualIp,
@@ -33,8 +37,8 @@ export function shownExports({
 }
 
 /**
- * Exports that every gateway leaves out (`ganeshaConfig`): the number of each is that of an earlier path, since two
- * nodes made both at once.
+ * The exports that every gateway omits (`ganeshaConfig`) because an export with an earlier path has the same ID. That
+ * can happen if two nodes create exports at the same time.
  */
 export function hiddenExports(
   exports: readonly NfsExport[],
@@ -48,8 +52,9 @@ export function hiddenExports(
 }
 
 /**
- * Behind a common address a gateway sees the ingress where its client was (nfs-ganesha learns the PROXY protocol with
- * its version 5), and would let in whom the export does not name. Throws NFS_CLIENTS_HIDDEN.
+ * Throws NFS_CLIENTS_HIDDEN if an export is restricted to certain clients. Behind the virtual IP, a gateway sees the
+ * address of the ingress instead of the client's, and would admit clients that the export does not list. nfs-ganesha
+ * supports the PROXY protocol only from version 5.
  */
 export function refuseHiddenClients(
   exports: readonly { readonly pseudo: string; readonly clients: readonly string[] }[],
@@ -63,12 +68,15 @@ export function refuseHiddenClients(
   );
 }
 
-/** A number for a new export: from its path, so that two nodes that make two at once hardly choose the same. */
+/**
+ * The ID of a new export. It derives from the path, so that exports that two nodes create at the same time rarely
+ * collide.
+ */
 export function exportId(pseudo: string, taken: ReadonlySet<number>): number {
-  const most = 65_535;
-  const start = createHash("sha256").update(pseudo).digest().readUInt32BE(0) % most;
-  for (let step = 0; step < most; step += 1) {
-    const id = 1 + ((start + step) % most);
+  const maxId = 65_535;
+  const start = createHash("sha256").update(pseudo).digest().readUInt32BE(0) % maxId;
+  for (let step = 0; step < maxId; step += 1) {
+    const id = 1 + ((start + step) % maxId);
     if (!taken.has(id)) return id;
   }
   return 1 + start;

@@ -2,22 +2,22 @@ import { createHash } from "node:crypto";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { type CertificatePair, certificatePair } from "../../control/services/given-certificate.ts";
 
-/** Certificates of gateways are kept in the monitors' key store, each under its digest. */
+/** The gateways' certificates are stored in the monitors' key store, each under its digest. */
 const nameOf = (digest: string): string => `microceph/rgw-certificate/${digest}`;
 
-/** Keep it for the gateways. @returns its digest */
+/** Stores a certificate and its key for the gateways. @returns the digest */
 export async function keepCertificate(
   ceph: CephCommands,
   pair: CertificatePair,
   call: CallOptions,
 ): Promise<string> {
   const digest = createHash("sha256").update(`${pair.certificate}\n${pair.key}`).digest("hex");
-  // Not as JSON, which `ceph` would hand out as what it says itself.
+  // The JSON is encoded as base64, because `ceph` would return plain JSON as if it were the command's own output.
   await ceph.setSecret(nameOf(digest), Buffer.from(JSON.stringify(pair)).toString("base64"), call);
   return digest;
 }
 
-/** Undefined when it is not there. */
+/** Returns undefined if no certificate with this digest is stored. */
 export async function readCertificate(
   ceph: CephCommands,
   digest: string,

@@ -56,8 +56,8 @@ export const commands: CliCommand[] = [
     .requiredOption("--owner <user>", "user who owns the bucket (see `microceph s3 user list`)")
     .run(async (session, name, { owner }) => {
       const { client, print } = session;
-      const made = await client.createS3Bucket({ name, owner });
-      await print(made, (clean) => `Bucket ${clean.name} is ready and belongs to ${clean.owner}.\n`);
+      const created = await client.createS3Bucket({ name, owner });
+      await print(created, (clean) => `Bucket ${clean.name} is ready and belongs to ${clean.owner}.\n`);
       await remindOfAdmission(session);
     }),
 

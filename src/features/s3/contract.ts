@@ -10,7 +10,7 @@ import {
 import { flag, nodeReference, type Shape, text } from "../../api/contract/shape.ts";
 import { bucketName } from "./bucket-name.ts";
 
-/** Whatever gateways take: `a@b.c`, `TENANT$USER`, with blanks and letters of any script. */
+/** Any name that the gateways accept, such as `a@b.c` or `TENANT$USER`, including spaces and letters of any script. */
 const s3UserName = z
   .string()
   .min(1, "must not be empty")
@@ -28,9 +28,9 @@ export const s3User = z.object({
   name: text,
   display_name: text,
   keys: z.array(z.object({ access_key: text, secret_key: text })),
-  /** Of its subuser `USER:swift`. */
+  /** The keys of the subuser `USER:swift`. */
   swift_keys: z.array(z.object({ user: text, secret_key: text })).default([]),
-  /** Where gateways are reached. */
+  /** The URLs at which S3 is served. */
   endpoints: z.array(z.string()),
 });
 export type S3User = Shape<typeof s3User>;

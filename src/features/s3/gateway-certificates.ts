@@ -3,21 +3,22 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { GatewaySpec } from "./spec.ts";
 
-/** The common certificate, which the ingress shows, too, and those of single gateways. */
+/** The common certificate, which the ingress also presents, and the certificates of individual gateways. */
 type Certificates = Pick<GatewaySpec, "tls" | "certificates">;
 
 export interface GivenCertificate {
   readonly digest: string;
-  /** Digests of those that it replaces wherever they are shown. */
+  /** The digests of the certificates that this one replaces on every gateway that uses them. */
   readonly renewed: readonly string[];
-  /** The gateways that get it in any case. */
+  /** The gateways that get this certificate regardless of their current one. */
   readonly to: readonly PeerId[];
   readonly port: number;
 }
 
 /**
- * Who gets a certificate in any case. As in MicroCeph, new gateways may bring their own; otherwise it is everyone's, unless
- * gateways differ. Throws USAGE when it is unclear whose it is.
+ * The gateways that get a new certificate regardless of their current one. As in MicroCeph, new gateways may have a
+ * certificate of their own. Otherwise all gateways get it, unless they use different certificates. Throws USAGE if it
+ * is unclear which gateways are meant.
  */
 export function recipients(
   { certificates = {} }: Certificates,
@@ -34,7 +35,7 @@ export function recipients(
   );
 }
 
-/** Those of the digests that none of these gateways shows. */
+/** Returns the digests that none of these gateways uses. */
 export function notShownBy(
   { tls, certificates = {} }: Certificates,
   hosts: readonly PeerId[],
@@ -45,30 +46,40 @@ export function notShownBy(
   );
 }
 
-/** Who shows what afterwards. One that all `hosts` show is the common one, also when it reached them host by host. */
+/**
+ * The gateways' certificates after a change. A certificate that all `hosts` use becomes the common one, even if it was
+ * set host by host.
+ */
 export function withCertificate(
   { tls, certificates = {} }: Certificates,
   hosts: readonly PeerId[],
   { digest, renewed, to, port }: GivenCertificate,
 ): Certificates {
   const after = (earlier = digest): string => (renewed.includes(earlier) ? digest : earlier);
-  const shown = (peer: PeerId): string =>
+  const certificateOf = (peer: PeerId): string =>
     to.includes(peer) ? digest : after(certificates[peer] ?? tls?.certificate);
-  const certificate = hosts.every((peer) => shown(peer) === digest) ? digest : after(tls?.certificate);
-  const own = hosts.filter((peer) => shown(peer) !== certificate).map((peer) => [peer, shown(peer)] as const);
+  const certificate = hosts.every((peer) => certificateOf(peer) === digest)
+    ? digest
+    : after(tls?.certificate);
+  const own = hosts
+    .filter((peer) => certificateOf(peer) !== certificate)
+    .map((peer) => [peer, certificateOf(peer)] as const);
   return {
     tls: { port, certificate },
     ...(own.length === 0 ? {} : { certificates: Object.fromEntries(own) }),
   };
 }
 
-/** Whether the first certificate of one PEM text has every name of the other's, and so serves all its clients. */
+/**
+ * Whether the first certificate in `next` covers every name of the first in `earlier`, and so works for all its
+ * clients.
+ */
 export function renews(next: string, earlier: string): boolean {
   const names = (pem: string): string[] => {
     const { subjectAltName, subject = "" } = new X509Certificate(pem);
     return (subjectAltName ?? `DNS:${/^CN=(.*)$/m.exec(subject)?.[1]}`).toLowerCase().split(", ");
   };
-  // A wildcard stands for one label (RFC 9525, 6.3), and clients accept none right below a top-level domain.
+  // A wildcard matches one label (RFC 9525, 6.3), and clients reject a wildcard directly below a top-level domain.
   const wildcard = (name: string): string => name.replace(/^dns:[^.]+(?=\.[^.]+\.)/, "dns:*");
   const offered = names(next);
   return names(earlier).every((name) => offered.includes(name) || offered.includes(wildcard(name)));

@@ -6,15 +6,20 @@ import { roomOf, tooFewGroupsText } from "../../node/pool-places.ts";
 interface GatewayPool {
   readonly name: string;
   readonly pgNum: number;
-  /** Many small keys: as gateways set it, so that it grows sooner than by its bytes. */
+  /**
+   * The pool holds many small keys. It gets the autoscaler bias that radosgw would set, so it grows sooner than its
+   * size suggests.
+   */
   readonly keys?: true;
 }
 
-/** It is made last: once it is there, a gateway or an operator has made what they need. */
+/**
+ * This pool is created last. If it exists, the pools are complete, or a gateway or an operator has created their own.
+ */
 const rootPool = ".rgw.root";
 /**
- * What S3 gateways keep in Ceph's default zone. Made by themselves, one by one as they are needed, each would soon have
- * 32 placement groups, which is more than three disks have room for beside anything else.
+ * The pools of the S3 gateways in Ceph's default zone. If radosgw created them on demand, each would soon have 32
+ * placement groups, and three disks would have no capacity for other pools.
  */
 const gatewayPools: readonly GatewayPool[] = [
   { name: "default.rgw.buckets.data", pgNum: 16 },
@@ -26,13 +31,13 @@ const gatewayPools: readonly GatewayPool[] = [
   { name: rootPool, pgNum: 8 },
 ];
 
-/** Those that are to be made before the first gateway comes; none where somebody has made theirs. */
+/** The pools that must be created before the first gateway starts; empty if the root pool already exists. */
 export function missingGatewayPools(pools: readonly Pick<Pool, "name">[]): readonly GatewayPool[] {
-  const there = pools.map(({ name }) => name);
-  return there.includes(rootPool) ? [] : gatewayPools.filter(({ name }) => !there.includes(name));
+  const existing = pools.map(({ name }) => name);
+  return existing.includes(rootPool) ? [] : gatewayPools.filter(({ name }) => !existing.includes(name));
 }
 
-/** Idempotent; cut off, it completes when it is run again. */
+/** Creates the pools. If it is interrupted, the next run completes it. */
 export async function ensureGatewayPools(ceph: CephCommands, call: CallOptions): Promise<void> {
   if (missingGatewayPools(await ceph.pools(call)).length === 0) return;
   for (const { name, pgNum, keys } of gatewayPools) {
