@@ -16,7 +16,7 @@ import { type WantedDisks, type WantedOsd, wantedDisks } from "./wanted-disks.ts
 export interface AddDisksDeps extends ChooseDeps, CarrierDeps {
   readonly daemons: DaemonDeps;
   readonly ceph: () => CephCommands;
-  /** Runs one at a time for each key. */
+  /** Runs an action once no other action holds any of these keys. */
   readonly exclusive: <T>(keys: readonly string[], act: () => Promise<T>) => Promise<T>;
   readonly onUp: (osd: OsdId) => void;
 }
@@ -28,8 +28,8 @@ export interface AddDisksTools {
   report(progress: number, step: string): void;
 }
 
-/** Registering can be repeated, so a slow machine gets the time it needs. */
-const registerMs = 60_000;
+/** Registering an OSD can be repeated safely, so the timeout is generous enough for a slow machine. */
+const registerTimeoutMs = 60_000;
 const stepShare: Readonly<Record<OsdStep, number>> = {
   registering: 5,
   formatting: 20,
@@ -37,12 +37,15 @@ const stepShare: Readonly<Record<OsdStep, number>> = {
   up: 100,
 };
 
-/** Held while disks are chosen by what they are, until each is written down as taken: two choices never overlap. */
+/**
+ * The lock that is held from an automatic choice of disks until each of them is recorded as taken, so that two choices
+ * never overlap.
+ */
 const choiceKey = "choice";
 
 /**
- * Make the OSDs of one call side by side; one that fails does not stop the others. What is to be made, with its
- * partitions, is remembered first, so a crash at any step is completed by running the job again.
+ * Creates the OSDs of one request in parallel. An OSD that fails does not stop the others. The chosen OSDs and their
+ * partitions are stored first, so that running the job again completes it after a crash at any step.
  */
 export async function addDisks(
   draft: AddRequestDraft,
@@ -55,22 +58,23 @@ export async function addDisks(
     if (!support.supported) throw notSupported(support.reason);
   }
   if (request.dryRun) return dryRun(await chooseDisks(request, deps));
-  const byWhat = request.osdMatch !== null || request.allAvailable;
+  const isAutomatic = request.osdMatch !== null || request.allAvailable;
   return deps
-    .exclusive(byWhat ? [choiceKey] : [], async () => {
-      const chosen = await remembered(tools, () => chooseDisks(request, deps));
+    .exclusive(isAutomatic ? [choiceKey] : [], async () => {
+      const chosen = await storedChoice(tools, () => chooseDisks(request, deps));
       const works = await start(chosen, request, deps, tools);
       await Promise.allSettled(works.map(({ taken }) => taken));
       return { chosen, works };
     })
     .then(async ({ chosen, works }) => {
-      // Only when all have ended: a stopping daemon must not leave one behind that still writes.
+      // Wait for every OSD before reporting an error, so that a stopping daemon leaves no creation behind that still
+      // writes.
       const results = await Promise.allSettled(works.map(({ done }) => done));
-      return { report: [...chosen.refused, ...results.map(resultOf)], ...warned(chosen.warnings) };
+      return { report: [...chosen.refused, ...results.map(resultOf)], ...warningsField(chosen.warnings) };
     });
 }
 
-function warned(warnings: string[] = []): { readonly warnings?: string[] } {
+function warningsField(warnings: string[] = []): { readonly warnings?: string[] } {
   return warnings.length === 0 ? {} : { warnings };
 }
 
@@ -79,17 +83,17 @@ function resultOf<T>(result: PromiseSettledResult<T>): T {
   return result.value;
 }
 
-/** What an earlier run chose, else a choice of now, on disk before anything is made of it. */
-async function remembered(tools: AddDisksTools, choose: () => Promise<WantedDisks>): Promise<WantedDisks> {
+/** Returns the choice of an earlier run, or else makes one and stores it before anything is created. */
+async function storedChoice(tools: AddDisksTools, choose: () => Promise<WantedDisks>): Promise<WantedDisks> {
   const before = wantedDisks.safeParse(tools.memory);
   if (before.success) return before.data;
   const { wanted, refused, carriers, warnings } = await choose();
-  const memory: WantedDisks = { wanted, refused, carriers, ...warned(warnings) };
+  const memory: WantedDisks = { wanted, refused, carriers, ...warningsField(warnings) };
   tools.remember(memory as unknown as Json);
   return memory;
 }
 
-/** `taken` ends when the OSD's devices are written down as its own; `done` with the OSD. */
+/** `taken` resolves when the devices are recorded as the OSD's, and `done` when the OSD's creation has ended. */
 interface Work {
   readonly taken: Promise<unknown>;
   readonly done: Promise<DiskResult>;
@@ -101,7 +105,7 @@ async function start(
   deps: AddDisksDeps,
   tools: AddDisksTools,
 ): Promise<Work[]> {
-  const tell = progressTeller(wanted, tools);
+  const reportStep = progressReporter(wanted, tools);
   const ready = new Map(
     carriers.map((carrier) => [
       carrier.path,
@@ -110,16 +114,16 @@ async function start(
   );
   for (const prepared of ready.values()) prepared.catch(() => undefined);
   return wanted.map((osd): Work => {
-    const taken = take(osd, ready, request, deps);
+    const taken = claimDevices(osd, ready, request, deps);
     taken.catch(() => undefined);
-    const done = make(osd, taken, deps, tools, (step, id) => tell(osd, step, id));
+    const done = createOsd(osd, taken, deps, tools, (step, id) => reportStep(osd, step, id));
     done.catch(() => undefined);
     return { taken, done };
   });
 }
 
-/** One line for what happened last, and how many of all are up. */
-function progressTeller(
+/** Returns a function that reports an OSD's latest step, together with the number of OSDs that are up. */
+function progressReporter(
   wanted: readonly WantedOsd[],
   tools: AddDisksTools,
 ): (osd: WantedOsd, step: OsdStep, id: OsdId | null) => void {
@@ -134,14 +138,14 @@ function progressTeller(
   };
 }
 
-/** Make the partitions of an OSD and write its plan, after which its devices are taken. Idempotent. */
-async function take(
+/** Creates the partitions of an OSD and writes its plan, which marks its devices as taken. Idempotent. */
+async function claimDevices(
   osd: WantedOsd,
   ready: ReadonlyMap<string, Promise<void>>,
   request: AddRequest,
   deps: AddDisksDeps,
 ): Promise<void> {
-  // Run again after a crash, a finished OSD needs no plan: its own device would be found in use.
+  // After a crash, a finished OSD must not be planned again, because its own device would be found in use.
   if (await isFinished(osd.uuid, deps)) return;
   const wipes = { block: request.wipe, wal: request.wal?.wipe ?? false, db: request.db?.wipe ?? false };
   for (const key of carrierKeys(osd)) await ready.get(key);
@@ -154,14 +158,14 @@ async function take(
   await deps.exclusive(keys, () =>
     planOsd(deps.daemons, { uuid: osd.uuid, source: osd.source, encrypt, ...parts }, async (devices) => {
       const { guard } = deps;
-      const erased: WritableDevice[] = [];
-      // All are asked about before the first is written to.
+      const toErase: WritableDevice[] = [];
+      // All devices are checked before the first one is written to.
       for (const { path, part } of devices) {
-        if (part !== "block" && osd[part]?.kind === "partition") erased.push(await guard.toClear(path));
-        else if (wipes[part]) erased.push(await guard.toWipe(path));
+        if (part !== "block" && osd[part]?.kind === "partition") toErase.push(await guard.toClear(path));
+        else if (wipes[part]) toErase.push(await guard.toWipe(path));
         else await guard.toFill(path);
       }
-      for (const device of erased) {
+      for (const device of toErase) {
         await deps.wipe(device);
         await guard.toFill(device.path);
       }
@@ -173,7 +177,9 @@ function encrypted(aux: OsdAux | null, wanted: boolean | undefined): OsdAux | nu
   return aux !== null && wanted === true ? { ...aux, encrypted: true } : aux;
 }
 
-/** The whole disks that an OSD is made on: of two requests for one of them the second sees what the first took. */
+/**
+ * The lock keys of the whole disks that an OSD uses, so that a second request for a disk sees what the first has taken.
+ */
 async function diskKeys(osd: WantedOsd, deps: AddDisksDeps): Promise<string[]> {
   const named = [osd.wal, osd.db].flatMap((aux) => (aux?.kind === "device" ? [aux.path] : []));
   const disks = await Promise.all(named.map(async (path) => (await deps.inspect(path)).disk));
@@ -181,23 +187,23 @@ async function diskKeys(osd: WantedOsd, deps: AddDisksDeps): Promise<string[]> {
   return disks.map((disk) => `disk ${disk}`);
 }
 
-async function make(
+async function createOsd(
   osd: WantedOsd,
   taken: Promise<void>,
   deps: AddDisksDeps,
   tools: AddDisksTools,
   onStep: (step: OsdStep, osd: OsdId | null) => void,
 ): Promise<DiskResult> {
-  let made: OsdId | null = null;
+  let registeredId: OsdId | null = null;
   try {
     await taken;
     const id = await makeOsd(deps.daemons, {
       uuid: osd.uuid,
       register: async (uuid) => {
-        const call = { deadlineMs: registerMs, signal: tools.signal };
+        const call = { deadlineMs: registerTimeoutMs, signal: tools.signal };
         if (osd.osd !== null) return deps.ceph().osdNew(uuid, { ...call, id: osdId(osd.osd) });
         const registered = await deps.ceph().osdNew(uuid, call);
-        made = registered.osd;
+        registeredId = registered.osd;
         return registered;
       },
       onStep,
@@ -207,19 +213,19 @@ async function make(
     return { path: osd.spec, report: "Success", error: "" };
   } catch (error) {
     if (tools.signal.aborted) throw error;
-    // Nobody completes it after this: its devices and its room are free for another try.
+    // The creation will not be resumed, so its devices and its space are released for another attempt.
     await abandonOsdPlan(deps.daemons, osd.uuid);
     if (!(await isFinished(osd.uuid, deps))) {
-      await clear(osd, deps).catch(() => undefined);
+      await eraseDevices(osd, deps).catch(() => undefined);
       await deps.exclusive(carrierKeys(osd), () => dropAux(osd, deps)).catch(() => undefined);
-      if (made !== null) await unregister(made, deps, tools).catch(() => undefined);
+      if (registeredId !== null) await unregister(registeredId, deps, tools).catch(() => undefined);
     }
     return failure(osd.spec, error);
   }
 }
 
-/** Take from the devices of an OSD that was not made what there is of it: they are as empty as before. */
-async function clear({ uuid, source, wal, db }: WantedOsd, deps: AddDisksDeps): Promise<void> {
+/** Erases whatever a failed creation has written to the OSD's devices, so that they are empty again. */
+async function eraseDevices({ uuid, source, wal, db }: WantedOsd, deps: AddDisksDeps): Promise<void> {
   for (const part of [source, wal, db]) {
     if (part?.kind !== "device") continue;
     const device = await deps.guard.toErase(part.path, markOf(uuid));
@@ -227,10 +233,10 @@ async function clear({ uuid, source, wal, db }: WantedOsd, deps: AddDisksDeps): 
   }
 }
 
-/** Take the number of an OSD that never started out of Ceph's map; of any other the monitors refuse it. */
+/** Removes an OSD that has never started from Ceph's map. The monitors refuse this command for any other OSD. */
 async function unregister(osd: OsdId, deps: AddDisksDeps, { signal }: AddDisksTools): Promise<void> {
   const command = ["osd", "purge-new", String(osd), "--yes-i-really-mean-it"];
-  await deps.ceph().run(command, { deadlineMs: registerMs, signal });
+  await deps.ceph().run(command, { deadlineMs: registerTimeoutMs, signal });
 }
 
 async function isFinished(uuid: string, deps: AddDisksDeps): Promise<boolean> {
@@ -249,5 +255,5 @@ function dryRun({ wanted, carriers, devices, warnings }: Choice): DiskReport {
     wal: planned("wal", osd),
     db: planned("db", osd),
   }));
-  return { report: [], dryRun: { devices, plan }, ...warned(warnings) };
+  return { report: [], dryRun: { devices, plan }, ...warningsField(warnings) };
 }

@@ -12,7 +12,10 @@ const spec = z.discriminatedUnion("kind", [
 ]);
 export type DiskSpecInput = Readonly<z.infer<typeof spec>>;
 
-/** A device for one OSD's log or database, or disks that match, on which a partition is made for each OSD. */
+/**
+ * Where an OSD's WAL or database goes: on one named device, or on a new partition of the disks that match an
+ * expression.
+ */
 const aux = z.object({
   from: z.discriminatedUnion("kind", [
     z.object({ kind: z.literal("device"), path }),
@@ -23,7 +26,7 @@ const aux = z.object({
 });
 export type AuxRequest = Readonly<z.infer<typeof aux>>;
 
-/** What a job of `disk add` is asked for, as it is kept; the defaults are those of jobs of earlier versions. */
+/** The stored request of a `disk add` job. The defaults apply to the jobs of earlier versions. */
 export const addRequest = z.object({
   specs: z.array(spec).max(1000).default([]),
   allAvailable: z.boolean().default(false),
@@ -33,9 +36,9 @@ export const addRequest = z.object({
   wal: aux.nullable().default(null),
   db: aux.nullable().default(null),
   dryRun: z.boolean().default(false),
-  /** Number of the destroyed OSD that the one device replaces. */
+  /** The ID of the destroyed OSD that the request's single device replaces. */
   replaces: z.int().min(0).nullable().default(null),
 });
 export type AddRequest = Readonly<z.infer<typeof addRequest>>;
-/** What a caller says of it; all but what it wants may be left out. */
+/** The request as a caller writes it. Every field is optional. */
 export type AddRequestDraft = Readonly<z.input<typeof addRequest>>;

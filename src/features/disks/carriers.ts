@@ -16,13 +16,16 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { WantedAux, WantedCarrier, WantedOsd } from "./wanted-disks.ts";
 
 export interface CarrierDeps extends PartitionDeps {
-  /** Facts of a device. Throws when there is no such block device. */
+  /** Reads the facts of a device. Throws if there is no such block device. */
   readonly inspect: (path: string) => Promise<StatedDisk>;
   readonly guard: WriteGuard;
   readonly wipe: (device: WritableDevice) => Promise<void>;
 }
 
-/** Make a disk ready for partitions of ours. Idempotent: the table that an earlier run wrote is known by its uuid. */
+/**
+ * Prepares a disk for WAL and database partitions. Idempotent: a table that an earlier run wrote is recognised by its
+ * UUID.
+ */
 export async function prepareCarrier(carrier: WantedCarrier, deps: CarrierDeps): Promise<void> {
   const present = await readTable(carrier.path, deps);
   if (present?.id === carrier.table) return;
@@ -42,7 +45,10 @@ export async function prepareCarrier(carrier: WantedCarrier, deps: CarrierDeps):
   await writeEmptyTable(await deps.guard.toFill(carrier.path), carrier.table, deps);
 }
 
-/** The partition, or device, as a part of its OSD: made, known to the kernel, with a path that stays. Idempotent. */
+/**
+ * Resolves an OSD's WAL or database to a stable path. A partition is first created and registered with the kernel.
+ * Idempotent.
+ */
 export async function realizeAux(
   kind: AuxKind,
   osd: WantedOsd,
@@ -64,7 +70,7 @@ export async function realizeAux(
   return { path: await partitionPath(carrier, uuid, deps), partition: { carrier, uuid }, backingFile };
 }
 
-/** Take the partitions of an OSD that was not made away again. */
+/** Deletes the partitions of an OSD whose creation has failed. */
 export async function dropAux(osd: WantedOsd, deps: CarrierDeps): Promise<void> {
   for (const aux of [osd.wal, osd.db]) {
     if (aux?.kind !== "partition") continue;
@@ -72,7 +78,7 @@ export async function dropAux(osd: WantedOsd, deps: CarrierDeps): Promise<void> 
   }
 }
 
-/** The disks that carry its partitions, as keys of what is one at a time. */
+/** The lock keys of the disks that carry an OSD's partitions. */
 export function carrierKeys(osd: WantedOsd): string[] {
   return [osd.wal, osd.db].flatMap((aux) => (aux?.kind === "partition" ? [aux.carrier] : []));
 }

@@ -12,13 +12,13 @@ export type DiskResult = DiskReport["report"][number];
 
 export interface ChooseDeps {
   readonly newUuid: () => string;
-  /** Facts of a device. Throws when there is no such block device. */
+  /** Reads the facts of a device. Throws if there is no such block device. */
   readonly inspect: (path: string) => Promise<StatedDisk>;
   /** All whole disks of this node. */
   readonly survey: () => Promise<readonly SurveyedDisk[]>;
   readonly readTable: (path: string) => Promise<PartitionTable | undefined>;
   readonly patternTest: PatternTest;
-  /** Short name of this node, for `@host`. */
+  /** The short name of this node, which `@host` matches. */
   readonly host: string;
 }
 
@@ -30,7 +30,10 @@ export interface Choice extends WantedDisks {
   readonly devices: readonly ChosenDisk[];
 }
 
-/** Choose what is to be made; nothing is written. Throws USAGE, DISK_IN_USE and DISK_FULL for what can't be as a whole. */
+/**
+ * Chooses the OSDs and partitions to create, without writing anything. Throws USAGE, DISK_IN_USE or DISK_FULL if the
+ * request as a whole cannot be fulfilled.
+ */
 export async function chooseDisks(request: AddRequest, deps: ChooseDeps): Promise<Choice> {
   if (request.osdMatch !== null) return chooseMatching(request, request.osdMatch, deps);
   if (request.allAvailable) {
@@ -75,7 +78,7 @@ function fromSurvey({ device }: SurveyedDisk, uuid: string): WantedOsd {
   return { uuid, osd: null, spec: stablePath, source, wal: null, db: null };
 }
 
-/** A device that is named for the log or the database of the one OSD. */
+/** The device that the request names for the WAL or the database of its single OSD. */
 async function namedAux(request: AuxRequest | null, deps: ChooseDeps): Promise<WantedAux | null> {
   if (request?.from.kind !== "device") return null;
   return { kind: "device", path: (await deps.inspect(request.from.path)).path };
@@ -139,7 +142,8 @@ async function auxSource(
 ): Promise<AuxSource | null> {
   if (request?.from.kind !== "match") return null;
   const found = matching(request.from.expression, disks, deps);
-  // One expression serves hosts with and without fast disks. A disk that matches but is taken stays an error.
+  // No match is allowed, so that one expression suits hosts with and without fast disks. A match that is in use is
+  // still an error.
   if (found.length === 0) return null;
   const both = found.find((disk) => osds.includes(disk));
   if (both !== undefined) {
@@ -167,7 +171,7 @@ async function auxSource(
   return { carriers, bytes: request.from.bytes };
 }
 
-/** A disk as a carrier of partitions, or why it is none. */
+/** Describes a disk as a carrier of partitions, or returns the reason why it cannot be one. */
 async function carrierOf(
   { device, reasons, wipeable, partitioned }: SurveyedDisk,
   wipe: boolean,

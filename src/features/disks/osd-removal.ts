@@ -17,11 +17,11 @@ import type { Entry } from "../../state/journal/types.ts";
 import type { DrainGuard } from "./drain-guard.ts";
 
 export interface RemovalPlannerDeps extends Pick<PlannerDeps, "ceph" | "entries" | "explain" | "later"> {
-  /** By the OSD's uuid. */
+  /** The requested removals, by the OSD's uuid. */
   readonly specs: () => Readonly<Record<string, OsdRemoval>>;
-  /** The member that has an OSD, by the handle of its host; null when none has, or it is not alive. */
+  /** The member that has an OSD, with its handle; null if no member has it, or if that member is offline. */
   readonly ownerOf: (uuid: string) => { readonly peer: PeerId; readonly handle: string } | null;
-  /** The request is carried out: nothing is left to do for that OSD. */
+  /** Deletes the request, because nothing is left to do for that OSD. */
   readonly forget: (uuid: string) => void;
   readonly guard: Pick<DrainGuard, "holdOf">;
 }
@@ -29,16 +29,19 @@ export interface RemovalPlannerDeps extends Pick<PlannerDeps, "ceph" | "entries"
 type MappedOsd = OsdDump["osds"][number];
 
 const namedOsd = osdPurgeBody.pick({ uuid: true });
-const callMs = 10_000;
-/** Milliseconds that OSDs and the manager take at most to tell of a change, and between two looks whether they have. */
-const tellMs = 20_000;
-const tellLookMs = 500;
-/** Milliseconds between two looks at how far the data has moved. */
-const lookMs = 2_000;
+const callTimeoutMs = 10_000;
+/** How long the OSDs and the manager may take to report a change, and how often that is checked. */
+const reportTimeoutMs = 20_000;
+const reportPollMs = 500;
+/** The time between two checks of how much data has moved. */
+const pollIntervalMs = 2_000;
 
-/** OSDs that are to go, each by itself: drained, purged, forgotten; or given their data back. */
+/**
+ * Plans each requested OSD removal independently: drain, purge, and delete the request. If a removal is cancelled or
+ * paused, the OSD gets its weight back.
+ */
 export function removalPlanner(deps: RemovalPlannerDeps): Planner {
-  /** By uuid. A new leader forgets a pause, which at worst resumes the drain a little earlier. */
+  /** The paused drains, by uuid. A new leader forgets a pause, which at worst resumes the drain a little earlier. */
   const paused = new Set<string>();
   return async (signal) => {
     const specs = deps.specs();
@@ -47,7 +50,7 @@ export function removalPlanner(deps: RemovalPlannerDeps): Planner {
     const uuids = new Set([...Object.keys(specs), ...drained.keys()]);
     const ceph = deps.ceph();
     if (uuids.size === 0 || ceph === null) return [];
-    const call: CallOptions = { deadlineMs: callMs, signal };
+    const call: CallOptions = { deadlineMs: callTimeoutMs, signal };
     const [dump, tree] = await Promise.all([ceph.osdDump(call), ceph.osdTree(call)]);
     const proposals: Proposal[] = [];
     const reasons: string[] = [];
@@ -57,7 +60,7 @@ export function removalPlanner(deps: RemovalPlannerDeps): Planner {
       const osd = entry?.id ?? spec?.osd ?? drained.get(uuid)?.osd ?? 0;
       const weight = entry ? (tree.osds.find(({ id }) => id === entry.id)?.crushWeight ?? 0) : null;
       const mode = spec?.mode ?? null;
-      const asks = weight === 0 && (mode === "drain" || mode === "fewer-copies");
+      const needsSafetyCheck = weight === 0 && (mode === "drain" || mode === "fewer-copies");
       // An OSD that is down is never held: restoring its missing replicas comes first.
       const acceptsFewerCopies = mode === "fewer-copies";
       const isGuarded = entry?.up === true && (acceptsFewerCopies || (mode === "drain" && entry.in));
@@ -71,15 +74,17 @@ export function removalPlanner(deps: RemovalPlannerDeps): Planner {
         hold,
         drainedFrom: drained.get(uuid)?.weight ?? null,
         isDecided: purgedOsds(deps.entries(), "open").has(uuid),
-        isSafe: asks ? await ceph.safeToDestroy(osdId(osd), call) : null,
-        mayStop: asks && entry && mode === "fewer-copies" ? await othersServe(ceph, entry, call) : null,
+        isSafe: needsSafetyCheck ? await ceph.safeToDestroy(osdId(osd), call) : null,
+        mayStop:
+          needsSafetyCheck && entry && mode === "fewer-copies" ? await othersServe(ceph, entry, call) : null,
         isUp: entry?.up ?? false,
         isSpare: entry && mode === "replace" ? await isSpare(ceph, entry, call) : null,
       });
       if (plan.step === "pause") paused.add(uuid);
       if (plan.step === "drain") paused.delete(uuid);
       if (plan.reason !== "") reasons.push(plan.reason);
-      // Of an OSD that was purged with Ceph's own commands, the host erases the disk only after a decision.
+      // An OSD that was purged with Ceph's own commands still needs a decision, because its host erases the disk only
+      // after one.
       const isLeftOver =
         plan.step === "forget" &&
         mode === "now" &&
@@ -89,7 +94,7 @@ export function removalPlanner(deps: RemovalPlannerDeps): Planner {
       else if (plan.step === "forget") deps.forget(uuid);
       else if (plan.step !== null) {
         proposals.push(proposal(plan.step, { osd, uuid, weight, mode }, plan.reason, deps));
-      } else if (spec !== undefined) deps.later(lookMs);
+      } else if (spec !== undefined) deps.later(pollIntervalMs);
     }
     deps.explain("removals", reasons);
     return proposals;
@@ -120,14 +125,17 @@ function proposal(
   }
 }
 
-/** OSDs whose weight a drain took away, with what it was; those since refilled or purged are not among them. */
+/**
+ * The OSDs whose weight a drain has set to zero, with their previous weights. OSDs that were refilled or purged since
+ * are omitted.
+ */
 export function drainedOsds(entries: readonly Entry[]): Map<string, { osd: number; weight: number }> {
   const drained = new Map<string, { osd: number; weight: number }>();
   for (const { kind, state, body } of entries) {
     if (state === "abandoned") continue;
     if (kind === kinds.osdDrain) {
       const { uuid, osd, weight } = osdDrainBody.parse(body);
-      // A drain that is begun again finds no weight.
+      // A drain that is started again records a weight of zero, which must not replace the original one.
       if (weight > 0) drained.set(uuid, { osd, weight });
     }
     if ((kind === kinds.osdRefill || kind === kinds.osdPurge) && state === "done") {
@@ -155,8 +163,8 @@ export function pausedDrains(
 }
 
 /**
- * Whether all that an OSD holds is whole elsewhere. Of one that is down the others must serve all data without
- * it; null while they are still finding each other, or Ceph cannot tell.
+ * Whether all data of an OSD has complete replicas elsewhere. If the OSD is down, the others must serve all data
+ * without it. Null while they are still peering, or if Ceph cannot tell.
  */
 async function isSpare(
   ceph: CephCommands,
@@ -174,7 +182,10 @@ async function isSpare(
   }
 }
 
-/** Whether the others serve all data without it; Ceph's own answer leaves out groups that wait for one that is down. */
+/**
+ * Whether the other OSDs serve all data without this one. Ceph's `ok-to-stop` ignores placement groups that wait for an
+ * OSD that is down.
+ */
 function othersServe(ceph: CephCommands, { id, up }: MappedOsd, call: CallOptions): Promise<boolean | null> {
   return up ? ceph.okToStop([id], call) : wholeWithout(id, ceph, call);
 }
@@ -187,7 +198,7 @@ export interface RemovalExecutorDeps extends ExecutorTools, Pick<ExecutorDeps, "
   readonly specs: ExecutorDeps["removals"];
 }
 
-/** Carries out decisions about OSDs that go; each step re-reads what it rests on. */
+/** Executes the decisions of OSD removals. Each step reads its preconditions again. */
 export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Executor> {
   const { ceph } = deps;
   const inMap = (dump: OsdDump, osd: number, uuid: string): MappedOsd | undefined =>
@@ -197,8 +208,8 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
     const { osd, uuid, weight } = osdDrainBody.parse(entry.body);
     const call = withinLease(deps.callMs, signal);
     if (deps.specs()[uuid] === undefined) {
-      // An earlier run may have taken its weight away and not lived to say so.
-      await giveBack(osd, uuid, weight, call);
+      // An earlier run may have set the weight to zero, and crashed before it recorded that.
+      await restoreWeight(osd, uuid, weight, call);
       return deps.withdraw(entry, `the removal of osd.${osd} was cancelled`, signal);
     }
     if (inMap(await ceph().osdDump(call), osd, uuid) === undefined) {
@@ -213,13 +224,13 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
     const call = withinLease(deps.callMs, signal);
     if (!paused && deps.specs()[uuid] !== undefined)
       return deps.withdraw(entry, `the removal of osd.${osd} was requested again`, signal);
-    await giveBack(osd, uuid, weight, call);
+    await restoreWeight(osd, uuid, weight, call);
     return done(`the CRUSH weight of osd.${osd} was restored`);
   };
 
-  async function giveBack(osd: number, uuid: string, weight: number, call: CallOptions): Promise<void> {
-    const [dump, now] = await Promise.all([ceph().osdDump(call), weightOf(osd, call)]);
-    if (inMap(dump, osd, uuid) === undefined || now !== 0 || weight === 0) return;
+  async function restoreWeight(osd: number, uuid: string, weight: number, call: CallOptions): Promise<void> {
+    const [dump, currentWeight] = await Promise.all([ceph().osdDump(call), weightOf(osd, call)]);
+    if (inMap(dump, osd, uuid) === undefined || currentWeight !== 0 || weight === 0) return;
     await ceph().run(["osd", "crush", "reweight", `osd.${osd}`, String(weight)], call);
   }
 
@@ -230,45 +241,49 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
   const purge: Executor = async (entry, signal) => {
     const { osd, uuid, keepId = false } = osdPurgeBody.parse(entry.body);
     const call = withinLease(deps.callMs, signal);
-    const gone = async (): Promise<Outcome> => {
+    const finish = async (): Promise<Outcome> => {
       for (const path of rotationKeyPaths(uuid)) await ceph().removeSecret(path, call);
       return done(keepId ? `osd.${osd} is ready to be replaced` : `osd.${osd} was removed from Ceph`);
     };
-    const there = inMap(await ceph().osdDump(call), osd, uuid);
-    if (there === undefined) return gone();
-    const unfit = await whyNot(there, keepId, call);
-    if (unfit === "later")
+    const mapped = inMap(await ceph().osdDump(call), osd, uuid);
+    if (mapped === undefined) return finish();
+    const obstacle = await purgeObstacle(mapped, keepId, call);
+    if (obstacle === "later")
       throw new MicrocephError(
         "NOT_READY",
         `Ceph cannot determine yet whether any data depends on osd.${osd}`,
       );
-    if (unfit !== null) return deps.withdraw(entry, unfit, signal);
-    // One that starts just now is down, too, and would make itself anew in the map; a dead host starts nothing.
+    if (obstacle !== null) return deps.withdraw(entry, obstacle, signal);
+    // An OSD that is just starting is also down, and would add itself to the map again, so it is stopped too unless its
+    // host is offline.
     const { agent } = entry;
-    if (agent !== null && (there.up || !deps.isAway(agent))) await deps.give(entry, null, signal);
+    if (agent !== null && (mapped.up || !deps.isAway(agent))) await deps.give(entry, null, signal);
     await ceph().run(["osd", "down", String(osd)], call);
-    // Between the first look and now the world has turned; this is the last moment.
-    const stopped = { ...there, up: false };
-    let late = await whyNot(stopped, keepId, call, true);
-    // The others tell a moment later how they do without it.
-    for (const end = performance.now() + tellMs; late === "later" && performance.now() < end; ) {
-      await pause(tellLookMs, undefined, { signal, ref: false });
-      late = await whyNot(stopped, keepId, call, true);
+    // The cluster may have changed since the first check, so the check is repeated right before the purge.
+    const stopped = { ...mapped, up: false };
+    let finalObstacle = await purgeObstacle(stopped, keepId, call, true);
+    // The other OSDs need a moment to report their state without this one.
+    for (
+      const end = performance.now() + reportTimeoutMs;
+      finalObstacle === "later" && performance.now() < end;
+    ) {
+      await pause(reportPollMs, undefined, { signal, ref: false });
+      finalObstacle = await purgeObstacle(stopped, keepId, call, true);
     }
-    if (late !== null) throw new MicrocephError("NOT_READY", `osd.${osd}: ${late}`);
+    if (finalObstacle !== null) throw new MicrocephError("NOT_READY", `osd.${osd}: ${finalObstacle}`);
     const end = keepId ? "destroy" : "purge";
     await ceph().run(["osd", end, String(osd), "--yes-i-really-mean-it"], call);
     if (inMap(await ceph().osdDump(call), osd, uuid) !== undefined) {
       throw new MicrocephError("DEADLINE_EXCEEDED", `osd.${osd} is still in the OSD map`);
     }
-    return gone();
+    return finish();
   };
 
   /**
-   * Why an OSD must not be purged now; null when it may. `later`: Ceph cannot tell yet. `stopped`: it might have been
-   * purged a moment ago, while it ran.
+   * Why an OSD must not be purged now; null if it may be, and "later" if Ceph cannot tell yet. `stopped` is true if the
+   * OSD passed this check a moment ago and has been stopped since.
    */
-  async function whyNot(
+  async function purgeObstacle(
     entry: MappedOsd,
     keepId: boolean,
     call: CallOptions,
@@ -277,7 +292,7 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
     const { id: osd, uuid } = entry;
     const mode = deps.specs()[uuid]?.mode;
     if (mode === undefined) return `the removal of osd.${osd} was cancelled`;
-    // A decision carries out the request that it was made from, and no other.
+    // A decision executes only the kind of removal that it was made for.
     if (keepsId(mode) !== keepId) return `another kind of removal was requested for osd.${osd}`;
     if (mode === "now" || mode === "replace-now") return null;
     if (mode === "replace") {
@@ -287,8 +302,8 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
     }
     const safe = await ceph().safeToDestroy(osd, call);
     if (safe === true) return null;
-    // Of one that is down Ceph has no statistics until all data everywhere is clean; without a weight nothing has
-    // come to it since.
+    // Ceph has no statistics for an OSD that is down until all placement groups are clean. With a weight of zero, the
+    // OSD has received no data since the first check.
     if (safe === null && stopped && (await weightOf(osd, call)) === 0) return null;
     if (mode === "fewer-copies" && (await othersServe(ceph(), entry, call)) === true) return null;
     return `some data still depends on osd.${osd}`;

@@ -1,10 +1,10 @@
 import { z } from "zod";
 
-/** As many as one request may name. */
-const mostDisks = 1000;
+/** The number of disks that one request may name. */
+const maxDisks = 1000;
 const path = z.string().max(4096);
 
-/** A device or a partition for an OSD's log or database. */
+/** A device or a partition for an OSD's WAL or database. */
 const wantedAux = z.discriminatedUnion("kind", [
   z.object({ kind: z.literal("device"), path }),
   z.object({
@@ -18,12 +18,12 @@ const wantedAux = z.discriminatedUnion("kind", [
 ]);
 export type WantedAux = Readonly<z.infer<typeof wantedAux>>;
 
-/** One OSD to be made: chosen and remembered before anything of it exists. */
+/** An OSD to create. It is chosen and stored before any part of it exists. */
 const wantedOsd = z.object({
   uuid: z.uuid(),
-  /** The number of a destroyed OSD that it takes over; null: a new one. */
+  /** The ID of the destroyed OSD that it replaces; null for a new ID. */
   osd: z.int().min(0).nullable().default(null),
-  /** What the user named, as it is reported back. */
+  /** The disk as the user named it, for the report. */
   spec: z.string().max(4200),
   source: z.discriminatedUnion("kind", [
     z.object({ kind: z.literal("loop"), bytes: z.int().positive() }),
@@ -31,7 +31,7 @@ const wantedOsd = z.object({
       kind: z.literal("device"),
       path,
       bytes: z.int().positive(),
-      /** Kernel's name of the whole disk; absent in what an earlier version remembered. */
+      /** The kernel's name of the whole disk. The jobs of earlier versions did not store it. */
       disk: z.string().max(256).default(""),
       backingFile: path.nullable().default(null),
     }),
@@ -41,23 +41,25 @@ const wantedOsd = z.object({
 });
 export type WantedOsd = Readonly<z.infer<typeof wantedOsd>>;
 
-/** A disk on which the partitions of this call are made. */
+/** A disk on which this request creates partitions. */
 const wantedCarrier = z.object({
   path,
   action: z.enum(["new", "append", "reset"]),
-  /** UUID of the partition table that is written on it; by it a run after a crash knows its own. */
+  /**
+   * The UUID of the partition table that is written to the disk. A run after a crash recognises its own table by it.
+   */
   table: z.uuid(),
 });
 export type WantedCarrier = Readonly<z.infer<typeof wantedCarrier>>;
 
 const refusedDisk = z.object({ path: z.string(), report: z.literal("Failure"), error: z.string() });
 
-/** What a job of `disk add` remembers: everything that is to exist in the end, with its ids. */
+/** What a `disk add` job stores: everything that it is going to create, with the IDs. */
 export const wantedDisks = z.object({
-  wanted: z.array(wantedOsd).max(mostDisks),
-  refused: z.array(refusedDisk).max(mostDisks),
-  carriers: z.array(wantedCarrier).max(mostDisks).default([]),
-  /** What is made otherwise than it was asked for. */
+  wanted: z.array(wantedOsd).max(maxDisks),
+  refused: z.array(refusedDisk).max(maxDisks),
+  carriers: z.array(wantedCarrier).max(maxDisks).default([]),
+  /** Deviations from the request. */
   warnings: z.array(z.string()).optional(),
 });
 export type WantedDisks = Readonly<z.infer<typeof wantedDisks>>;
