@@ -4,16 +4,16 @@ import type { PlacedMemory } from "./services/placed-here.ts";
 import type { KindRegistry } from "./services/registry.ts";
 
 export interface CephNodeDeps extends MovedDeps {
-  /** What the node remembers of Ceph, so that it can start everything at boot from local disk alone. */
+  /** The node's stored facts about Ceph, from which it starts every daemon at boot without the mesh. */
   readonly memory: PlacedMemory;
   readonly kinds: KindRegistry;
   readonly commands: () => CephCommands;
-  /** Own address in one of these networks (CIDR, comma list); null when there is none. */
+  /** This node's address in one of these networks (a comma-separated list of CIDRs); null if it has none. */
   readonly addressIn: (networks: string) => string | null;
-  /** Name of the interface that has an address in this network (CIDR); null when none has. */
+  /** The name of the interface that has an address in a network (CIDR); null if none has. */
   readonly interfaceIn: (network: string) => string | null;
   /** Whether this is an address of this node. */
   readonly hasAddress: (address: string) => boolean;
-  /** Path of a ceph.conf fragment merged over ours. */
+  /** The path of a ceph.conf fragment whose options override the generated ones. */
   readonly extraConfig: string | undefined;
 }

@@ -32,15 +32,15 @@ import type { KindRegistry } from "./services/registry.ts";
 const clientKey = "ceph/client-options";
 export const accessKey = "ceph/access";
 const monAddressKey = "ceph/mon-address";
-/** Number of the last decision that gave this node's monitor its place. */
+/** The number of the last decision that assigned an address to this node's monitor. */
 export const monDecisionKey = "ceph/mon-decision";
 const boundKey = "ceph/bound";
-/** The last change of networks that this node has followed. */
+/** The ID of the last change of networks that this node has applied. */
 const networksKey = "ceph/networks";
-/** How Ceph was reached, and the monitor's map, before monitors got other addresses: until that is sure to stay. */
+/** The access data and the monitor map from before a renumbering, so that the renumbering can be reverted. */
 export const formerKey = "ceph/former-monmap";
 
-/** Know how to reach a cluster from the next start on. */
+/** Stores how to reach a Ceph cluster. It takes effect at the next start of microcephd. */
 export function rememberAccess(memory: Pick<CephNodeDeps["memory"], "put">, access: Json): void {
   memory.put(accessKey, access);
 }
@@ -50,8 +50,8 @@ const boundTo = z.object({ address: z.string().nullable(), move: z.string().null
 type Bound = z.infer<typeof boundTo>;
 
 /**
- * This node's part of Ceph: its configuration, rendered from the live monitor map, and the daemons that its
- * disk says it has. Everything here works without mesh and etcd.
+ * This node's part of Ceph: its configuration, which is rendered from the current monitor map, and the daemons that are
+ * recorded on its disk. Everything here works without the mesh and without etcd.
  */
 export class CephNode {
   readonly handle: Handle;
@@ -62,7 +62,7 @@ export class CephNode {
   #access: CephAccess | null;
   #commands: CephCommands | null = null;
   readonly #stopped = new AbortController();
-  /** Orders and monitor maps arrive at the same time; the last one asked for is what stays. */
+  /** Serialises changes, because tasks and monitor maps can arrive at the same time. The last change wins. */
   #configuring: Promise<void> = Promise.resolve();
   #monitorWork: Promise<unknown> = Promise.resolve();
   #starting: Promise<void> = Promise.resolve();
@@ -79,8 +79,8 @@ export class CephNode {
       publicAddress: () => (this.#access === null ? null : deps.addressIn(this.#access.publicNetwork)),
     });
     this.placement = connectPlacement(() => this.commands, { run: deps.run, directory: deps.paths.run });
-    const kept = cephAccess.safeParse(deps.memory.get(accessKey));
-    this.#access = kept.success ? kept.data : null;
+    const stored = cephAccess.safeParse(deps.memory.get(accessKey));
+    this.#access = stored.success ? stored.data : null;
   }
 
   get access(): CephAccess | null {
@@ -94,14 +94,14 @@ export class CephNode {
     return this.#commands;
   }
 
-  /** Remember how to reach the cluster; write ceph.conf and the admin keyring when they changed. */
+  /** Stores how to reach the cluster, and writes ceph.conf and the admin keyring if they have changed. */
   configure(access: CephAccess): Promise<void> {
     return this.#reconfigure(() => access);
   }
 
   /**
-   * As `configure`; what is changed is what it is when its turn comes, so that no change before it is lost. Who changes
-   * something has seen that there is an access.
+   * Like `configure`, but `change` gets the access data as it is when its turn comes, so that no earlier change is
+   * lost. A caller that reads `current` must have checked that the node has access data.
    */
   #reconfigure(change: (current: CephAccess) => CephAccess): Promise<void> {
     const done = this.#configuring.then(() => this.#configure(change(this.#access as CephAccess)));
@@ -141,7 +141,7 @@ export class CephNode {
     this.#access = access;
   }
 
-  /** Follow a newer monitor map. */
+  /** Applies the monitors of a newer monitor map. */
   async follow(map: MonMap): Promise<void> {
     if (this.#access === null) return;
     const monitors = plainMonitors(map.monitors);
@@ -149,14 +149,14 @@ export class CephNode {
     await this.#reconfigure((access) => ({ ...access, monitors }));
   }
 
-  /** Other networks were decided: ceph.conf says so, once for each decision. @returns whether anything was to be done */
+  /** Writes the networks of a decision to ceph.conf. @returns whether anything had to be done */
   async followNetworks(networks: DecidedNetworks): Promise<boolean> {
     const { id, publicNetwork, clusterNetwork } = networks;
     if (this.#access === null) return false;
-    const isSo =
+    const isApplied =
       this.#access.publicNetwork === publicNetwork && this.#access.clusterNetwork === clusterNetwork;
-    // An order that was given before the decision may have brought the former networks after it.
-    if (this.deps.memory.get(networksKey) === id && isSo) return false;
+    // A task that was sent before the decision may have arrived after it, and restored the previous networks.
+    if (this.deps.memory.get(networksKey) === id && isApplied) return false;
     await this.#reconfigure((access) => ({ ...access, publicNetwork, clusterNetwork }));
     this.deps.memory.put(networksKey, id);
     return true;
@@ -166,7 +166,7 @@ export class CephNode {
     return z.record(z.string(), z.string()).safeParse(this.deps.memory.get(clientKey)).data ?? {};
   }
 
-  /** What clients on this host are told: kept, and written into ceph.conf when it changed. @returns whether it did */
+  /** Stores the options for clients on this host, and writes them to ceph.conf. @returns whether they changed */
   async followClientOptions(options: Readonly<Record<string, string>>): Promise<boolean> {
     if (JSON.stringify(options) === JSON.stringify(this.#clientOptions())) return false;
     this.deps.memory.put(clientKey, { ...options });
@@ -174,14 +174,14 @@ export class CephNode {
     return true;
   }
 
-  /** Write ceph.conf with what this node is now; daemons read it at their next start. */
+  /** Renders ceph.conf again from the node's current state. Daemons read it at their next start. */
   async rewriteConf(): Promise<void> {
     if (this.#access !== null) await this.#reconfigure((access) => access);
   }
 
   /**
-   * Start this node's monitor for the first time: ceph.conf says so until it has read it. After a crash in between it
-   * says so until the order is obeyed again, or until ceph.conf is written for another reason.
+   * Runs the first start of this node's monitor, during which ceph.conf has the options for a joining monitor. After a
+   * crash they remain until the task runs again, or until ceph.conf is written for another reason.
    */
   async duringFirstStart<T>(start: () => Promise<T>): Promise<T> {
     this.#joining = true;
@@ -199,22 +199,22 @@ export class CephNode {
     this.deps.memory.put(monDecisionKey, { ...by });
   }
 
-  /** What a decision gave to the monitor is taken back; which decision it was stays on record. */
+  /** Reverts the address that a decision assigned to the monitor. The decision's number stays on record. */
   moveMonitorBack(address: string): void {
     this.deps.memory.put(monAddressKey, address);
   }
 
-  /** The address at which the monitor of this node is started; null while it has none. */
+  /** The address on which this node's monitor is started; null if the node has no monitor. */
   monAddress(): string | null {
     const address = this.deps.memory.get(monAddressKey);
     return typeof address === "string" ? address : null;
   }
 
   /**
-   * The monitors were given new addresses, or this node has another one: ceph.conf says so, and the daemons that
-   * were started with what was true before are restarted, monitors aside (those move by decision). Done again
-   * after a crash, until it is remembered. It waits for the OSDs, but no longer than `isLast` says that no other
-   * addresses were decided: until they know those, they cannot come up. @returns whether anything was to be done
+   * Applies new addresses of the monitors or of this node. It rewrites ceph.conf and restarts the daemons that were
+   * started with the old addresses, except monitors, which move by decision. After a crash it runs again, until the
+   * move is recorded. It waits for the OSDs only while `isLast` reports that no later addresses were decided, because
+   * OSDs cannot come up without those. @returns whether anything had to be done
    */
   async followMove(
     move: { readonly id: string; readonly access: CephAccess } | null,
@@ -225,24 +225,24 @@ export class CephNode {
     const network = move?.access.publicNetwork ?? this.#access.publicNetwork;
     const address = deps.addressIn(network);
     const before = boundTo.safeParse(deps.memory.get(boundKey)).data;
-    const now: Bound = { address: address ?? before?.address ?? null, move: move?.id ?? null };
-    if (before === undefined || (before.address === null && before.move === now.move)) {
-      if (before?.address !== now.address) deps.memory.put(boundKey, now);
+    const binding: Bound = { address: address ?? before?.address ?? null, move: move?.id ?? null };
+    if (before === undefined || (before.address === null && before.move === binding.move)) {
+      if (before?.address !== binding.address) deps.memory.put(boundKey, binding);
       return false;
     }
-    const stays = now.address === before.address || deps.hasAddress(before.address ?? "");
-    if (stays && now.move === before.move) {
-      if (now.address !== before.address) this.#rebindServices();
+    const keepsAddress = binding.address === before.address || deps.hasAddress(before.address ?? "");
+    if (keepsAddress && binding.move === before.move) {
+      if (binding.address !== before.address) this.#rebindServices();
       return false;
     }
-    const isOther = move !== null && now.move !== before.move;
-    await this.#reconfigure((access) => (isOther ? move.access : access));
+    const isNewMove = move !== null && binding.move !== before.move;
+    await this.#reconfigure((access) => (isNewMove ? move.access : access));
     this.#commands?.reconnect();
     this.#rebindServices();
-    const isStill = (): boolean => deps.addressIn(network) === address && isLast();
-    const restarted = await restartMoved(deps, { isStill, signal: this.#stopped.signal });
-    deps.memory.put(boundKey, now);
-    deps.log.info({ ...now, restarted }, "moving Ceph's daemons to new addresses");
+    const isCurrent = (): boolean => deps.addressIn(network) === address && isLast();
+    const restarted = await restartMoved(deps, { isStill: isCurrent, signal: this.#stopped.signal });
+    deps.memory.put(boundKey, binding);
+    deps.log.info({ ...binding, restarted }, "moving Ceph's daemons to new addresses");
     return true;
   }
 
@@ -256,25 +256,25 @@ export class CephNode {
   }
 
   /**
-   * Clean up after the monitor that this node had: the monitor map no longer names it. With an order to make
-   * one again it is one after the other. Its store is kept beside, where the monitors were made anew without it.
-   * @returns whether there was anything to clean up
+   * Removes this node's monitor after it has left the monitor map, but never while a task creates a new one. With
+   * `keepStore`, the store is set aside instead of deleted, because it may be one of the last copies.
+   * @returns whether there was anything to remove
    */
-  dropMonitor(by: DecisionNumber, keeps = false): Promise<boolean> {
+  dropMonitor(by: DecisionNumber, keepStore = false): Promise<boolean> {
     return this.inOrder(async () => {
       const { handle, deps } = this;
-      // An order may be obeyed before this node's copy of the journal has it: what it made is not what was taken out.
-      const made = decisionNumber.safeParse(deps.memory.get(monDecisionKey)).data;
-      if (made !== undefined && isLater(made, by)) return false;
-      const runs = (await deps.runner.list()).some(({ unit }) => unit === unitName("mon", handle));
-      if (!runs && deps.memory.get(monAddressKey) === undefined) return false;
-      await (keeps ? setMonAside(deps, handle) : removeMon(deps, handle));
+      // A later task may have created a new monitor before this node's copy of the journal has that decision.
+      const createdBy = decisionNumber.safeParse(deps.memory.get(monDecisionKey)).data;
+      if (createdBy !== undefined && isLater(createdBy, by)) return false;
+      const isRunning = (await deps.runner.list()).some(({ unit }) => unit === unitName("mon", handle));
+      if (!isRunning && deps.memory.get(monAddressKey) === undefined) return false;
+      await (keepStore ? setMonAside(deps, handle) : removeMon(deps, handle));
       deps.memory.delete(monAddressKey);
       return true;
     });
   }
 
-  /** One change of this node's monitor at a time. */
+  /** Runs one change of this node's monitor at a time. */
   inOrder<T>(work: () => Promise<T>): Promise<T> {
     const done = this.#monitorWork.then(work);
     this.#monitorWork = done.catch(() => undefined);
@@ -282,8 +282,8 @@ export class CephNode {
   }
 
   /**
-   * Start, or adopt, every daemon that this node's disk has: each for itself, so none holds up another. `mayJoin` is
-   * asked before a monitor starts that has others to meet, and may take its time.
+   * Starts or adopts every daemon on this node's disk, in parallel so that none delays another. `mayJoin` is called
+   * before a monitor starts that is not the cluster's only one, and may take a while.
    */
   startAll(mayJoin: () => Promise<boolean> = async () => true): Promise<void> {
     const started = this.#startAll(mayJoin);
@@ -294,14 +294,14 @@ export class CephNode {
   async #startAll(mayJoin: () => Promise<boolean>): Promise<void> {
     if (this.#access === null) return;
     const { handle, deps } = this;
-    // A node that was restored from a backup has been told of Ceph, and has no ceph.conf yet.
+    // A node that was restored from a backup has the access data, but no ceph.conf yet.
     if ((await readFileIfPresent(deps.paths.cephConf)) === undefined) await this.configure(this.#access);
     const before = await deps.runner.list().catch(() => []);
     void hurryAfterBoot(this, before, { ceph: () => this.commands, signal: this.#stopped.signal });
     const starts: Promise<void>[] = [];
-    const start = (what: string, doing: Promise<void>): void => {
+    const start = (what: string, starting: Promise<void>): void => {
       starts.push(
-        doing.catch((error) =>
+        starting.catch((error) =>
           deps.log.error({ daemon: what, error: messageOf(error) }, "could not start a Ceph daemon"),
         ),
       );
@@ -317,22 +317,22 @@ export class CephNode {
 
   async #startMonitor(mayJoin: () => Promise<boolean>): Promise<void> {
     const { handle, deps } = this;
-    const has = async (): Promise<boolean> =>
+    const hasMonitor = async (): Promise<boolean> =>
       this.monAddress() !== null && (await storeFsid(deps, handle)) !== undefined;
-    if (!(await has())) return;
-    const runs = (await deps.runner.status(unitName("mon", handle)))?.pid != null;
+    if (!(await hasMonitor())) return;
+    const isRunning = (await deps.runner.status(unitName("mon", handle)))?.pid != null;
     const isAlone = (this.#access?.monitors.length ?? 0) <= 1;
     const { signal } = this.#stopped;
     const stopped = once(signal, "abort").then(() => false);
-    if (!runs && !isAlone && !(await Promise.race([mayJoin(), stopped]))) return;
+    if (!isRunning && !isAlone && !(await Promise.race([mayJoin(), stopped]))) return;
     await this.inOrder(async () => {
       if (signal.aborted) return;
       const address = this.monAddress();
-      if (address !== null && (await has())) await startMon(deps, { handle, address });
+      if (address !== null && (await hasMonitor())) await startMon(deps, { handle, address });
     });
   }
 
-  /** An encrypted OSD waits until the monitors answer, because they keep its key; all others start at once. */
+  /** An encrypted OSD waits for the monitors, because they store its key. Other OSDs start at once. */
   async #startOsd(osd: OsdId): Promise<void> {
     for (let pauseMs = 1000; ; pauseMs = Math.min(30_000, pauseMs * 2)) {
       try {
@@ -346,13 +346,13 @@ export class CephNode {
   }
 
   /**
-   * This node has left its cluster: no daemon runs, and no key of the cluster stays on disk. The OSDs'
-   * disks and directories are left as they are. Idempotent.
+   * Stops every daemon and deletes the cluster's keys from the disk, because this node has left its cluster. The OSDs'
+   * disks and directories are kept. Idempotent.
    */
   async retire(): Promise<void> {
     const { handle, deps } = this;
     await this.stop();
-    // A daemon that was just started may be at it still: nothing starts after this.
+    // `startAll` may still be starting daemons. Once it has ended, nothing starts any more.
     await this.#starting;
     for (const { unit } of await deps.runner.list()) await deps.runner.stop(unit, { removeAlso: true });
     await lockOsds(deps);

@@ -6,7 +6,9 @@ import type { Json } from "../ids/json.ts";
 import { fieldsOf } from "../ids/json.ts";
 import type { Entry } from "../state/journal/types.ts";
 
-/** Bodies of the decisions about Ceph and its voters: the journal's wire format, so fields are only ever added. */
+/**
+ * The bodies of the decisions about Ceph and the voters. They are stored in the journal, so fields can only be added.
+ */
 const brandedFsid = z.string().transform((value) => fsid(value));
 const brandedHandle = z.string().transform((value) => handle(value));
 const brandedPeer = z.string().transform((value) => peerId(value));
@@ -18,13 +20,13 @@ const monitorAddress = z.object({
 export const voterBody = z.object({
   peer: brandedPeer,
   handle: brandedHandle,
-  /** Give it another vote: the etcd member with this id (decimal text) has lost its data and is taken out first. */
+  /** The ID, in decimal, of the node's previous etcd member. That member has lost its data and is removed first. */
   replaces: z
     .string()
     .regex(/^\d{1,20}$/)
     .optional(),
 });
-/** Take a voter out of etcd. */
+/** Removes a voter from etcd. */
 export const voterOutBody = z.object({ peer: brandedPeer, handle: brandedHandle });
 export const bootstrapBody = z.object({
   fsid: brandedFsid,
@@ -32,7 +34,7 @@ export const bootstrapBody = z.object({
   address: ipAddress,
   publicNetwork: z.string().max(1024),
   clusterNetwork: z.string().max(1024).nullable(),
-  /** Monitors, and so all daemons, speak the second messenger protocol alone. */
+  /** If true, the monitors, and therefore all daemons, use only the msgr2 protocol. */
   v2Only: z.boolean().optional(),
   /** The cluster starts with encrypted traffic, and with its manager modules on the public network only. */
   secureDefaults: z.boolean().optional(),
@@ -40,18 +42,18 @@ export const bootstrapBody = z.object({
 export const monitorBody = z.object({
   handle: brandedHandle,
   address: ipAddress,
-  /** Epoch of the monitor map that the plan was made from. */
+  /** The epoch of the monitor map on which the plan was based. */
   monmapEpoch: z.int().min(1),
 });
-/** Give `client.admin` and `mon.` other keys, because of a member that is gone. */
+/** Replaces the keys of `client.admin` and `mon.`, because a member that knew them has left. */
 export const rekeyBody = z.object({ peer: brandedPeer, handle: brandedHandle });
-/** Take a monitor out of the monitor map that the plan was made from. */
+/** Removes a monitor from the monitor map on which the plan was based. */
 export const monitorOutBody = voterOutBody.extend({
   monmapEpoch: monitorBody.shape.monmapEpoch,
   /** The map has two monitors and no quorum, so the decision's agent, which runs the other one, rewrites the map. */
   withoutQuorum: z.object({ declaredDead: z.boolean() }).optional(),
 });
-/** All monitors at once at the addresses that their hosts have now: the whole new map. */
+/** Moves all monitors at once to the current addresses of their hosts. `monitors` is the complete new map. */
 export const renumberBody = z.object({
   publicNetwork: z.string().max(1024),
   clusterNetwork: z.string().max(1024).nullable(),
@@ -59,37 +61,37 @@ export const renumberBody = z.object({
     .array(
       z.object({
         name: brandedHandle,
-        /** Whose agent injects the map; null for one that is away. */
+        /** The member whose agent injects the map; null if that member is offline. */
         peer: brandedPeer.nullable(),
         addresses: z.array(monitorAddress).max(8),
       }),
     )
     .min(1)
     .max(50),
-  /** Of those that are left alone: the others are lost, and were a majority. */
+  /** True if a majority of monitors is lost and the new map lists only the survivors. */
   bereft: z.boolean().optional(),
-  /** The operator's request that it follows from. Such a move also happens while the monitors have a quorum. */
+  /** The operator's request that caused the move. A requested move also happens while the monitors have a quorum. */
   wish: z.string().max(64).optional(),
 });
 export type RenumberBody = z.infer<typeof renumberBody>;
-/** All monitors are lost: one is made of what the OSDs have. `monitors` is that one alone. */
+/** Rebuilds one monitor from the OSDs after all monitors were lost. `monitors` lists only that monitor. */
 export const rebuildBody = renumberBody.extend({
-  /** Where the new monitor is made, and runs. */
+  /** The member that builds and runs the new monitor. */
   builder: brandedPeer,
   handle: brandedHandle,
-  /** Whose OSDs are asked, one host after the other. */
+  /** The hosts from whose OSDs the maps are collected, one host after another. */
   hosts: z.array(z.object({ peer: brandedPeer, handle: brandedHandle })).max(1000),
-  /** The request that it follows from. */
+  /** The operator's request that caused the rebuild. */
   wish: z.string().max(64),
 });
 export type RebuildBody = z.infer<typeof rebuildBody>;
-/** An adopted Ceph is the cluster's own from now on, with these monitors. */
+/** Takes over the management of an adopted Ceph, which has these monitors. */
 export const takeOverBody = z.object({
   monitors: z.array(renumberBody.shape.monitors.element.omit({ peer: true })).max(50),
 });
-/** The networks that Ceph's daemons are told from now on. */
+/** The networks that Ceph's daemons are configured with from now on. */
 export const networksBody = renumberBody.pick({ publicNetwork: true, clusterNetwork: true }).extend({
-  /** The request that it follows from. */
+  /** The operator's request that caused the change. */
   wish: z.string().max(64),
 });
 /**
@@ -101,7 +103,7 @@ export const daemonBody = z.looseObject({
   handle: brandedHandle,
 });
 export type DaemonBody = z.infer<typeof daemonBody>;
-/** One OSD, known by its uuid too: a number may be given to another one later. */
+/** Identifies an OSD by its uuid too, because its number may be reused later. */
 const oneOsd = {
   osd: z
     .int()
@@ -109,42 +111,42 @@ const oneOsd = {
     .transform((id) => osdId(id)),
   uuid: z.uuid(),
 };
-/** Let its data move to the others; the weight is what it had. */
+/** Moves an OSD's data to the other OSDs. `weight` is the OSD's weight before the drain. */
 export const osdDrainBody = z.object({
   ...oneOsd,
   weight: z.number().min(0),
   /** In a refill: the removal is still requested, and the weight is restored only until the data fits elsewhere. */
   paused: z.boolean().optional(),
 });
-/** Stop it on its host, where that is alive, and take it out of Ceph for good. */
+/** Stops an OSD if its host is online, and removes it from Ceph permanently. */
 export const osdPurgeBody = z.object({
   ...oneOsd,
   host: z.string().max(253).nullable(),
-  /** Its number and its weight stay for the one that replaces it. */
+  /** If true, the OSD's number and weight are kept for its replacement. */
   keepId: z.boolean().optional(),
 });
 export const failureDomainBody = z.object({
   from: z.enum(["osd", "host", "rack"]),
   to: z.enum(["osd", "host", "rack"]),
-  /** Who follows; absent, as earlier versions decided it: all of ours. */
+  /** The pools that change. Earlier versions omit the field, which means all pools with a managed rule. */
   pools: z.array(z.string().max(200)).max(10_000).optional(),
 });
 const bucketName = z.string().regex(/^[A-Za-z0-9_.-]{1,128}$/);
 export const topologyBody = z.discriminatedUnion("op", [
-  /** Put hosts below racks, or directly below the root; a rack is made when it is missing. */
+  /** Moves hosts into racks, or directly below the root. A missing rack is created. */
   z.object({
     op: z.literal("place"),
     places: z.array(z.object({ bucket: bucketName, rack: bucketName.nullable() })).max(10_000),
   }),
-  /** Take an empty bucket away. */
+  /** Removes an empty bucket. */
   z.object({ op: z.literal("remove"), bucket: bucketName }),
 ]);
 export const poolProfileBody = z.object({
   size: z.int().min(1).max(10),
   minSize: z.int().min(1).max(10),
-  /** Copies that pools of Ceph's own keep at most from now on, because other OSDs go. */
+  /** The highest number of replicas that Ceph's own pools keep from now on, because OSDs are being removed. */
   most: z.int().min(1).max(10).optional(),
-  /** The default is a user's and stays: only these pools are raised to it. */
+  /** If set, the default size was chosen by the operator and is kept, and only these pools are raised to it. */
   only: z.array(z.string()).optional(),
 });
 
@@ -159,10 +161,10 @@ export const poolLayoutBody = z.object({
   unused: z.boolean(),
 });
 
-/** How often CRUSH looks for a place of a copy. */
+/** The number of attempts that CRUSH makes to place a replica. */
 export const chooseTriesBody = z.object({ tries: z.int().min(1).max(100_000) });
 
-/** Kinds of decisions that this room plans and carries out. */
+/** The kinds of the decisions about Ceph and the voters. */
 export const kinds = {
   voter: "quorum.voter",
   voterOut: "quorum.voter-out",
@@ -186,7 +188,7 @@ export const kinds = {
   osdPurge: "ceph.osd-purge",
 } as const;
 
-/** Lanes of the quorum: what concerns all of it takes in both the votes and the monitors. */
+/** The lanes of the quorum. `seats` includes both the lane of the voters and that of the monitors. */
 export const lanes = {
   seats: "seats",
   votes: "seats/votes",
@@ -194,10 +196,10 @@ export const lanes = {
   rebuild: "rebuild",
 } as const;
 
-/** The lane of an entry: entries of one lane follow each other. */
+/** The lane of an entry. Entries in the same lane run one after another. */
 export function laneOf(entry: Pick<Entry, "kind" | "body">): string {
   switch (entry.kind) {
-    // One change of the voters at a time, and one of the monitors: etcd and Ceph each count for themselves.
+    // Voters and monitors each change one at a time, but in separate lanes: etcd and Ceph have separate quorums.
     case kinds.voter:
     case kinds.voterOut:
       return lanes.votes;
@@ -214,7 +216,7 @@ export function laneOf(entry: Pick<Entry, "kind" | "body">): string {
     case kinds.rekey:
     case kinds.networks:
       return lanes.seats;
-    // Not behind the changes that wait for the monitors: those wait for this.
+    // A rebuild must not queue behind the changes that wait for the monitors, because those wait for the rebuild.
     case kinds.rebuild:
       return lanes.rebuild;
     case kinds.daemon:
@@ -238,8 +240,8 @@ export function laneOf(entry: Pick<Entry, "kind" | "body">): string {
 }
 
 /**
- * As `laneOf`, while these members are away. A monitor that was ordered of a host that went away may still join when
- * that comes back, so its decision stays open; but the other hosts get theirs meanwhile.
+ * Like `laneOf`, but takes offline members into account. A monitor whose host went offline may still join when the host
+ * returns, so its decision stays open. It gets a lane of its own, so that other hosts can get their monitors meanwhile.
  */
 export function laneWithout(isAway: (peer: PeerId) => boolean): (entry: Entry) => string {
   return (entry) =>
@@ -253,7 +255,10 @@ function subjectOf(body: Json): string {
   return typeof subject === "string" ? subject : JSON.stringify(body);
 }
 
-/** What any Ceph daemon or client of a node needs to reach the cluster; handed over with orders, never journaled. */
+/**
+ * What the Ceph daemons and clients of a node need to reach the cluster. It is sent with tasks, and never enters the
+ * journal.
+ */
 export const cephAccess = z.object({
   fsid: brandedFsid,
   adminKey: z.string().min(1).max(200),
@@ -270,7 +275,7 @@ export const cephAccess = z.object({
 });
 export type CephAccess = z.infer<typeof cephAccess>;
 
-/** Names and addresses alone, as an access has them. */
+/** Reduces monitors to their names and addresses, as `CephAccess` stores them. */
 export function plainMonitors(monitors: readonly PlacedMonitor[]): CephAccess["monitors"] {
   return monitors.map(({ name, addresses }) => ({ name, addresses: [...addresses] }));
 }
@@ -290,6 +295,6 @@ export const daemonPayload = z.looseObject({
   key: z.string().max(200),
 });
 export const voterPayload = z.object({
-  /** All etcd members with the new one, by handle. */
+  /** All etcd members, including the new one. */
   members: z.array(z.object({ handle: brandedHandle, peer: brandedPeer })).max(20),
 });

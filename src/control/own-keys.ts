@@ -13,7 +13,7 @@ import { olderKind } from "../ceph/plan/key-renewal.ts";
 import type { CephNode } from "./ceph-node.ts";
 import { acceptOlderKeys } from "./renew-key.ts";
 
-const callMs = 30_000;
+const callTimeoutMs = 30_000;
 
 /** The key of a daemon other than a monitor or an OSD. */
 export interface OwnKey extends KeyringEntry {
@@ -34,7 +34,7 @@ export async function ownServiceKeys({ daemons }: Pick<CephNode, "daemons">): Pr
 /** The keys of those OSDs of this node that Ceph has in its map under the same uuid. */
 export async function ownOsdKeys({ deps }: CephNode, ceph: CephCommands): Promise<KeyringEntry[]> {
   const entries: KeyringEntry[] = [];
-  const { osds } = await ceph.osdDump({ deadlineMs: callMs });
+  const { osds } = await ceph.osdDump({ deadlineMs: callTimeoutMs });
   const registered = new Map(osds.map(({ id, uuid }) => [id, uuid]));
   for (const { osd, uuid } of await listLocalOsds(deps)) {
     if (registered.get(osd) !== uuid) continue;
@@ -47,8 +47,8 @@ export async function ownOsdKeys({ deps }: CephNode, ceph: CephCommands): Promis
 
 /** Gives these keys to the monitors. Idempotent. @returns their entities */
 export async function importKeys(ceph: CephCommands, entries: readonly KeyringEntry[]): Promise<string[]> {
-  const call = { deadlineMs: callMs };
-  // Monitors that were made anew may be for the newer kind only.
+  const call = { deadlineMs: callTimeoutMs };
+  // Rebuilt monitors may accept only the newer key type.
   if (entries.some(({ key }) => cephKeyKind(key) === olderKind)) await acceptOlderKeys(ceph, call);
   if (entries.length > 0) await ceph.runWithInput(["auth", "import"], renderKeyring(entries), call);
   return entries.map(({ entity }) => entity);

@@ -50,14 +50,14 @@ import { deploymentStep, deploymentUndo } from "./services/step.ts";
 /** The decision for which the store of this node's monitor was created. */
 const storeDecisionKey = "ceph/mon-store-decision";
 const quorumDeadlineMs = 90_000;
-/** For a monitor that was just started to listen, before it is waited for anyway. */
-const listenMs = { deadlineMs: 5_000, intervalMs: 20 };
-/** While the monitors are asked whether one is in their map, it is stopped: not for long. */
-const lookMs = 10_000;
+/** How long a new monitor gets to open its admin socket. After that, the step goes on to wait for its quorum. */
+const listenWait = { deadlineMs: 5_000, intervalMs: 20 };
+/** The timeout for reading the monitor map during an undo. It is short, because the monitor is stopped meanwhile. */
+const mapTimeoutMs = 10_000;
 
-/** What steps need of the rest of the node. */
+/** What the steps need from the rest of the node. */
 export interface StepParts {
-  /** Default: only this node's own OSDs can be asked. */
+  /** By default, maps can be collected only from this node's own OSDs. */
   readonly gather?: GatherMaps;
   /** This member's copy of the cluster's state. Default: an empty one. */
   readonly cluster?: () => ClusterState;
@@ -65,7 +65,7 @@ export interface StepParts {
   readonly encryption?: () => EncryptionMode;
 }
 
-/** What a node does for each kind of decision about Ceph; every step may be run again after any crash. */
+/** What a node does for each kind of decision about Ceph. Every step can run again after a crash at any point. */
 export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string, Step> {
   const { gather = (_peer, _entry, store, signal) => contributeMaps(node, store, signal) } = parts;
   const { cluster = () => ({ services: {}, entries: [], virtualIp: null, addressOf: () => null }) } = parts;
@@ -88,7 +88,7 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
       { entity: "mon.", key: monKey, capabilities: monCapabilities },
       { entity: "client.admin", key: adminKey, capabilities: adminCapabilities },
     ];
-    // The first manager starts beside the first monitor, which knows its key from the beginning.
+    // The first manager starts together with the first monitor, whose initial keyring contains the manager's key.
     const managerKey = await firstManagerKey(node, adminKey);
     if (managerKey !== undefined) {
       await prepareMgr(deps, { handle, key: managerKey });
@@ -100,7 +100,7 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
     await startMon(deps, { handle, address });
     await Promise.all([
       managerKey === undefined ? null : startMgr(deps, handle),
-      useBuildTimersOnceUp(deps.paths, "mon", handle, { ...listenMs, signal }),
+      useBuildTimersOnceUp(deps.paths, "mon", handle, { ...listenWait, signal }),
     ]);
     await waitMonInQuorum(deps, handle, { deadlineMs: quorumDeadlineMs, signal });
     if (managerKey !== undefined) await useBuildTimers(deps.paths, "mgr", handle);
@@ -125,12 +125,12 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
         deps.memory.put(storeDecisionKey, entry);
       }
       await prepareMon(deps, { handle, fsid, monitors, monKey, signal });
-      // From its start on the monitor adds itself to the map: this is the act that cannot be taken back.
+      // A monitor adds itself to the map as soon as it starts, so the start is the irreversible action.
       await confirm();
       node.rememberMonAddress(address, number);
       await node.duringFirstStart(async () => {
         await startMon(deps, { handle, address });
-        await useBuildTimersOnceUp(deps.paths, "mon", handle, { ...listenMs, signal });
+        await useBuildTimersOnceUp(deps.paths, "mon", handle, { ...listenWait, signal });
       });
     } else await useBuildTimers(deps.paths, "mon", handle);
     const wait = { deadlineMs: quorumDeadlineMs, signal, started: running === undefined };
@@ -139,7 +139,7 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
     return { epoch: status.monMap.epoch };
   };
 
-  const stopOsdForGood: Step = async ({ body }, { confirm }) => {
+  const stopPurgedOsd: Step = async ({ body }, { confirm }) => {
     const { osd, uuid } = osdPurgeBody.parse(body);
     if (!(await hasOsd(node, osd, uuid))) return null;
     await confirm();
@@ -156,25 +156,25 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
     [kinds.networks]: networksStep(node),
     [kinds.rebuild]: rebuildStep(node, gather, parts.encryption),
     [kinds.daemon]: deploymentStep(node, cluster),
-    [kinds.osdPurge]: stopOsdForGood,
+    [kinds.osdPurge]: stopPurgedOsd,
   };
 }
 
-/** Takes back what an interrupted order may have begun, before its cancellation is promised. */
+/** Reverts whatever an interrupted task may have begun, before the agent acknowledges its cancellation. */
 export function cephUndo(node: CephNode): Record<string, Undo> {
   const { deps, handle } = node;
   const monitor: Undo = async (body) => {
     const { address } = monitorBody.parse(body);
-    const isIn = (map: MonMap): boolean => map.monitors.some(({ name }) => name === handle);
+    const isInMap = (map: MonMap): boolean => map.monitors.some(({ name }) => name === handle);
     const status = await monState(deps, handle);
-    // A monitor that is in the map has taken effect: only another decision may take it out again.
-    if (status && isIn(status.monMap)) return false;
-    // Stopped before the look that counts: one that runs, or does not answer, may join the map at any moment,
-    // and a monitor in the map without its store can cost the others their majority.
+    // A monitor that is in the map has taken effect, and only another decision may remove it.
+    if (status && isInMap(status.monMap)) return false;
+    // The monitor is stopped before the decisive check. While it runs, even without answering, it may join the map at
+    // any moment, and a monitor that is in the map but has lost its store can cost the others their quorum.
     await deps.runner.stop(unitName("mon", handle));
     try {
-      const map = await node.commands?.monMap({ deadlineMs: lookMs });
-      if (map === undefined || !isIn(map)) {
+      const map = await node.commands?.monMap({ deadlineMs: mapTimeoutMs });
+      if (map === undefined || !isInMap(map)) {
         await removeMon(deps, handle);
         return true;
       }
@@ -203,10 +203,13 @@ export function cephUndo(node: CephNode): Record<string, Undo> {
   };
 }
 
-/** The key that the first manager has, or gets; undefined when a monitor was made already that does not know it. */
+/**
+ * The first manager's stored key, or a new one; undefined if the monitor's store was already created without such a
+ * key.
+ */
 async function firstManagerKey({ deps, handle }: CephNode, adminKey: string): Promise<string | undefined> {
-  const kept = await keptKey(deps, "mgr", handle);
-  if (kept !== undefined || (await storeFsid(deps, handle)) !== undefined) return kept;
+  const stored = await keptKey(deps, "mgr", handle);
+  if (stored !== undefined || (await storeFsid(deps, handle)) !== undefined) return stored;
   return makeKeyLike(adminKey);
 }
 

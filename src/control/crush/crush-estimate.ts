@@ -40,7 +40,10 @@ export function modelChanges({ pools }: PlacementSnapshot, { moves, domain }: Cr
   ];
 }
 
-/** What a change would move, and what speaks against it, once the `leaving` OSDs are gone. Changes nothing. */
+/**
+ * Estimates how much data a change would move once the `leaving` OSDs are gone, and finds its obstacles. Changes
+ * nothing.
+ */
 export async function estimateCrushChange(
   placement: Pick<Placement, "predict">,
   snapshot: PlacementSnapshot,

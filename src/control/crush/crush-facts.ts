@@ -6,7 +6,7 @@ import { cephPerOsd, newPoolPgs } from "../../ceph/plan/placement-groups.ts";
 import type { OsdId } from "../../ids/ids.ts";
 import type { OsdRemoval } from "../../state/document/cluster-document.ts";
 
-/** What the plans of failure domain and pool profile follow from, as Ceph says it now. */
+/** Ceph's current state, from which the failure domain and the pool profile are planned. */
 export interface CrushState {
   readonly tree: OsdTree;
   readonly live: OsdTree["osds"];
@@ -14,15 +14,15 @@ export interface CrushState {
   readonly pools: readonly (CrushFacts["pools"][number] & SpreadPool)[];
   readonly osds: readonly (CrushFacts["osds"][number] & { readonly id: OsdId })[];
   readonly cephPools: Awaited<ReturnType<CephCommands["pools"]>>;
-  /** Copies of new pools, where somebody has set them; undefined while Ceph's own default is in force. */
+  /** The configured number of replicas for new pools; undefined while Ceph's own default applies. */
   readonly chosenSize: number | undefined;
-  /** Whether every live OSD has reported its size: before that nobody can tell what would fit. */
+  /** Whether every live OSD has reported its size. Until then, it is unknown how much data would fit. */
   readonly sized: boolean;
-  /** No pool but Ceph's own: there is next to nothing to move, and nothing that might not fit. */
+  /** True if only Ceph's own pools exist, so that a change moves almost no data and always fits. */
   readonly unused: boolean;
 }
 
-/** Without a manager nobody answers how full the OSDs are. */
+/** Reads the state. It needs a manager, because only a manager reports how full the OSDs are. */
 export async function readCrush(
   ceph: CephCommands,
   call: CallOptions,
@@ -57,13 +57,15 @@ export async function readCrush(
   };
 }
 
-/** Without those that are taken out of Ceph for good; one that is replaced stays where it is. */
+/**
+ * Omits the OSDs that are being removed permanently. An OSD that is being replaced keeps its position, and is included.
+ */
 export function stayingOsds<T extends { readonly id: OsdId }>(
   osds: readonly T[],
   removals: Readonly<Record<string, OsdRemoval>>,
 ): T[] {
-  const going = leavingOsds(removals);
-  return osds.filter(({ id }) => !going.includes(id));
+  const leaving = leavingOsds(removals);
+  return osds.filter(({ id }) => !leaving.includes(id));
 }
 
 /** The OSDs that are being removed permanently, in ascending order. */
@@ -73,17 +75,19 @@ export function leavingOsds(removals: Readonly<Record<string, OsdRemoval>>): num
     .sort((a, b) => a - b);
 }
 
-/** OSDs that are up and in and have a host. */
+/** The OSDs that are up, in, and below a host. */
 export function liveOsds(tree: OsdTree): OsdTree["osds"] {
   return tree.osds.filter((osd) => osd.up && osd.reweight > 0 && osd.host !== null);
 }
 
-/** Pools that Ceph makes for itself: the only ones whose size follows the profile. */
+/** Whether Ceph created the pool for itself. Only such pools change their size with the pool profile. */
 export function isCephsOwn(name: string, applications: readonly string[]): boolean {
   return name.startsWith(".mgr") || name === "device_health_metrics" || applications.includes("mgr");
 }
 
-/** What is in force while nobody has set these options: Ceph's own defaults, but for the placement groups. */
+/**
+ * The values that apply while these options are not set. They are Ceph's own defaults, except for the placement groups.
+ */
 const cephDefaults = {
   osd_pool_default_crush_rule: -1,
   osd_pool_default_size: 3,
@@ -91,7 +95,7 @@ const cephDefaults = {
   mon_max_pg_per_osd: cephPerOsd,
 } as const;
 
-/** What new pools get, as the monitors' configuration says: a value for the monitors wins over the global one. */
+/** A default for new pools, from the monitors' configuration. A value in the section `mon` overrides the global one. */
 export async function poolDefault(
   ceph: CephCommands,
   key: keyof typeof cephDefaults,
@@ -104,17 +108,17 @@ export async function poolDefault(
   return z.object({ default: z.int().positive() }).safeParse(help).data?.default ?? cephDefaults[key];
 }
 
-/** What somebody has set; undefined while Ceph's own default is in force. */
+/** The configured value of an option; undefined while Ceph's own default applies. */
 async function poolChoice(
   ceph: CephCommands,
   key: keyof typeof cephDefaults,
   call: CallOptions,
 ): Promise<number | undefined> {
-  // Asked at once they are one question to Ceph.
-  const [ofMonitors, ofAll] = await Promise.all([
+  // Concurrent reads of the configuration share one request to Ceph.
+  const [monitorValue, globalValue] = await Promise.all([
     ceph.configGet("mon", key, call),
     ceph.configGet("global", key, call),
   ]);
-  const set = ofMonitors ?? ofAll;
-  return set === undefined ? undefined : Number(set);
+  const value = monitorValue ?? globalValue;
+  return value === undefined ? undefined : Number(value);
 }

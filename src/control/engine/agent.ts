@@ -5,41 +5,41 @@ import type { Json } from "../../ids/json.ts";
 import type { AgentFence } from "../../state/journal/agent-fence.ts";
 import type { DecisionNumber } from "../../state/journal/types.ts";
 
-/** A decision as it reaches the node that carries it out. */
+/** A task: a decision as it is sent to the agent that executes it. */
 export interface Order {
   readonly entry: EntryId;
   readonly kind: string;
   readonly number: DecisionNumber;
   readonly body: Json;
-  /** What the step needs and the journal must not hold: keys, the current monitor map. */
+  /** Data that the step needs and that the journal must not store, such as keys and the current monitor map. */
   readonly payload: Json;
 }
 
 export interface StepTools {
   /**
-   * To be awaited right before the step's irreversible act. Throws STALE_DECISION unless a linearizable
-   * read says that the entry is still open under this very number.
+   * A step awaits this right before its irreversible action. Throws STALE_DECISION unless a linearizable read shows
+   * that the entry is still open under the same number.
    */
   confirm(): Promise<void>;
   readonly signal: AbortSignal;
   readonly log: Logger;
 }
 
-/** Carries out one kind of decision; idempotent, because it is run again after any crash. */
+/** Executes one kind of decision. It must be idempotent, because it runs again after a crash. */
 export type Step = (order: Order, tools: StepTools) => Promise<Json>;
 
-/** What the agent needs of the durable fence (state/journal). */
+/** The part of the durable fence (state/journal) that the agent uses. */
 export type Fence = Pick<AgentFence, "check" | "finish" | "acknowledgeCancel">;
 
 /**
- * Takes back what an interrupted step of this kind may have begun. False when it cannot be taken back, because
- * it has taken effect already; `reverted` when it could although the step had come to its end.
+ * Reverts whatever an interrupted step of this kind may have begun. Returns false if the step has taken effect and
+ * cannot be reverted, and "reverted" if the step was reverted although it had completed.
  */
 export type Undo = (body: Json, entry: EntryId) => Promise<boolean | "reverted">;
 
 export interface AgentDeps {
   readonly fence: Fence;
-  /** Linearizable: is the entry open under exactly this number? Throws without a majority. */
+  /** Whether a linearizable read shows the entry as open under exactly this number. Throws if etcd has no quorum. */
   confirm(entry: EntryId, number: DecisionNumber, signal: AbortSignal): Promise<boolean>;
   readonly steps: Readonly<Record<string, Step>>;
   readonly undo?: Readonly<Record<string, Undo>>;
@@ -47,8 +47,8 @@ export interface AgentDeps {
 }
 
 /**
- * Makes this node match the decisions: obeys orders whose number is not overtaken, each entry once at a
- * time, and remembers what came of them, so that an order given twice is answered twice and done once.
+ * Executes the leader's tasks on this node. It refuses a task whose number has been superseded, runs each entry only
+ * once at a time, and stores the results. A task that is sent twice is therefore answered twice but executed once.
  */
 export class Agent {
   readonly #deps: AgentDeps;
@@ -60,18 +60,20 @@ export class Agent {
     this.#deps = deps;
   }
 
-  /** Carry an order out, or answer with what came of it before. */
+  /** Executes a task, or returns its stored result if it has been executed before. */
   async obey(order: Order): Promise<Json> {
     if (this.#stopped) throw new MicrocephError("CANCELLED", "the daemon is stopping");
     const before = this.#running.get(order.entry);
     if (before) {
-      // A newer number for a step in flight: let it end (its confirm fails if overtaken), then decide afresh.
+      // The entry is already running, possibly under an older number. Wait until that run ends (its `confirm` fails if
+      // it was superseded), and then check again.
       await before.done.catch(() => undefined);
       return this.obey(order);
     }
     const cancelling = this.#cancelling.get(order.entry);
     if (cancelling) {
-      // What is being taken back must not be begun again beneath it: first the promise, then the fence tells.
+      // An entry must not start again while it is being cancelled. Wait for the cancellation, and then let the fence
+      // decide.
       await cancelling.catch(() => undefined);
       return this.obey(order);
     }
@@ -97,8 +99,8 @@ export class Agent {
   }
 
   /**
-   * Promise, durably, never to carry the entry out, after taking back what was begun of it; false when it is
-   * done, or has taken effect, already.
+   * Reverts whatever was begun of an entry, and durably promises never to execute it. Returns false if the entry has
+   * already completed or taken effect.
    */
   async cancel(order: Omit<Order, "payload">): Promise<boolean> {
     if (this.#stopped) throw new MicrocephError("CANCELLED", "the daemon is stopping");

@@ -4,17 +4,17 @@ import type { EntryId, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { Entry } from "../../state/journal/types.ts";
 
-/** A decision that a planner wants. */
+/** A decision that a planner proposes. */
 export interface Proposal {
   readonly kind: string;
   readonly body: Json;
-  /** The node that will carry it out; null for the lease holder itself. */
+  /** The node that executes the decision; null if the leader executes it itself. */
   readonly agent: PeerId | null;
-  /** Why, for the record. */
+  /** The reason that the journal records. */
   readonly reason: string;
   /**
-   * Decisions of one lane are made one after the other; of different lanes side by side. A lane `a` is wide: it
-   * takes in every lane `a/b`.
+   * Decisions in one lane run one after another, and decisions in different lanes run in parallel. The lane `a`
+   * includes every lane `a/b`.
    */
   readonly lane: string;
 }
@@ -25,17 +25,17 @@ export type Outcome =
       readonly state: "abandoned";
       readonly reason: string;
       readonly cancelAcknowledged: boolean;
-      /** Its agent has been declared gone for good: it can no longer promise anything. */
+      /** True if the agent has been declared permanently lost, and so cannot acknowledge the cancellation. */
       readonly agentGone?: boolean;
     };
 
 /**
- * Facts in, wanted decisions out. Runs only with the lease of this epoch: what it writes itself names the
- * epoch too, so that a plan of an earlier term is never written in a later one.
+ * Reads facts and proposes decisions. It runs only while this node holds the lease of `epoch`. Anything that the
+ * planner writes itself carries that epoch too, so that a plan from an earlier term is never written in a later one.
  */
 export type Planner = (signal: AbortSignal, epoch: number) => Promise<readonly Proposal[]>;
 
-/** Carries an open entry to its end; run again after any failure, by whoever holds the lease then. */
+/** Drives an open entry to its outcome. After any failure it runs again, on whichever node is the leader then. */
 export type Executor = (entry: Entry, signal: AbortSignal) => Promise<Outcome>;
 
 export interface DecisionWriter {
@@ -52,29 +52,32 @@ export interface DecisionWriter {
 }
 
 export interface ControllerDeps {
-  /** Epoch of the lease while this node holds it, else null. */
+  /** The epoch of the lease while this node holds it; otherwise null. */
   readonly epoch: () => number | null;
   readonly writer: DecisionWriter;
   readonly openEntries: () => readonly Entry[];
   readonly laneOf: (entry: Entry) => string;
   readonly planners: Readonly<Record<string, Planner>>;
   readonly executors: Readonly<Record<string, Executor>>;
-  /** Wake it after so many milliseconds. */
+  /** Wakes the controller after this many milliseconds. */
   readonly later: (ms: number) => void;
   readonly now: () => number;
   readonly log: Logger;
 }
 
 export interface ControllerOptions {
-  /** Milliseconds between passes when no event wakes it; only a net under missed events. */
+  /** The time between passes if no event wakes the controller. It is only a safeguard against missed events. */
   readonly idleMs: number;
-  /** First and longest pause before a failed decision or planner is tried again. */
+  /** The first and the longest delay before a failed decision or planner is retried. */
   readonly retryMs: { readonly first: number; readonly longest: number };
-  /** First and longest pause before the very same decision is made again; the first one when it was undone meanwhile. */
+  /**
+   * The first and the longest delay before an identical decision is made again. Another decision in its lane resets the
+   * delay.
+   */
   readonly repeatMs: { readonly first: number; readonly longest: number };
 }
 
-/** One holding of the lease by this node. */
+/** One period in which this node holds the lease. */
 interface Term {
   readonly epoch: number;
   readonly ended: AbortController;
@@ -86,8 +89,9 @@ interface Retry {
 }
 
 /**
- * Acts only with the lease: takes up every open decision (re-stamped first under a new lease), then asks
- * the planners for new ones, one at a time in each lane. Events only wake it; it works from recorded state.
+ * Acts only while this node holds the lease. It resumes every open decision, after renumbering them if the lease is
+ * new, and then asks the planners for new decisions, one at a time in each lane. Events only wake the controller, which
+ * always works from the recorded state.
  */
 export class Controller {
   readonly #options: ControllerOptions;
@@ -96,13 +100,13 @@ export class Controller {
   readonly #planning = new Map<string, Promise<void>>();
   /** Planners whose last plan is older than the last change. */
   readonly #stale = new Set<string>();
-  /** Lanes in which a decision is being written. */
+  /** The lanes in which a decision is being written to the journal. */
   readonly #lanes = new Set<string>();
   readonly #retries = new Map<string, Retry>();
-  /** The last decision of each lane, in this term. */
-  readonly #lastIn = new Map<string, string>();
-  /** Why open decisions are not done yet, by what their last try said. */
-  readonly #troubles = new Map<EntryId, string>();
+  /** The last decision of each lane in this term. */
+  readonly #lastInLane = new Map<string, string>();
+  /** The error of the last attempt of each open decision. */
+  readonly #lastErrors = new Map<EntryId, string>();
   #stop = new AbortController();
   #term: Term | null = null;
   #wake: (() => void) | null = null;
@@ -127,21 +131,21 @@ export class Controller {
     await Promise.allSettled([...this.#running.values(), ...this.#planning.values()]);
   }
 
-  /** Something changed: plan again soon. */
+  /** Runs all planners again soon, because something has changed. */
   wake(): void {
     this.#makeStale();
     this.#nudge();
   }
 
-  /** Open decisions whose last try failed, and why. */
+  /** The open decisions whose last attempt failed, with the errors. */
   troubles(): readonly { readonly entry: Entry; readonly error: string }[] {
     return this.#deps.openEntries().flatMap((entry) => {
-      const error = this.#troubles.get(entry.id);
+      const error = this.#lastErrors.get(entry.id);
       return error === undefined ? [] : [{ entry, error }];
     });
   }
 
-  /** The lease is gone: everything under way is told to stop at once. */
+  /** Aborts all running planners and executors at once, because this node has lost the lease. */
   leaseLost(): void {
     this.#endTerm();
     this.wake();
@@ -163,13 +167,13 @@ export class Controller {
 
   async #pass(): Promise<void> {
     const epoch = this.#deps.epoch();
-    if (epoch === null || !this.#due("pass")) {
+    if (epoch === null || !this.#isDue("pass")) {
       if (epoch === null) this.#endTerm();
       return;
     }
     const term = await this.#enterTerm(epoch);
     if (!term) return;
-    for (const entry of this.#deps.openEntries()) this.#takeUp(entry, term.ended.signal);
+    for (const entry of this.#deps.openEntries()) this.#startExecutor(entry, term.ended.signal);
     for (const name of Object.keys(this.#deps.planners)) this.#plan(name, term);
     this.#retries.delete("pass");
   }
@@ -177,13 +181,13 @@ export class Controller {
   async #enterTerm(epoch: number): Promise<Term | null> {
     if (this.#term?.epoch === epoch) return this.#term;
     this.#endTerm();
-    // Acts of an earlier term of ours must have ended before they are begun again under a new number.
+    // The work of this node's previous term must have ended before it starts again under a new number.
     await Promise.allSettled([...this.#running.values(), ...this.#planning.values()]);
     await this.#deps.writer.restampOpen();
     if (this.#deps.epoch() !== epoch) return null;
     this.#retries.clear();
-    this.#lastIn.clear();
-    this.#troubles.clear();
+    this.#lastInLane.clear();
+    this.#lastErrors.clear();
     this.#makeStale();
     this.#term = { epoch, ended: new AbortController() };
     return this.#term;
@@ -194,7 +198,7 @@ export class Controller {
     this.#term = null;
   }
 
-  /** Look at what is due, without planning afresh. */
+  /** Starts a pass for whatever is due, without marking the plans as stale. */
   #nudge(): void {
     this.#woken = true;
     this.#wake?.();
@@ -204,11 +208,11 @@ export class Controller {
     for (const name of Object.keys(this.#deps.planners)) this.#stale.add(name);
   }
 
-  /** Each planner runs by itself, so that one that waits for Ceph does not hold up the others. */
+  /** Each planner runs independently, so that a planner that waits for Ceph does not delay the others. */
   #plan(name: string, term: Term): void {
     const planner = this.#deps.planners[name];
     const key = `planner ${name}`;
-    if (!planner || this.#planning.has(name) || !this.#stale.has(name) || !this.#due(key)) return;
+    if (!planner || this.#planning.has(name) || !this.#stale.has(name) || !this.#isDue(key)) return;
     this.#stale.delete(name);
     const work = this.#runPlanner(name, planner, term).finally(() => {
       this.#planning.delete(name);
@@ -235,35 +239,36 @@ export class Controller {
   async #decide(proposal: Proposal, { epoch, ended: { signal } }: Term): Promise<void> {
     const { kind, body, agent, reason, lane } = proposal;
     const taken = [...this.#lanes, ...this.#deps.openEntries().map((entry) => this.#deps.laneOf(entry))];
-    if (signal.aborted || taken.some((other) => meet(lane, other))) return;
-    // The same decision wanted again right after it was done means that a planner does not see what an
-    // executor did: it must not fill the journal while that lasts.
-    const gist = `again ${JSON.stringify([kind, body])}`;
-    const before = this.#retries.get(gist);
-    if (before !== undefined && !this.#due(gist)) {
+    if (signal.aborted || taken.some((other) => lanesOverlap(lane, other))) return;
+    // If a planner proposes the same decision right after it was done, the planner does not see the executor's effect.
+    // The backoff keeps it from filling the journal in the meantime.
+    const repeatKey = `again ${JSON.stringify([kind, body])}`;
+    const before = this.#retries.get(repeatKey);
+    if (before !== undefined && !this.#isDue(repeatKey)) {
       this.#deps.later(before.at - this.#deps.now());
       return;
     }
-    // Somebody may have changed his mind twice. Two planners that undo each other's work are held back all the same.
-    if (this.#lastIn.get(lane) !== gist) this.#retries.delete(gist);
-    this.#lastIn.set(lane, gist);
-    this.#postpone(gist, this.#options.repeatMs);
+    // After another decision in this lane, the backoff starts over, because the operator may have reverted a change.
+    // Two planners that undo each other's work are still slowed by the first delay.
+    if (this.#lastInLane.get(lane) !== repeatKey) this.#retries.delete(repeatKey);
+    this.#lastInLane.set(lane, repeatKey);
+    this.#postpone(repeatKey, this.#options.repeatMs);
     this.#lanes.add(lane);
     try {
       const entry = await this.#deps.writer.open({ kind, body, agent, reason }, { epoch });
       this.#deps.log.info({ entry: entry.id, kind, reason }, "decided");
-      this.#takeUp(entry, signal);
+      this.#startExecutor(entry, signal);
     } finally {
       this.#lanes.delete(lane);
     }
   }
 
-  #takeUp(entry: Entry, signal: AbortSignal): void {
-    // Kinds without an executor are carried on by their planner (admissions).
+  #startExecutor(entry: Entry, signal: AbortSignal): void {
+    // A kind without an executor, such as an admission, is driven by its planner.
     if (!(entry.kind in this.#deps.executors)) return;
-    // The term may have ended while the decision was written: then it is for the next holder.
+    // The term may have ended while the decision was being written. The next leader then executes it.
     if (signal.aborted) return;
-    if (this.#running.has(entry.id) || !this.#due(`entry ${entry.id}`)) return;
+    if (this.#running.has(entry.id) || !this.#isDue(`entry ${entry.id}`)) return;
     const done = this.#execute(entry, signal).finally(() => {
       this.#running.delete(entry.id);
       this.wake();
@@ -279,7 +284,7 @@ export class Controller {
       const { state, ...ending } = outcome;
       await this.#deps.writer.close(entry.id, state, ending);
       this.#retries.delete(key);
-      this.#troubles.delete(entry.id);
+      this.#lastErrors.delete(entry.id);
       this.#deps.log.info(
         { entry: entry.id, state: outcome.state, reason: outcome.reason },
         "decision closed",
@@ -295,7 +300,7 @@ export class Controller {
     }
   }
 
-  /** What its executor made of an entry; null when it is to be tried again. */
+  /** Runs the entry's executor. Returns null if the entry has to be retried. */
   async #outcome(entry: Entry, signal: AbortSignal): Promise<Outcome | null> {
     try {
       return (await this.#deps.executors[entry.kind]?.(entry, signal)) ?? null;
@@ -306,25 +311,25 @@ export class Controller {
         { entry: entry.id, kind: entry.kind, error: messageOf(error) },
         "could not complete a decision; will retry",
       );
-      this.#troubles.set(entry.id, messageOf(error));
+      this.#lastErrors.set(entry.id, messageOf(error));
       this.#postpone(`entry ${entry.id}`);
       return null;
     }
   }
 
-  #due(key: string): boolean {
+  #isDue(key: string): boolean {
     const retry = this.#retries.get(key);
     return retry === undefined || retry.at <= this.#deps.now();
   }
 
-  #postpone(key: string, pauses = this.#options.retryMs): void {
-    const { first, longest } = pauses;
+  #postpone(key: string, backoff = this.#options.retryMs): void {
+    const { first, longest } = backoff;
     const before = this.#retries.get(key);
     const pauseMs = before ? Math.min(longest, before.pauseMs * 2) : first;
     this.#retries.set(key, { at: this.#deps.now() + pauseMs, pauseMs });
   }
 
-  /** Until woken, the next retry is due, or the idle time is over. */
+  /** Waits until the controller is woken, the next retry is due, or the idle time has passed. */
   async #idle(): Promise<void> {
     const now = this.#deps.now();
     const next = [...this.#retries.values()].map((retry) => retry.at - now).filter((ms) => ms > 0);
@@ -344,12 +349,14 @@ export class Controller {
   }
 }
 
-/** Whether two lanes are the same, or one takes in the other. */
-function meet(a: string, b: string): boolean {
+/** Whether two lanes are the same, or one includes the other. */
+function lanesOverlap(a: string, b: string): boolean {
   return a === b || a.startsWith(`${b}/`) || b.startsWith(`${a}/`);
 }
 
-/** The lease went, if only for a moment: open decisions must be re-stamped before anything else. */
+/**
+ * Whether the lease was lost, even briefly. The open decisions must then be renumbered before anything else happens.
+ */
 function endsTerm(error: unknown): boolean {
   return isMicrocephError(error, "LEASE_LOST") || isMicrocephError(error, "NOT_READY");
 }

@@ -2,17 +2,20 @@ import type { Json } from "../../ids/json.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import type { Outcome } from "./controller.ts";
 
-/** The end of a decision that was carried out. */
+/** The outcome of a decision that was executed. */
 export function done(reason: string, result: Json = null): Outcome {
   return { state: "done", result, reason };
 }
 
-/** What came of it, with why it was decided: the closing words take the place of the opening ones. */
+/**
+ * Joins an outcome with the reason for the decision, because the closing reason replaces the opening one in the
+ * journal.
+ */
 export function because(outcome: string, { reason }: Pick<Entry, "reason">): string {
   return reason === "" ? outcome : `${outcome}: ${reason}`;
 }
 
-/** The end of one whose agent can no longer promise anything. */
+/** The outcome of a decision whose agent is permanently lost, and so cannot acknowledge the cancellation. */
 export function agentGone(reason: string): Outcome {
   return { state: "abandoned", reason, cancelAcknowledged: false, agentGone: true };
 }

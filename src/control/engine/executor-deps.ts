@@ -8,58 +8,65 @@ import type { Order } from "./agent.ts";
 import type { Executor, Outcome } from "./controller.ts";
 import type { PlannerDeps } from "./planner-deps.ts";
 
-/** Secrets of Ceph, kept in etcd. */
+/** Ceph's secrets, which are stored in etcd. */
 export type CephSecrets = Readonly<z.infer<typeof bootstrapPayload>>;
 
 export interface ExecutorDeps extends Pick<PlannerDeps, "ceph" | "isAway" | "removals" | "services"> {
-  /** The secrets, made at the first asking; fenced by the lease. */
+  /** Returns the secrets, and creates them at the first call. The write is fenced by the lease. */
   readonly secrets: () => Promise<CephSecrets>;
   readonly access: (signal: AbortSignal) => Promise<CephAccess>;
-  /** Hand an order to a node's agent and wait for its result. */
+  /** Sends a task to a node's agent, and waits for the result. */
   readonly order: (peer: PeerId, order: Order, signal: AbortSignal) => Promise<Json>;
-  /** Record that the entry is in an agent's hands: from now on only its acknowledgement can end it early. */
+  /** Records that the entry was sent to its agent. From then on, abandoning it needs the agent's acknowledgement. */
   readonly handed: (entry: EntryId) => Promise<void>;
-  /** Give the entry a new number, because its agent has obeyed a later one. */
+  /** Gives the entry a new number, because its agent has already executed a decision with a later one. */
   readonly restamp: (entry: EntryId) => Promise<Entry>;
-  /** Ask an agent for its durable promise not to carry the entry out; false when it has been. */
+  /**
+   * Asks an agent for its durable promise not to execute the entry. Returns false if the agent has already executed it.
+   */
   readonly cancel: (peer: PeerId, entry: Entry, signal: AbortSignal) => Promise<boolean>;
   readonly voters: VoterChange;
-  /** The node is dead and is being removed, or was: nothing waits for it, and no promise of its agent is needed. */
+  /**
+   * Whether the node is dead and has been or is being removed. Nothing waits for such a node, or for its agent's
+   * promise.
+   */
   readonly isGone: (peer: PeerId) => boolean;
-  /** Whether the mesh has a connection to it now. */
+  /** Whether the mesh is connected to the node at this moment. */
   readonly isConnected: (peer: PeerId) => boolean;
-  /** Milliseconds that one Ceph command may take now: under half of what is left of the lease. */
+  /**
+   * The time in milliseconds that a Ceph command may take now, which is less than half of what remains of the lease.
+   */
   readonly callMs: () => number;
-  /** The current number of an entry: it may have been re-stamped. */
+  /** The entry as the journal has it now. It may have been renumbered. */
   readonly current: (entry: EntryId) => Entry;
-  /** The secrets that follow the present ones: made once for each decision. */
+  /** The secrets that replace the current ones. They are created once for each decision. */
   readonly nextSecrets: (entry: Entry) => Promise<CephSecrets>;
-  /** Fenced by the lease. */
+  /** Stores the secrets. The write is fenced by the lease. */
   readonly keepSecrets: (secrets: CephSecrets) => Promise<void>;
-  /** Members that are alive, by handle. */
+  /** The members that are online, by handle. */
   readonly alive: () => ReadonlyMap<string, PeerId>;
-  /** Own addresses of a living member; null of one that is away. */
+  /** The addresses of a member; null if it is offline. */
   readonly addressesOf: (peer: PeerId) => readonly string[] | null;
-  /** Use this to reach Ceph from now on, on this node. */
+  /** Makes this node use these monitors and keys to reach Ceph from now on. */
   readonly adopt: (access: CephAccess) => Promise<void>;
 }
 
 export interface VoterChange {
-  /** Take the etcd member with this id out, if it is still there; never one that has joined since. */
+  /** Removes the etcd member with this ID if it still exists. A member that has joined since is never removed. */
   remove(memberId: string, handle: Handle): Promise<void>;
-  /** Take the voter or learner of this name out; done when it is no longer in etcd. */
+  /** Removes the voter or learner with this name, and resolves when etcd no longer lists it. */
   takeOut(handle: Handle, signal: AbortSignal): Promise<void>;
-  /** Make the node a learner if it is neither that nor a voter; the members of etcd afterwards. */
+  /** Adds the node as a learner, unless it is already a learner or a voter. Returns etcd's members after the change. */
   addLearner(handle: Handle): Promise<readonly { handle: Handle; peer: PeerId }[]>;
-  /** Promote, waiting until the learner has caught up. */
+  /** Promotes a learner to a voter, after waiting until it has caught up. */
   promote(handle: Handle, signal: AbortSignal): Promise<void>;
 }
 
-/** What the engine does for any executor. */
+/** The helpers that every executor gets. */
 export interface ExecutorTools {
-  /** Throws NOT_INITIALIZED before Ceph is there. */
+  /** Throws NOT_INITIALIZED until Ceph has been bootstrapped. */
   readonly ceph: () => CephCommands;
-  /** Hand the entry to its agent. */
+  /** Sends the entry to its agent as a task, and returns the result. */
   readonly give: (entry: Entry, payload: Json, signal: AbortSignal) => Promise<Json>;
   readonly withdraw: (entry: Entry, reason: string, signal: AbortSignal) => Promise<Outcome>;
 }
@@ -67,7 +74,7 @@ export interface ExecutorTools {
 /** A feature's executors, by the kind of decision. */
 export type Executors = (deps: ExecutorDeps, tools: ExecutorTools) => Record<string, Executor>;
 
-/** For several commands in a row: each gets the time that the lease leaves when it begins. */
+/** Options for several commands in a row. Each command gets the time that remains of the lease when it starts. */
 export function withinLease(callMs: () => number, signal: AbortSignal): CallOptions {
   return {
     get deadlineMs(): number {

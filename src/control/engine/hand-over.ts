@@ -4,7 +4,10 @@ import type { Json } from "../../ids/json.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import type { ExecutorDeps } from "./executor-deps.ts";
 
-/** Give an entry to an agent and wait for its result; a number that the agent calls overtaken is renewed once. */
+/**
+ * Sends an entry to an agent and waits for the result. If the agent rejects the number as stale, the entry is
+ * renumbered and sent once more.
+ */
 export async function handOver(
   deps: Pick<ExecutorDeps, "order" | "restamp" | "current">,
   entry: Entry,

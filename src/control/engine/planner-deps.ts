@@ -9,15 +9,15 @@ import type { KindRegistry } from "../services/registry.ts";
 
 /** A member as the planners see it. */
 export interface PlannedMember extends QuorumMember {
-  /** Its address in the public network. */
+  /** The member's address in the public network. */
   readonly address: string | null;
-  /** All addresses that it says are its own. */
+  /** All addresses that the member has published. */
   readonly addresses: readonly string[];
-  /** It has been away for longer than managers and metadata servers are waited for. */
+  /** True if the member has been offline for longer than the grace period of managers and metadata servers. */
   readonly servicesLost: boolean;
 }
 
-/** Networks (CIDR, comma list). */
+/** Ceph's networks. Each is a CIDR or a comma-separated list of them. */
 export interface Networks {
   readonly publicNetwork: string | null;
   readonly clusterNetwork: string | null;
@@ -28,46 +28,46 @@ export interface Networks {
 export interface PlannerDeps {
   readonly self: PeerId;
   readonly members: () => readonly PlannedMember[];
-  /** It does not answer, and not because its host is maintained. */
+  /** Whether a member is unreachable for a reason other than maintenance. */
   readonly isAway: (peer: PeerId) => boolean;
-  /** Members that an operator has declared lost for good. */
+  /** The members that an operator has declared permanently lost. */
   readonly lostForGood: () => ReadonlySet<PeerId>;
   readonly networks: () => Networks;
   readonly addressIn: (addresses: readonly string[], network: string) => string | null;
-  /** Which of these monitors have been out of quorum for longer than the grace time. */
+  /** Returns the monitors that have been out of quorum for longer than the grace period. */
   readonly monitorsLost: (monitors: readonly Handle[]) => readonly Handle[];
   /** Whether a quorum of monitors answered this node's last status request. */
   readonly hasMonitorQuorum: () => boolean;
   /** The names in the monitor map that this node saw last. */
   readonly mappedMonitors?: () => readonly string[] | undefined;
-  /** Voters of etcd by a linearizable read. */
+  /** etcd's voters, from a linearizable read. */
   readonly voters: () => Promise<readonly PeerId[]>;
   readonly entries: () => readonly Entry[];
   /** Null before Ceph is bootstrapped. */
   readonly ceph: () => CephCommands | null;
-  /** Grows with every change in Ceph's maps that this node hears of. */
+  /** A counter that increases with every change of Ceph's maps that this node learns of. */
   readonly cephChanges: () => number;
   /** A setting in the cluster's document. */
   readonly setting: (name: string) => string | undefined;
-  /** OSDs that are to go, by uuid. */
+  /** The requested OSD removals, by the OSD's uuid. */
   readonly removals: () => Readonly<Record<string, OsdRemoval>>;
-  /** Services that are wanted, by name, as the document has them. */
+  /** The desired state of the services in the document, by name. */
   readonly services: () => Readonly<Record<string, Json>>;
   readonly kinds: KindRegistry;
-  /** Members and former members by the name of their host bucket, with their zones. */
+  /** The zones of the members, and the former members, by the names of their host buckets. */
   readonly zones: () => {
     readonly members: ReadonlyMap<string, string | null>;
     readonly former: ReadonlySet<string>;
   };
-  /** What a change of the CRUSH map would move, and what speaks against it. */
+  /** Estimates how much data a change of the CRUSH map would move, and finds obstacles to the change. */
   readonly estimate: (change: CrushChange, call: CallOptions) => Promise<CrushEstimate>;
-  /** Plan again after so many milliseconds, also when nothing happens until then; the last asking counts. */
+  /** Runs the planners again after this many milliseconds, even if nothing happens. The earliest request applies. */
   readonly later: (ms: number) => void;
-  /** Whether something takes connections there; default by trying. */
+  /** Whether something accepts connections at an address. By default, a connection is attempted. */
   readonly listens?: (place: { readonly host: string; readonly port: number }) => Promise<boolean>;
-  /** Let another voter hold the lease. */
+  /** Hands the lease over to another voter. */
   readonly handOver: () => void;
-  /** Told once a reason changes, for status and the log. */
+  /** Publishes a planner's reasons for the status. They are logged when they change. */
   readonly explain: (subject: string, reasons: readonly string[]) => void;
   readonly now: () => number;
 }

@@ -35,34 +35,34 @@ import { quorumOrNull } from "./quorum-or-null.ts";
 import { recordedEpoch } from "./recorded-epoch.ts";
 import { wholeMaps } from "./renumber.ts";
 
-const callMs = 20_000;
-/** What is placed at once: a manager, without which Ceph tells little of itself. */
+const callTimeoutMs = 20_000;
+/** One manager is placed at once, because Ceph reports little about itself without a manager. */
 const firstDaemons = { mgr: 1, mds: 0 };
-/** Milliseconds that all others are put off for monitors, and once those are decided, for the first OSDs. */
-const growingMs = 30_000;
-const grownMs = 5_000;
-/** Of Ceph nothing is known, or asked. */
+/** How long the other daemons are delayed for the monitors, and after that for the first OSDs. */
+const monitorWaitMs = 30_000;
+const osdWaitMs = 5_000;
+/** The monitor facts for a plan that does not query Ceph. */
 const noMonitors = { monitors: null, monitorsInQuorum: [], monitorsLost: [] };
-/** A monitor is given beside changes of the votes alone. */
-const besideWhich: ReadonlySet<string> = new Set([lanes.seats, lanes.monitors, lanes.rebuild]);
-/** Monitors that have moved are not waited for as long; and how soon it is looked at again, in milliseconds. */
-const movedCallMs = 8_000;
-const moveLookMs = 10_000;
+/** An open decision in these lanes blocks a new monitor. Only changes of voters run beside it. */
+const blockingLanes: ReadonlySet<string> = new Set([lanes.seats, lanes.monitors, lanes.rebuild]);
+/** The shorter timeout for monitors whose hosts have moved, and the interval at which they are checked again. */
+const movedTimeoutMs = 8_000;
+const moveCheckMs = 10_000;
 
-/** The planners of Ceph and its quorum: facts from Ceph and the members in, proposals out. */
+/** The planners of the voters, the monitors, the managers and the metadata servers. */
 export function cephPlanners(
   options: { readonly daemonLimit: number },
   deps: PlannerDeps,
 ): Record<string, Planner> {
   const moves = moveWatch(deps);
-  /** While a cluster grows: until when standby daemons are delayed. */
+  /** While a cluster grows, the time until which standby daemons are delayed. */
   let growing: { readonly until: number; readonly monitors: boolean } | null = null;
-  /** The latest admission, and since when it is known. */
+  /** The latest admission, and when this planner first saw it. */
   let newest: { readonly revision: number; readonly at: number } | null = null;
 
   /**
-   * While a cluster gets its monitors, and OSDs beside them, standby daemons would take their time. Not for long:
-   * they may never come.
+   * Whether the cluster is getting its monitors and first OSDs, which standby daemons would slow down. The delay is
+   * limited, because those may never come.
    */
   function isGrowing(members: readonly PlannedMember[]): boolean {
     const alive = members.filter((member) => member.alive).length;
@@ -70,27 +70,27 @@ export function cephPlanners(
     const isComplete = decidedMonitors(deps.entries()).size >= target;
     if (alive < target) growing = null;
     else if (!isComplete)
-      growing = growing?.monitors ? growing : { until: deps.now() + growingMs, monitors: true };
-    else if (growing?.monitors) growing = { until: deps.now() + grownMs, monitors: false };
+      growing = growing?.monitors ? growing : { until: deps.now() + monitorWaitMs, monitors: true };
+    else if (growing?.monitors) growing = { until: deps.now() + osdWaitMs, monitors: false };
     return growing !== null && isBefore(growing.until);
   }
 
-  /** Whether a member came so lately that it may be getting its first OSDs. */
+  /** Whether a member joined so recently that it may still be creating its first OSDs. */
   function hasNewcomer(members: readonly PlannedMember[]): boolean {
     const revision = Math.max(0, ...members.map(({ admitted }) => admitted));
     if (newest === null) newest = { revision, at: Number.NEGATIVE_INFINITY };
     else if (revision > newest.revision) newest = { revision, at: deps.now() };
-    return isBefore(newest.at + grownMs);
+    return isBefore(newest.at + osdWaitMs);
   }
 
-  /** Whether that time is still to come; then it plans again. */
+  /** Whether a time is in the future. If so, the planners run again at that time. */
   function isBefore(time: number): boolean {
     const leftMs = time - deps.now();
     if (leftMs > 0) deps.later(leftMs);
     return leftMs > 0;
   }
 
-  /** How many managers and metadata servers may run now: standby daemons wait while there is more to do. */
+  /** How many managers and metadata servers may run now. Standby daemons wait while the cluster grows. */
   function limitNow(members: readonly PlannedMember[], placed: readonly { readonly type: string }[]) {
     if (isGuest(deps.entries())) return { mgr: 0, mds: 0 };
     if (isGrowing(members)) return firstDaemons;
@@ -100,14 +100,14 @@ export function cephPlanners(
   }
 
   const seats: Planner = async (signal) => {
-    // What follows from the new monitors' map is planned once they have their new key.
+    // During a rebuild, nothing is planned until the rebuilt monitor has its new key.
     if (deps.entries().some(({ kind, state }) => kind === kinds.rebuild && state === "open")) return [];
     const members = deps.members();
-    const moved = moves.look(members);
+    const moved = moves.hasMoved(members);
     const voters = await deps.voters();
     const { self } = deps;
     const desired = desiredFor(members, voters);
-    // Voters do not wait for Ceph, and Ceph is not asked while there is nothing to ask it about.
+    // Voters do not wait for Ceph, and Ceph is queried only if the monitors may have to change.
     const votesOnly = isDeferred(deps.entries()) || isGuest(deps.entries());
     let plan = planQuorum({ self, members: desired.members, voters, votesOnly, ...noMonitors });
     let monmap: MonMap | null = null;
@@ -115,15 +115,15 @@ export function cephPlanners(
     const isAtRest = !moved && isSettled(deps, desired.members, voters, plan.target);
     if (plan.next === null && ceph !== null && !isAtRest) {
       const quorum = moved
-        ? await quorumOrNull(ceph, { deadlineMs: movedCallMs, signal })
-        : await ceph.quorumStatus({ deadlineMs: callMs, signal }).catch((error: unknown) => {
+        ? await quorumOrNull(ceph, { deadlineMs: movedTimeoutMs, signal })
+        : await ceph.quorumStatus({ deadlineMs: callTimeoutMs, signal }).catch((error: unknown) => {
             // The reasons of the last plan would describe a cluster that has changed since.
             deps.explain("seats", [...desired.reasons, ...plan.reasons]);
             throw error;
           });
       if (quorum === null) return moves.renumbering(members);
       monmap = quorum.monMap;
-      // A monitor that was restored from a snapshot may answer alone. To follow it would remove the real ones.
+      // A monitor that was restored from a snapshot may answer alone. Acting on its map would remove the real ones.
       if (monmap.epoch < recordedEpoch(deps.entries())) {
         deps.explain("seats", [
           `a monitor answers with an outdated map (epoch ${monmap.epoch}), so none is changed`,
@@ -134,7 +134,7 @@ export function cephPlanners(
       const monitorsLost = [...seen.monitorsLost, ...moves.lost(monmap.monitors, members)];
       plan = planQuorum({ self, members: desired.members, voters, ...seen, monitorsLost });
     }
-    // At rest the monitors were not asked, and the journal does not know whether they are running.
+    // In a settled cluster the monitors were not queried, and the journal does not know whether they are running.
     const atRest = deps.hasMonitorQuorum()
       ? `the cluster has the ${counted(plan.target, "voter")} and ${counted(plan.target, "monitor")} that it needs`
       : `the cluster has the ${counted(plan.target, "voter")} that it needs, but the leader reaches no quorum of monitors`;
@@ -153,11 +153,11 @@ export function cephPlanners(
     return monmap === null ? [] : monitorProposals(next, monmap, members);
   };
 
-  /** Monitors, while votes are given. The planner `seats` does all the rest. */
+  /** Adds monitors while voters are still being added. The planner `seats` makes all other changes. */
   const monitorsBeside: Planner = async (signal) => {
     const entries = deps.entries();
     const lane = laneWithout(deps.isAway);
-    if (entries.some((entry) => entry.state === "open" && besideWhich.has(lane(entry)))) return [];
+    if (entries.some((entry) => entry.state === "open" && blockingLanes.has(lane(entry)))) return [];
     const ceph = deps.ceph();
     const members = deps.members();
     const decided = decidedMonitors(entries);
@@ -166,12 +166,12 @@ export function cephPlanners(
     const voters = await deps.voters();
     const desired = desiredFor(members, voters).members;
     if (planQuorum({ self, members: desired, voters, ...noMonitors }).next?.kind !== "voter") return [];
-    const status = await ceph.quorumStatus({ deadlineMs: callMs, signal });
+    const status = await ceph.quorumStatus({ deadlineMs: callTimeoutMs, signal });
     const { beside } = planQuorum({ self, members: desired, voters, ...monitorsIn(status) });
     return beside === null ? [] : monitorProposals(beside, status.monMap, members);
   };
 
-  /** Of an adopted Ceph, whose monitors do not go with the votes. */
+  /** Adds and removes the named monitors of an adopted Ceph, whose monitors are not tied to the voters. */
   const namedMonitors: Planner = async (signal) => {
     const entries = deps.entries();
     const ceph = isGuest(entries) ? deps.ceph() : null;
@@ -181,7 +181,7 @@ export function cephPlanners(
     const ours = decidedMonitors(entries);
     if (!members.some(({ peer, handle }) => (ours.has(handle) ? spec.off : spec.targets).includes(peer)))
       return [];
-    const { quorum, monMap } = await ceph.quorumStatus({ deadlineMs: callMs, signal });
+    const { quorum, monMap } = await ceph.quorumStatus({ deadlineMs: callTimeoutMs, signal });
     const step = planNamedMonitors({ members, spec, ours, quorum, monitors: monMap.monitors });
     return step === null ? [] : monitorProposals(step, monMap, members);
   };
@@ -192,7 +192,7 @@ export function cephPlanners(
     return { monitors, monitorsInQuorum, monitorsLost: deps.monitorsLost(monitors) };
   }
 
-  /** With what people have said of monitors by name. */
+  /** The desired quorum, given the monitors that the operator has enabled or disabled by name. */
   function desiredFor(members: readonly PlannedMember[], voters: readonly PeerId[]) {
     const monitors = decidedMonitors(deps.entries());
     return desiredQuorum(members, voters, monitors, countedSpec("mon", deps.services()));
@@ -231,19 +231,23 @@ export function cephPlanners(
         ? [{ type, handle, open } as const]
         : [],
     );
-    const most = { mgr: options.daemonLimit, mds: options.daemonLimit };
+    const fullLimit = { mgr: options.daemonLimit, mds: options.daemonLimit };
     const limit = limitNow(members, placed);
     const services = deps.services();
     const specs = { mgr: countedSpec("mgr", services), mds: countedSpec("mds", services) };
     const facts = { members, placed, limit, specs };
-    // What is put off is not too much.
-    const surplus = surplusDaemons({ ...facts, limit: most, monitors: [] }).map(
+    // The surplus is measured against the full limit, so that a delay never removes a daemon.
+    const surplus = surplusDaemons({ ...facts, limit: fullLimit, monitors: [] }).map(
       ({ type, handle, reason }): Proposal => ({
-        ...{ kind: kinds.daemonOut, body: { type, handle }, agent: null, reason, lane: `${type}.${handle}` },
+        kind: kinds.daemonOut,
+        body: { type, handle },
+        agent: null,
+        reason,
+        lane: `${type}.${handle}`,
       }),
     );
     if (planDaemons({ ...facts, monitors: [] }).length === 0) return surplus;
-    const monmap = await ceph.monMap({ deadlineMs: callMs, signal });
+    const monmap = await ceph.monMap({ deadlineMs: callTimeoutMs, signal });
     const monitors = monmap.monitors.map((monitor) => monitor.name as Handle);
     return planDaemons({ ...facts, monitors }).map(
       ({ type, peer, handle, reason }): Proposal => ({
@@ -265,29 +269,29 @@ export function cephPlanners(
   };
 }
 
-/** Keeps in mind since when the members' addresses are what they are, and plans what follows from a change. */
+/** Tracks how long the addresses of the monitors' hosts have been stable, and plans the moves after a change. */
 function moveWatch(deps: PlannerDeps) {
   let seen = "";
   let since = deps.now();
   const stableMs = (): number => deps.now() - since;
 
   return {
-    /** Whether a monitor's host has none of the addresses at which the monitor is known, or is declared lost. */
-    look(members: readonly PlannedMember[]): boolean {
-      const known = placedMonitors(deps.entries());
-      const hosts = members.filter(({ handle }) => known.some(({ name }) => name === handle));
+    /** Whether a monitor's host has none of the monitor's known addresses, or has been declared lost. */
+    hasMoved(members: readonly PlannedMember[]): boolean {
+      const placed = placedMonitors(deps.entries());
+      const hosts = members.filter(({ handle }) => placed.some(({ name }) => name === handle));
       const now = JSON.stringify(hosts.map(({ handle, alive, addresses }) => [handle, alive, addresses]));
       if (now !== seen) since = deps.now();
       seen = now;
       const lost = deps.lostForGood();
       const bereft = hosts.some(({ peer, alive }) => !alive && lost.has(peer));
-      const moved = bereft || movedMonitors(known, members).length > 0;
-      if (moved) deps.later(moveLookMs);
+      const moved = bereft || movedMonitors(placed, members).length > 0;
+      if (moved) deps.later(moveCheckMs);
       return moved;
     },
-    /** Monitors that have moved, while the others have a quorum: each is made anew where its host is. */
+    /** The monitors that moved while the others kept a quorum. Each is created again at its host's new address. */
     lost(monitors: readonly PlacedMonitor[], members: readonly PlannedMember[]): Handle[] {
-      if (stableMs() < moveLookMs) return [];
+      if (stableMs() < moveCheckMs) return [];
       const placeable = members.filter(({ address }) => address !== null);
       return movedMonitors(monitors, placeable).map(({ name }) => name);
     },
@@ -301,14 +305,14 @@ function moveWatch(deps: PlannerDeps) {
       const { next, reasons } = rebuild.next ? rebuild : planRenumbering(facts);
       deps.explain("seats", [...new Set([...rebuild.reasons, ...reasons])]);
       if (next === null) return [];
-      const isAt = (network: string): boolean =>
+      const hasAllHosts = (network: string): boolean =>
         next.places.every(({ peer }) => {
           const host = members.find((member) => member.peer === peer);
           return host === undefined || addressIn(host.addresses, network) !== null;
         });
       const body: Omit<z.input<typeof renumberBody>, "bereft" | "wish"> = {
         publicNetwork: next.publicNetwork,
-        clusterNetwork: clusterNetwork !== null && isAt(clusterNetwork) ? clusterNetwork : null,
+        clusterNetwork: clusterNetwork !== null && hasAllHosts(clusterNetwork) ? clusterNetwork : null,
         monitors: next.places.map(({ name, peer, address }) => ({
           name,
           peer,
@@ -321,13 +325,13 @@ function moveWatch(deps: PlannerDeps) {
       const reason = reasons.join("; ");
       const decision = { kind: kinds.renumber, agent: null, reason };
       if (rebuild.next === null) return [{ ...decision, body, lane: lanes.seats }];
-      // Changes of the monitors that are open wait for them to answer, and they wait for this.
+      // A separate lane is needed, because the open changes of monitors wait for the quorum that this one restores.
       return [{ ...decision, body: { ...body, bereft: true }, lane: lanes.rebuild }];
     },
   };
 }
 
-/** Whether the journal's monitors and the voters are those wanted, so that Ceph need not be asked. */
+/** Whether the journal's monitors and the voters are the desired ones, so that Ceph need not be queried. */
 function isSettled(
   deps: Pick<PlannerDeps, "entries" | "monitorsLost" | "mappedMonitors">,
   members: readonly QuorumMember[],
@@ -349,8 +353,8 @@ const placedBody = bootstrapBody.pick({ handle: true, address: true, v2Only: tru
 const namedBody = monitorOutBody.pick({ handle: true });
 
 /**
- * Monitors that the journal has decided and seen in quorum, and not taken out since, with their addresses. When they do
- * not answer, this is what counts: the map that a node has seen last may lack some, and those may be a majority.
+ * The monitors that the journal has added, seen in quorum and not removed since, with their addresses. This list
+ * applies while the monitors do not answer, because a node's last map may lack monitors that form a majority.
  */
 export function placedMonitors(entries: readonly Entry[]): (PlacedMonitor & { readonly name: Handle })[] {
   const monitors = new Map<Handle, PlacedMonitor["addresses"]>();
@@ -378,7 +382,7 @@ export function placedMonitors(entries: readonly Entry[]): (PlacedMonitor & { re
   return [...monitors].map(([name, addresses]) => ({ name, addresses }));
 }
 
-/** Their names alone. */
+/** The names of those monitors. */
 export function decidedMonitors(entries: readonly Entry[]): Set<Handle> {
   return new Set(placedMonitors(entries).map(({ name }) => name));
 }

@@ -36,7 +36,7 @@ export function continueAloneExecutor({ ceph, give, withdraw }: ExecutorTools): 
 }
 
 /**
- * Gives this node's monitor a map of itself alone. The monitor is stopped first, so the store that is checked is the
+ * Injects a map that lists only this node's monitor. The monitor is stopped first, so the store that is checked is the
  * store that continues. Throws RECOVERY_REFUSED if that could lose a commit.
  */
 export function continueAloneStep(node: CephNode): Step {
@@ -74,7 +74,7 @@ export function continueAloneStep(node: CephNode): Step {
     });
 }
 
-/** An injected map is never taken back: the monitor may have committed changes under it. */
+/** An injected map is never reverted, because the monitor may have committed changes under it. */
 export function continueAloneUndo(node: CephNode): Undo {
   const { deps, handle } = node;
   return (body) =>

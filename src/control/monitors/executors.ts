@@ -11,7 +11,10 @@ import { whileWanted } from "../services/still-wanted.ts";
 import { continueAloneExecutor } from "./continue-alone.ts";
 import { renumberExecutor } from "./renumber.ts";
 
-/** The executors of votes and monitors, with those that features register; each is run again from its start until it has ended. */
+/**
+ * The executors for voters and monitors, plus those that features register. Each runs again from its start until it
+ * returns an outcome.
+ */
 export function cephExecutors(
   deps: ExecutorDeps,
   registered: readonly Executors[],
@@ -22,11 +25,11 @@ export function cephExecutors(
     return commands;
   };
 
-  /** Hand the entry to its agent. */
+  /** Sends the entry to its agent as a task. */
   async function give(entry: Entry, payload: Json, signal: AbortSignal): Promise<Json> {
     const agent = entry.agent;
     if (agent === null) throw new Error(`decision ${entry.id} names no agent`);
-    // What was never sent can be given up without its agent's promise.
+    // The entry is not marked as handed yet, so that it can still be abandoned without the agent's promise.
     if (!deps.isConnected(agent)) {
       throw new MicrocephError(
         "PEER_UNREACHABLE",
@@ -38,18 +41,21 @@ export function cephExecutors(
     return handOver(deps, entry, agent, payload, signal);
   }
 
-  /** As `give`, for a vote or a monitor: null when its host went away, before or meanwhile. Then it is for another one. */
-  async function giveUnlessAway(
+  /**
+   * Like `give`, but returns null if the host is offline or goes offline meanwhile, so that another host can get the
+   * role.
+   */
+  async function giveUnlessOffline(
     entry: Entry,
     payload: Json,
     signal: AbortSignal,
   ): Promise<{ result: Json } | null> {
-    const isThere = (): boolean => entry.agent === null || !deps.isAway(entry.agent);
-    if (!isThere()) return null;
+    const isOnline = (): boolean => entry.agent === null || !deps.isAway(entry.agent);
+    if (!isOnline()) return null;
     try {
-      return await whileWanted(isThere, (until) => give(entry, payload, until), signal);
+      return await whileWanted(isOnline, (until) => give(entry, payload, until), signal);
     } catch (error) {
-      if (signal.aborted || isThere()) throw error;
+      if (signal.aborted || isOnline()) throw error;
       return null;
     }
   }
@@ -57,15 +63,20 @@ export function cephExecutors(
   const voter: Executor = async (entry, signal) => {
     const { handle, replaces } = voterBody.parse(entry.body);
     if (entry.openedNumber.generation < deps.current(entry.id).number.generation) {
-      // Its learner was one of an etcd that is gone: what its agent did, or does, gives it no vote.
+      // The learner belonged to an etcd cluster that no longer exists, so nothing that its agent does can make it a
+      // voter.
       await deps.voters.takeOut(handle, signal);
       return agentGone("the decision was started before the cluster was recovered");
     }
     if (replaces !== undefined) await deps.voters.remove(replaces, handle);
     const members = await deps.voters.addLearner(handle);
-    const given = await giveUnlessAway(entry, { members: members.map((member) => ({ ...member })) }, signal);
+    const given = await giveUnlessOffline(
+      entry,
+      { members: members.map((member) => ({ ...member })) },
+      signal,
+    );
     if (given === null) {
-      // Out of etcd it has no vote, whatever its agent has begun.
+      // Once the node is removed from etcd it cannot vote, whatever its agent has begun.
       await deps.voters.takeOut(handle, signal);
       return agentGone(`${handle} went offline before it became a voter`);
     }
@@ -87,16 +98,16 @@ export function cephExecutors(
     if (!joined && monMap.epoch !== monmapEpoch) {
       return withdraw(entry, `the monitor map changed from epoch ${monmapEpoch} to ${monMap.epoch}`, signal);
     }
-    // With the newcomer in the map, those in quorum now must still be a majority should it fail.
+    // If the new monitor fails after it has joined the map, the current quorum must still be a majority.
     const size = monMap.monitors.length + (joined ? 0 : 1);
     if (quorum.length * 2 <= size && !(monMap.monitors.length === 1 && quorum.length === 1)) {
-      const few = `${quorum.length} of ${monMap.monitors.length} monitors are in quorum`;
-      // One of them may be gone for good, and has to go first.
-      if (!joined) return withdraw(entry, few, signal);
-      throw new MicrocephError("NO_QUORUM", few);
+      const reason = `${quorum.length} of ${monMap.monitors.length} monitors are in quorum`;
+      // A monitor may be permanently lost. The decision is withdrawn, so that this monitor can be removed first.
+      if (!joined) return withdraw(entry, reason, signal);
+      throw new MicrocephError("NO_QUORUM", reason);
     }
     const [{ monKey }, access] = await Promise.all([deps.secrets(), deps.access(signal)]);
-    const given = await giveUnlessAway(entry, { access, monKey }, signal);
+    const given = await giveUnlessOffline(entry, { access, monKey }, signal);
     if (given === null) {
       const reason = `${handle} went offline before its monitor was created`;
       if (!joined && !deps.current(entry.id).handed) return withdraw(entry, reason, signal);
@@ -125,9 +136,9 @@ export function cephExecutors(
     if (monMap.epoch !== monmapEpoch) {
       return withdraw(entry, `the monitor map changed from epoch ${monmapEpoch} to ${monMap.epoch}`, signal);
     }
-    const left = quorum.filter((name) => name !== handle).length;
-    if (left * 2 <= monMap.monitors.length - 1) {
-      const reason = `too few of the remaining monitors would be in quorum (${left} of ${monMap.monitors.length - 1})`;
+    const remaining = quorum.filter((name) => name !== handle).length;
+    if (remaining * 2 <= monMap.monitors.length - 1) {
+      const reason = `too few of the remaining monitors would be in quorum (${remaining} of ${monMap.monitors.length - 1})`;
       return withdraw(entry, reason, signal);
     }
     await ceph().monRemove(handle, { deadlineMs: deps.callMs(), signal });
@@ -138,17 +149,20 @@ export function cephExecutors(
     return done(because(`removed the monitor ${handle} from the map`, entry), { epoch: after.monMap.epoch });
   };
 
-  /** End an entry that must no longer be carried out: only with its agent's promise, once handed. */
+  /**
+   * Abandons an entry that must no longer be executed. If the entry was handed to its agent, that needs the agent's
+   * promise.
+   */
   async function withdraw(entry: Entry, reason: string, signal: AbortSignal): Promise<Outcome> {
     const current = deps.current(entry.id);
-    // A learner that is left would keep etcd from taking another.
+    // A leftover learner would keep etcd from accepting another.
     if (entry.kind === kinds.voter) await deps.voters.takeOut(voterBody.parse(entry.body).handle, signal);
     if (!current.handed || current.agent === null) {
       return { state: "abandoned", reason, cancelAcknowledged: false };
     }
     const promised = await deps.cancel(current.agent, current, signal);
-    // Of a purge the agent's part is only to stop the OSD, and it has started it again now, whether it had done
-    // its part or not. That the OSD is out is for Ceph's map to say.
+    // In a purge, the agent only stops the OSD, and the cancellation has started the OSD again even if that step had
+    // completed. Only Ceph's map shows whether the OSD was purged.
     if (promised || entry.kind === kinds.osdPurge) {
       return { state: "abandoned", reason, cancelAcknowledged: true };
     }
@@ -156,15 +170,16 @@ export function cephExecutors(
   }
 
   /**
-   * An agent that calls the entry overtaken under its newest number too has promised, under an earlier holder,
-   * never to carry it out: then it is withdrawn.
+   * Withdraws an entry that its agent rejects as stale even under the newest number. Such an agent has promised an
+   * earlier leader never to execute the entry.
    */
   const orWithdraw =
     (executor: Executor): Executor =>
     async (entry, signal) => {
       const gone = entry.agent !== null && deps.isGone(entry.agent);
       if (gone) {
-        // Should it live after all: its agent asks before each step whether the entry is open.
+        // This is safe even if the node is alive, because its agent confirms before each irreversible action that the
+        // entry is open.
         if (entry.kind === kinds.voter) await deps.voters.takeOut(voterBody.parse(entry.body).handle, signal);
         return agentGone("the node that had to carry out the decision was declared dead or removed");
       }

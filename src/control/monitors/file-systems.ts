@@ -1,9 +1,9 @@
 import { z } from "zod";
 import type { CephCommands } from "../../ceph/command/commands.ts";
 
-const callMs = 30_000;
+const callTimeoutMs = 30_000;
 
-const dump = z.object({
+const dumpSchema = z.object({
   pools: z.array(
     z.object({
       pool: z.int(),
@@ -12,19 +12,19 @@ const dump = z.object({
     }),
   ),
 });
-const listed = z.array(z.object({ name: z.string() }));
+const listSchema = z.array(z.object({ name: z.string() }));
 
-/** A file system as its pools name it. */
+/** A file system, as the application metadata of its pools describes it. */
 export interface FileSystem {
   readonly name: string;
   readonly metadata: string;
-  /** The first is where new files go unless told otherwise. */
+  /** The first pool is the default data pool. */
   readonly data: readonly [string, ...string[]];
 }
 
-/** What `osd dump` says of file systems: each pool of one carries its name. */
+/** Finds the file systems in the answer of `osd dump`. Each pool of a file system carries that file system's name. */
 export function fileSystemsOf(answer: unknown): FileSystem[] {
-  const pools = dump
+  const pools = dumpSchema
     .parse(answer)
     .pools.toSorted((a, b) => a.pool - b.pool)
     .map(({ pool_name: pool, application_metadata: uses }) => ({ pool, ...uses?.cephfs }))
@@ -37,16 +37,16 @@ export function fileSystemsOf(answer: unknown): FileSystem[] {
 }
 
 /**
- * Make the file systems known again after the loss of the monitors: their metadata is in the pools, only the map of
- * them is gone (Ceph's documentation, "Recovering the file system after catastrophic Monitor store loss").
- * Idempotent. @returns their names
+ * Recreates the file systems after the monitors were lost. Their metadata is still in the pools, and only the FSMap is
+ * gone (Ceph's documentation, "Recovering the file system after catastrophic Monitor store loss"). Idempotent.
+ * @returns the names of the file systems
  */
 export async function restoreFileSystems(ceph: CephCommands, signal: AbortSignal): Promise<string[]> {
-  const call = { deadlineMs: callMs, signal };
-  const wanted = fileSystemsOf(await ceph.run(["osd", "dump"], call));
-  if (wanted.length === 0) return [];
-  const present = new Set(listed.parse(await ceph.run(["fs", "ls"], call)).map(({ name }) => name));
-  for (const { name, metadata, data } of wanted) {
+  const call = { deadlineMs: callTimeoutMs, signal };
+  const found = fileSystemsOf(await ceph.run(["osd", "dump"], call));
+  if (found.length === 0) return [];
+  const present = new Set(listSchema.parse(await ceph.run(["fs", "ls"], call)).map(({ name }) => name));
+  for (const { name, metadata, data } of found) {
     const [first, ...more] = data;
     if (!present.has(name)) {
       await ceph.run(["fs", "new", name, metadata, first, "--force", "--recover"], call);
@@ -54,5 +54,5 @@ export async function restoreFileSystems(ceph: CephCommands, signal: AbortSignal
     for (const pool of more) await ceph.run(["fs", "add_data_pool", name, pool], call);
     await ceph.run(["fs", "set", name, "joinable", "true"], call);
   }
-  return wanted.map(({ name }) => name);
+  return found.map(({ name }) => name);
 }

@@ -8,14 +8,17 @@ import type { ExecutorDeps } from "../engine/executor-deps.ts";
 import { handOver } from "../engine/hand-over.ts";
 import { wholeMaps } from "./renumber.ts";
 
-/** The networks that Ceph's daemons are told, and the decision that says so. */
+/** The networks that Ceph's daemons are configured with, and the ID of the decision that set them. */
 export interface DecidedNetworks {
   readonly id: string;
   readonly publicNetwork: string;
   readonly clusterNetwork: string | null;
 }
 
-/** The last change of networks that is done; null when the monitors were given others since, or before the first. */
+/**
+ * The last completed change of networks; null if there is none, or if the monitors have been renumbered or rebuilt
+ * since.
+ */
 export function changedNetworks(entries: readonly Entry[]): DecidedNetworks | null {
   const last = entries.findLast(
     ({ kind, state }) => state === "done" && (kind === kinds.networks || wholeMaps.includes(kind)),
@@ -25,7 +28,7 @@ export function changedNetworks(entries: readonly Entry[]): DecidedNetworks | nu
   return { id: last.id, publicNetwork: body.publicNetwork, clusterNetwork: body.clusterNetwork };
 }
 
-/** Every member that is there writes its ceph.conf anew; who is away does so when it hears of it. */
+/** Makes every online member rewrite its ceph.conf. An offline member does so when it learns of the decision. */
 export function networksExecutor(
   deps: Pick<ExecutorDeps, "access" | "alive" | "order" | "handed" | "restamp" | "current">,
 ): Executor {
@@ -34,10 +37,10 @@ export function networksExecutor(
     const access = { ...(await deps.access(signal)), publicNetwork, clusterNetwork };
     const payload = { access };
     await deps.handed(entry.id);
-    const given = await Promise.allSettled(
+    const results = await Promise.allSettled(
       [...deps.alive().values()].map((peer) => handOver(deps, entry, peer, payload, signal)),
     );
-    const failed = given.find((each) => each.status === "rejected");
+    const failed = results.find((each) => each.status === "rejected");
     if (failed?.status === "rejected") throw failed.reason;
     const text =
       clusterNetwork === null ? publicNetwork : `${publicNetwork}, and ${clusterNetwork} between OSDs`;

@@ -3,14 +3,14 @@ import type { Entry } from "../../state/journal/types.ts";
 import { bootstrapBody, cephAccess, kinds } from "../decisions.ts";
 import type { Planner } from "../engine/controller.ts";
 
-/** Kind of the first entry of every journal; its body names the founder and the public network. */
+/** The kind of the first entry of every journal. Its body names the founder and the public network. */
 export const foundKind = "cluster.found";
 
-/** What the founding says of Ceph. Without a word, the founder bootstraps it at once. */
+/** What the first entry says about Ceph. If both fields are absent, the founder bootstraps Ceph at once. */
 export const cephOrigin = z.object({
   /** Ceph waits for `cluster bootstrap-ceph`. */
   deferCeph: z.boolean().optional(),
-  /** Ceph ran before the cluster, with these monitors. */
+  /** Ceph existed before the cluster, with these monitors. */
   adopted: cephAccess.pick({ fsid: true, monitors: true }).optional(),
 });
 
@@ -19,7 +19,7 @@ export function originOf(entries: readonly Entry[]): z.infer<typeof cephOrigin> 
   return body === undefined ? {} : cephOrigin.parse(body);
 }
 
-/** The decision that makes, or made, Ceph's first monitor. */
+/** The decision that creates Ceph's first monitor, whether it is open or done. */
 export function bootstrapOf(entries: readonly Entry[]): Entry | undefined {
   return entries.find(({ kind, state }) => kind === kinds.bootstrap && state !== "abandoned");
 }
@@ -29,20 +29,22 @@ export function hasSecureDefaults(entries: readonly Entry[]): boolean {
   return bootstrapBody.safeParse(bootstrapOf(entries)?.body).data?.secureDefaults === true;
 }
 
-/** Whether the cluster was founded without Ceph, and has not begun to bootstrap it. */
+/** Whether the cluster was created without Ceph, and has not started to bootstrap it. */
 export function isDeferred(entries: readonly Entry[]): boolean {
   return originOf(entries).deferCeph === true && bootstrapOf(entries) === undefined;
 }
 
 export const deferredText = "the cluster has no Ceph yet: microceph cluster bootstrap-ceph";
 
-/** Whether Ceph is adopted and not taken over yet: then the cluster changes only what an operator names. */
+/**
+ * Whether Ceph has been adopted but not taken over. The cluster then makes only the changes that an operator requests.
+ */
 export function isGuest(entries: readonly Entry[]): boolean {
   if (originOf(entries).adopted === undefined) return false;
   return !entries.some(({ kind, state }) => kind === kinds.takeOver && state === "done");
 }
 
-/** For a planner that counts on all of Ceph being the cluster's own. */
+/** Disables a planner while Ceph is only adopted, because the planner assumes that the cluster manages all of Ceph. */
 export function unlessGuest(journal: { entries(): readonly Entry[] }, planner: Planner): Planner {
   return (signal, epoch) => (isGuest(journal.entries()) ? Promise.resolve([]) : planner(signal, epoch));
 }

@@ -1,7 +1,7 @@
 import type { CallOptions, CephCommands, QuorumStatus } from "../../ceph/command/commands.ts";
 import { isUnanswered } from "../../ceph/command/words.ts";
 
-/** What the monitors say of their quorum; null while they do not answer, or nobody knows of any. */
+/** The monitors' quorum status; null if they do not answer, or if this node knows no monitors. */
 export async function quorumOrNull(
   ceph: CephCommands | null,
   call: CallOptions,

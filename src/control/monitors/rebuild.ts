@@ -20,11 +20,11 @@ import { firstSettings } from "./first-settings.ts";
 import { quorumOrNull } from "./quorum-or-null.ts";
 import { accessAfter } from "./renumber.ts";
 
-const lookMs = 5_000;
-const quorumMs = 60_000;
-const startMs = 90_000;
+const probeTimeoutMs = 5_000;
+const quorumTimeoutMs = 60_000;
+const startTimeoutMs = 90_000;
 
-/** Has the OSDs of another host put what they know into this store. */
+/** Makes a host add the cluster maps of its OSDs to this store. */
 export type GatherMaps = (
   peer: PeerId,
   entry: Entry["id"],
@@ -49,15 +49,15 @@ export type RebuildDeps = Pick<
 >;
 
 /**
- * One monitor is made of what the OSDs have, under another `mon.` key: with that no former monitor, should it come
- * back after all, can speak with it or take its place.
+ * Rebuilds one monitor from the OSDs. It gets a new `mon.` key, so that a former monitor that comes back can neither
+ * communicate with it nor replace it.
  */
 export function rebuildExecutor(deps: RebuildDeps): Executor {
   const quorum = (deadlineMs: number, signal: AbortSignal): Promise<QuorumStatus | null> =>
     quorumOrNull(deps.ceph(), { deadlineMs, signal });
 
-  /** Ended without effect, unless its agent has carried it out already. */
-  async function giveUp(entry: Entry, agent: PeerId, reason: string, signal: AbortSignal): Promise<Outcome> {
+  /** Abandons the decision. Throws RECOVERY_REFUSED if its agent has already executed it. */
+  async function abandon(entry: Entry, agent: PeerId, reason: string, signal: AbortSignal): Promise<Outcome> {
     const current = deps.current(entry.id);
     if (!current.handed) return { state: "abandoned", reason, cancelAcknowledged: false };
     if (!(await deps.cancel(agent, current, signal))) {
@@ -71,20 +71,20 @@ export function rebuildExecutor(deps: RebuildDeps): Executor {
 
   return async (entry, signal) => {
     const body = rebuildBody.parse(entry.body);
-    const missing = (): string[] => {
+    const offlineHosts = (): string[] => {
       const alive = deps.alive();
       return body.hosts.flatMap(({ handle }) => (alive.has(handle) ? [] : [handle]));
     };
     if (!deps.current(entry.id).handed) {
-      if ((await quorum(lookMs, signal)) !== null) {
-        return giveUp(entry, body.builder, "the monitors are answering again", signal);
+      if ((await quorum(probeTimeoutMs, signal)) !== null) {
+        return abandon(entry, body.builder, "the monitors are answering again", signal);
       }
-      const gone = missing();
-      if (gone.length > 0)
-        return giveUp(
+      const offline = offlineHosts();
+      if (offline.length > 0)
+        return abandon(
           entry,
           body.builder,
-          `${gone.join(", ")} went offline before the rebuild started`,
+          `${offline.join(", ")} went offline before the rebuild started`,
           signal,
         );
     }
@@ -96,12 +96,12 @@ export function rebuildExecutor(deps: RebuildDeps): Executor {
       result = await handOver(deps, entry, body.builder, { access, monKey: next.monKey }, signal);
     } catch (error) {
       signal.throwIfAborted();
-      const gone = isMicrocephError(error, "PEER_UNREACHABLE") ? missing() : [];
-      if (gone.length === 0 && !isMicrocephError(error, "RECOVERY_REFUSED")) throw error;
-      return giveUp(entry, body.builder, messageOf(error), signal);
+      const offline = isMicrocephError(error, "PEER_UNREACHABLE") ? offlineHosts() : [];
+      if (offline.length === 0 && !isMicrocephError(error, "RECOVERY_REFUSED")) throw error;
+      return abandon(entry, body.builder, messageOf(error), signal);
     }
     await deps.adopt(access);
-    const after = await quorum(quorumMs, signal);
+    const after = await quorum(quorumTimeoutMs, signal);
     if (after === null || !after.quorum.includes(body.handle)) {
       throw new MicrocephError("DEADLINE_EXCEEDED", `the monitor ${body.handle} does not answer yet`);
     }
@@ -114,7 +114,10 @@ export function rebuildExecutor(deps: RebuildDeps): Executor {
   };
 }
 
-/** What the builder does: gathers, makes the store, and runs it. Begun again after a crash it gathers anew. */
+/**
+ * The builder's step: collects the maps, builds the store, and starts the monitor. After a crash, it collects the maps
+ * again unless the new store is already in place.
+ */
 export function rebuildStep(node: CephNode, gather: GatherMaps, encryption?: () => EncryptionMode): Step {
   const { deps, handle } = node;
   return (order, { confirm, signal, log }) =>
@@ -146,7 +149,13 @@ export function rebuildStep(node: CephNode, gather: GatherMaps, encryption?: () 
         const { fsid, adminKey } = access;
         const { addresses } = own;
         const putInPlace = await rebuildMon(deps, {
-          ...{ handle, fsid, store, monKey, adminKey, addresses, signal },
+          handle,
+          fsid,
+          store,
+          monKey,
+          adminKey,
+          addresses,
+          signal,
           mark: body.wish,
         });
         await refuseWhileAnswered(node, signal);
@@ -157,7 +166,7 @@ export function rebuildStep(node: CephNode, gather: GatherMaps, encryption?: () 
       await node.configure(access);
       node.commands?.reconnect();
       await startMon(deps, { handle, address: hostOf(address.address) });
-      await waitMonInQuorum(deps, handle, { deadlineMs: startMs, signal });
+      await waitMonInQuorum(deps, handle, { deadlineMs: startTimeoutMs, signal });
       const { commands } = node;
       if (commands === null)
         throw new MicrocephError("NOT_INITIALIZED", "this node has no Ceph cluster configuration yet");
@@ -168,7 +177,7 @@ export function rebuildStep(node: CephNode, gather: GatherMaps, encryption?: () 
     });
 }
 
-/** A store that is in its place has taken effect. */
+/** The rebuild has taken effect once the new store is in place. */
 export function rebuildUndo(node: CephNode): Undo {
   return async (order) => {
     const { wish } = rebuildBody.parse(order);
@@ -178,14 +187,16 @@ export function rebuildUndo(node: CephNode): Undo {
   };
 }
 
-/** Throws RECOVERY_REFUSED when the monitors, or this node's own one, answer. */
+/** Throws RECOVERY_REFUSED if the monitors have a quorum, or if this node's own monitor answers. */
 async function refuseWhileAnswered(node: CephNode, signal: AbortSignal): Promise<void> {
   await refuseWhileRunning(node);
-  if ((await quorumOrNull(node.commands, { deadlineMs: lookMs, signal })) === null) return;
+  if ((await quorumOrNull(node.commands, { deadlineMs: probeTimeoutMs, signal })) === null) return;
   throw new MicrocephError("RECOVERY_REFUSED", "the monitors are answering, so nothing has to be rebuilt");
 }
 
-/** Throws RECOVERY_REFUSED when this node's monitor runs: its store is worth more than what OSDs know. */
+/**
+ * Throws RECOVERY_REFUSED if this node's monitor is running, because its store is more complete than the OSDs' maps.
+ */
 async function refuseWhileRunning(node: CephNode): Promise<void> {
   if ((await monState(node.deps, node.handle)) === undefined) return;
   throw new MicrocephError(
@@ -194,7 +205,7 @@ async function refuseWhileRunning(node: CephNode): Promise<void> {
   );
 }
 
-/** The part of a host of OSDs. Throws RECOVERY_REFUSED. */
+/** Adds the maps of this node's OSDs to a store. Throws RECOVERY_REFUSED. */
 export async function contributeMaps(node: CephNode, store: string, signal: AbortSignal): Promise<Collected> {
   await refuseWhileRunning(node);
   return collectOsdMaps(node.deps, store, { signal });

@@ -18,16 +18,17 @@ import type { ExecutorTools } from "../engine/executor-deps.ts";
 import { handOver } from "../engine/hand-over.ts";
 import type { RebuildDeps } from "./rebuild.ts";
 
-const importMs = 15_000;
-const electionMs = 60_000;
+const authTimeoutMs = 15_000;
+const electionTimeoutMs = 60_000;
 
 type RekeyDeps = Omit<RebuildDeps, "ceph" | "cancel"> & Pick<ExecutorTools, "ceph">;
 
 /**
- * `client.admin` and `mon.` get other keys, because somebody who left knows them. First Ceph takes the administrator's,
- * then it is what members are told, then every monitor's host has the monitors' own and restarts its monitor: they are
- * one after the other no quorum with mixed keys, so all do it at once. Run again it goes on where it was. A monitor
- * whose host is away does not get in again; it is made anew after the grace time.
+ * Replaces the keys of `client.admin` and `mon.`, because a member that has left knows them. The new admin key is first
+ * imported into Ceph, and then stored for the members. Then every monitor's host installs the new `mon.` key and
+ * restarts its monitor. All hosts do so at once, because monitors with different keys cannot form a quorum. An
+ * interrupted run continues where it stopped. The monitor of an offline host cannot rejoin, and is created again after
+ * the grace period.
  */
 export function rekeyExecutor(deps: RekeyDeps): Executor {
   return async (entry, signal) => {
@@ -42,18 +43,21 @@ export function rekeyExecutor(deps: RekeyDeps): Executor {
     const after = { ...access, adminKey: next.adminKey };
     await deps.adopt(after);
     await deps.keepSecrets(next);
-    // A key there wins over those beside the stores: the former one would open for ever. `ceph auth rotate mon.` puts it
-    // there, and earlier versions did where monitors were made anew. Where there is none, this changes nothing.
-    await deps.ceph().authRemove("mon.", { deadlineMs: importMs, signal });
-    const { monMap } = await deps.ceph().quorumStatus({ deadlineMs: electionMs, signal });
+    // A `mon.` key in the auth database overrides the monitors' keyrings, so the old key would stay valid forever.
+    // `ceph auth rotate mon.` puts a key there, and so did earlier versions after a rebuild. If there is none, this
+    // does nothing.
+    await deps.ceph().authRemove("mon.", { deadlineMs: authTimeoutMs, signal });
+    const { monMap } = await deps.ceph().quorumStatus({ deadlineMs: electionTimeoutMs, signal });
     const alive = deps.alive();
     const hosts = monMap.monitors.flatMap(({ name }) => alive.get(name) ?? []);
     const payload = { access: after, monKey: next.monKey };
     await deps.handed(entry.id);
-    const given = await Promise.allSettled(hosts.map((peer) => handOver(deps, entry, peer, payload, signal)));
-    const failed = given.find((each) => each.status === "rejected");
+    const results = await Promise.allSettled(
+      hosts.map((peer) => handOver(deps, entry, peer, payload, signal)),
+    );
+    const failed = results.find((each) => each.status === "rejected");
     if (failed?.status === "rejected") throw failed.reason;
-    const { quorum } = await deps.ceph().quorumStatus({ deadlineMs: electionMs, signal });
+    const { quorum } = await deps.ceph().quorumStatus({ deadlineMs: electionTimeoutMs, signal });
     if (quorum.length * 2 <= monMap.monitors.length) {
       throw new MicrocephError("NO_QUORUM", "The monitors have not formed a quorum with their new key yet.");
     }
@@ -61,7 +65,10 @@ export function rekeyExecutor(deps: RekeyDeps): Executor {
   };
 }
 
-/** By the present key; where that no longer works an earlier run has come as far, and the new one does. */
+/**
+ * Imports the new admin key, using the current one. If that fails, an earlier run may have imported it, so the new key
+ * is tried.
+ */
 async function changeAdminKey(
   deps: RekeyDeps,
   access: CephAccess,
@@ -69,7 +76,7 @@ async function changeAdminKey(
   signal: AbortSignal,
 ): Promise<void> {
   const keyring = renderKeyring([{ entity: "client.admin", key, capabilities: adminCapabilities }]);
-  const call = { deadlineMs: importMs, signal };
+  const call = { deadlineMs: authTimeoutMs, signal };
   try {
     await deps.ceph().runWithInput(["auth", "import"], keyring, call);
   } catch (error) {
@@ -84,7 +91,7 @@ async function changeAdminKey(
   }
 }
 
-/** What a monitor's host does: the new key beside its store, and its monitor started with it. */
+/** The step of a monitor's host: writes the new key to the monitor's keyring, and restarts the monitor. */
 export function rekeyStep(node: CephNode): Step {
   const { deps, handle } = node;
   return (order, { confirm }) =>
@@ -102,20 +109,23 @@ export function rekeyStep(node: CephNode): Step {
           renderKeyring([{ entity: "mon.", key: monKey, capabilities: monCapabilities }]),
         );
       }
-      // Also where the key is there already: the daemon may have been killed before this.
+      // The monitor restarts even if the key was already written, because microcephd may have been killed before the
+      // restart.
       await deps.runner.restart(unitName("mon", handle));
       return null;
     });
 }
 
-/** The request that keys are replaced because of a member that left, as a setting: its handle in the name. */
+/** The prefix of the settings that request new keys because a member has left. The member's handle follows it. */
 export const revokePrefix = "revoke.";
-/** The request that keys are replaced although nobody left, as a setting: for whom the journal then says that it was. */
+/**
+ * The setting that requests new keys although no member has left. Its value is the peer that the journal entry names.
+ */
 export const renewSetting = "renew-own-keys";
 
 /**
- * Somebody who never was a member: every replacement of keys is for a peer, and this one is on nobody's account, so that
- * a later leaving of whoever it may be is still followed by one of its own.
+ * A random peer ID that belongs to no member. Every key replacement names a peer. Naming a real member here would
+ * suppress the replacement that has to follow when that member leaves.
  */
 export function nobody(random: (size: number) => Uint8Array): PeerId {
   const alphabet = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz";
@@ -124,7 +134,7 @@ export function nobody(random: (size: number) => Uint8Array): PeerId {
 
 const rekeyed = z.object({ peer: z.string() });
 
-/** Whose leaving has been followed by other keys, done or open. */
+/** The peers for which a key replacement is in this state. */
 export function rekeyedFor(entries: readonly Entry[], state: "done" | "open"): ReadonlySet<string> {
   return new Set(
     entries.flatMap((entry) =>
@@ -133,7 +143,7 @@ export function rekeyedFor(entries: readonly Entry[], state: "done" | "open"): R
   );
 }
 
-/** The last decision that replaced keys and is done; null before the first. */
+/** The ID of the last completed key replacement; null if there is none. */
 export function lastRekey(entries: readonly Entry[]): string | null {
   return entries.findLast(({ kind, state }) => kind === kinds.rekey && state === "done")?.id ?? null;
 }

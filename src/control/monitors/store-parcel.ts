@@ -8,8 +8,8 @@ import type { Json } from "../../ids/json.ts";
 import { jsonIn } from "../../ids/json.ts";
 
 /**
- * A monitor store on its way between two hosts: one line of JSON, which lists the files, then their bytes one after
- * the other. Empty lines before it only say that the other side is still there.
+ * The format in which a monitor store is sent between two hosts: one line of JSON that lists the files, followed by the
+ * contents of the files. Empty lines before the header are keepalives.
  */
 const header = z.object({
   v: z.literal(1),
@@ -17,7 +17,7 @@ const header = z.object({
   files: z
     .array(
       z.object({
-        // What the store of a monitor consists of, and nothing that leads out of it.
+        // Only the files of a monitor store are allowed, so that no path can lead outside its directory.
         path: z.string().regex(/^(?:kv_backend|store\.db\/[A-Za-z0-9][A-Za-z0-9._-]{0,99})$/),
         size: z.int().min(0),
       }),
@@ -25,30 +25,31 @@ const header = z.object({
     .max(10_000),
 });
 const maxHeaderBytes = 2 * 1024 * 1024;
-/** Bytes of a whole store; Ceph warns of one above 15 GiB. */
+/** The size limit of a whole store. Ceph itself warns about a store above 15 GiB. */
 const maxStoreBytes = 32 * 2 ** 30;
 
-/** Send a store with a note. The other side may be slow: it waits until all is taken. */
+/** Sends a store together with a note. It waits for a slow receiver until everything has been written. */
 export async function sendStore(stream: Duplex, store: string, note: Json): Promise<void> {
   const files = await storeFiles(store);
   await write(stream, `${JSON.stringify({ v: 1, note, files })}\n`);
   for (const { path, size } of files) {
     if (size === 0) continue;
-    // A file that grew meanwhile is cut at the size that was told.
+    // A file that has grown in the meantime is cut at the size in the header.
     for await (const chunk of createReadStream(join(store, path), { end: size - 1 })) {
       await write(stream, chunk as Buffer);
     }
   }
 }
 
-/** The other side is still at it. */
+/** Sends a keepalive, which shows the receiver that this side is still working. */
 export async function sayAlive(stream: Duplex): Promise<void> {
   await write(stream, "\n");
 }
 
 /**
- * Receive a store into a folder, which is emptied once `check` has let the note pass. @returns the note
- * @throws PEER_UNREACHABLE when the stream ends early, UNSUPPORTED_BY_PEER for what is no store
+ * Receives a store into a directory. The directory is emptied only after `check` has accepted the note.
+ * @returns the note
+ * @throws PEER_UNREACHABLE if the stream ends early, UNSUPPORTED_BY_PEER if the data is not a store
  */
 export async function receiveStore(
   stream: Duplex,
@@ -96,7 +97,7 @@ function write(stream: Duplex, chunk: string | Buffer): Promise<void> {
   });
 }
 
-/** Takes a stream apart into lines and files. */
+/** Splits a stream into lines and files. */
 class Reader {
   readonly #chunks: AsyncIterator<Buffer>;
   #rest: Buffer = Buffer.alloc(0);

@@ -3,24 +3,24 @@ import { z } from "zod";
 import type { CephCommands, MdsStat } from "../../ceph/command/commands.ts";
 import { type WaitOptions, waitUntil } from "../../ceph/daemons/wait-until.ts";
 
-/** `client ls` of a metadata server, as far as it is used. */
+/** The fields that are used of a metadata server's answer to `client ls`. */
 const sessionsSchema = z.array(
   z.object({
     id: z.int(),
-    /** `client.4305 v1:192.0.2.1:0/3398239` */
+    /** For example `client.4305 v1:192.0.2.1:0/3398239`. */
     inst: z.string().default(""),
     client_metadata: z.object({ entity_id: z.string().optional(), pid: z.string().optional() }).optional(),
   }),
 );
 
 const call = { deadlineMs: 10_000 };
-const lookMs = 500;
+const pollIntervalMs = 500;
 
 /**
- * End the sessions that a client on this host left at the metadata servers: ganesha keeps its own open when it stops, so
- * that it finds its locks again, and a metadata server that takes over waits for each of them for five minutes before
- * it serves. One that is about to take over one of `fileSystems` is asked until it does. `user` is the client's name
- * without "client."; on another host it may be in use again. Throws DEADLINE_EXCEEDED.
+ * Evicts the CephFS sessions that a client on this host has left behind. ganesha leaves its sessions open when it
+ * stops, so that it can reclaim its locks, and a metadata server that takes over waits five minutes for each of them
+ * before it serves. The eviction is repeated until all `fileSystems` are served. Throws DEADLINE_EXCEEDED.
+ * @param user the client's Ceph user without `client.`. Sessions of that user on other hosts are kept.
  * @param runningPid a process on this host whose sessions are kept
  */
 export async function endSessions(
@@ -35,7 +35,7 @@ export async function endSessions(
   await waitUntil(
     `the sessions of client.${user} to end`,
     async () => {
-      // One that is in the map may have ended a moment ago.
+      // A metadata server that the map lists may have just exited, so errors are retried.
       const ended = async (): Promise<boolean> => {
         const stat = await ceph.mdsStat(call);
         for (const name of stat.active) await evict(ceph, name, user, isLeftOver);
@@ -43,38 +43,38 @@ export async function endSessions(
       };
       return (await ended().catch(() => false)) || undefined;
     },
-    { intervalMs: lookMs, ...wait },
+    { intervalMs: pollIntervalMs, ...wait },
   );
 }
 
 /**
- * Wait until metadata servers serve these file systems: ganesha's grace period begins when it starts, and it listens
- * only once it has mounted them. One that takes over is told meanwhile not to wait for the sessions of `user` that are
- * left of this host or, if `of` is "all", of any: who had them does not run, and what it had locked only its return can
- * tell. Throws DEADLINE_EXCEEDED, CANCELLED.
+ * Waits until metadata servers serve these file systems. ganesha's grace period begins at its start, but ganesha
+ * listens only after it has mounted them. Meanwhile, the stale sessions of `user` are evicted from servers that are
+ * taking over: this host's sessions, or those of all hosts if `scope` is "all". The gateway that held those sessions no
+ * longer runs, and only its next run can restore its locks. Throws DEADLINE_EXCEEDED, CANCELLED.
  */
 export async function untilServed(
   commands: () => CephCommands | null,
   user: string,
-  of: "own" | "all",
+  scope: "own" | "all",
   fileSystems: () => Promise<ReadonlySet<string>>,
   wait: WaitOptions,
 ): Promise<void> {
   await waitUntil(
     "metadata servers to serve the exported file systems",
     async () => {
-      const wanted = await fileSystems();
-      if (wanted.size === 0) return true;
+      const required = await fileSystems();
+      if (required.size === 0) return true;
       const ceph = commands();
       const stat = await ceph?.mdsStat(call).catch(() => undefined);
       if (ceph === null || stat === undefined) return undefined;
-      // The map shows a server whose host has just died as active, still.
-      if (isServed(stat, wanted)) return (await allAnswer(ceph, stat.active)) || undefined;
+      // The map still shows a server as active right after its host has failed.
+      if (isServed(stat, required)) return (await allAnswer(ceph, stat.active)) || undefined;
       for (const name of stat.waiting)
-        await evict(ceph, name, user, of === "all" ? () => true : isOwn).catch(() => undefined);
+        await evict(ceph, name, user, scope === "all" ? () => true : isOwn).catch(() => undefined);
       return undefined;
     },
-    { intervalMs: lookMs, ...wait },
+    { intervalMs: pollIntervalMs, ...wait },
   );
 }
 
@@ -89,22 +89,22 @@ function isServed({ unserved }: MdsStat, fileSystems: ReadonlySet<string>): bool
   return !unserved.some((name) => fileSystems.has(name));
 }
 
-/** End the sessions of a user at one metadata server. It has to be active, or about to take over. */
+/** Evicts the matching sessions of a user from one metadata server, which must be active or taking over. */
 export async function evict(
   ceph: CephCommands,
   name: string,
   user: string,
-  isMeant: (inst: string, pid?: string) => boolean,
+  matches: (inst: string, pid?: string) => boolean,
 ): Promise<void> {
   const server = ["tell", `mds.${name}`, "client"];
   const sessions = sessionsSchema.parse(await ceph.run([...server, "ls"], call));
   for (const { id, inst, client_metadata } of sessions) {
-    if (client_metadata?.entity_id === user && isMeant(inst, client_metadata.pid))
+    if (client_metadata?.entity_id === user && matches(inst, client_metadata.pid))
       await ceph.run([...server, "evict", `id=${id}`], call);
   }
 }
 
-/** Whether a client's address is one of this host. */
+/** Whether the address in a session's `inst` belongs to this host. */
 function isOwn(inst: string): boolean {
   const [, host = ""] = / (?:v[12]:|any:)?\[?([0-9a-fA-F.:]+?)\]?:\d+\/\d+$/.exec(inst) ?? [];
   return Object.values(networkInterfaces()).some((list) => list?.some(({ address }) => address === host));

@@ -6,7 +6,10 @@ import type { Json } from "../../ids/json.ts";
 const peers = z.array(z.custom<PeerId>(isPeerId)).max(1000);
 const schema = z.object({ targets: peers, off: peers });
 
-/** Where monitors, managers or metadata servers are wanted, and where not, as the document has it; nothing is said: nowhere. */
+/**
+ * The members on which the operator has enabled or disabled a monitor, manager or metadata server. Both lists are empty
+ * by default.
+ */
 export function countedSpec(
   type: CountedDaemon | "mon",
   services: Readonly<Record<string, Json>>,

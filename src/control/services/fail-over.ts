@@ -9,7 +9,7 @@ const dumpSchema = z.object({
   standbys: z.array(z.object({ name: z.string() })).default([]),
 });
 
-/** Names of the managers; null while none is active. `activeId`: Ceph's number of the active one's process. */
+/** The names of the managers. `active` is null while no manager is active, and `activeId` is the active one's GID. */
 export async function managers(
   ceph: CephCommands,
   call: CallOptions,
@@ -22,7 +22,7 @@ export async function managers(
   return { active: active_name || null, activeId: active_gid, standbys: standbys.map(({ name }) => name) };
 }
 
-/** What is active on a host is handed over to one that stands by; where there is none, nothing is done. */
+/** Fails a host's active manager or metadata server over to a standby. Does nothing if there is no standby. */
 export async function failOver(
   ceph: CephCommands,
   type: CountedDaemon,
@@ -32,9 +32,9 @@ export async function failOver(
   if (type === "mgr") {
     const { active, activeId, standbys } = await managers(ceph, call);
     if (active !== handle || standbys.length === 0) return;
-    // The name of a member of an older cluster may be a number, which Ceph takes for that of a process.
-    const who = /^\d+$/.test(handle) ? String(activeId) : handle;
-    await ceph.run(["mgr", "fail", who], call);
+    // In an older cluster a member's handle may be a number, which Ceph would read as a GID.
+    const target = /^\d+$/.test(handle) ? String(activeId) : handle;
+    await ceph.run(["mgr", "fail", target], call);
     return;
   }
   const { active, standby } = await ceph.mdsStat(call);

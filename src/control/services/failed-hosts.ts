@@ -11,19 +11,22 @@ import { failOver } from "./fail-over.ts";
 import { evictManager, reconnectMs } from "./manager-mounts.ts";
 import { deployedDaemons } from "./placed-daemons.ts";
 
-const callMs = 10_000;
-const lookMs = 1_000;
-/** Milliseconds between two looks at one host that stays away: each starts processes, and it may be away for days. */
-const pauseMs = 300_000;
+const callTimeoutMs = 10_000;
+const pollIntervalMs = 1_000;
+/**
+ * The time between two checks of a host that stays offline. Each check starts processes, and a host may be offline for
+ * days.
+ */
+const recheckIntervalMs = 300_000;
 
 const addresses = z
   .object({ addrvec: z.array(z.object({ addr: z.string().max(64) })).max(8) })
   .transform(({ addrvec }) => addrvec[0]?.addr ?? "");
 const name = z.string().max(256);
-const osdPlace = z.object({ osd: z.int(), up: z.int(), public_addrs: addresses });
-type OsdPlace = z.infer<typeof osdPlace>;
-/** Where OSDs are, by `osd dump`. */
-export const osdPlaces = z.object({ osds: z.array(osdPlace).max(100_000) });
+const osdSchema = z.object({ osd: z.int(), up: z.int(), public_addrs: addresses });
+type OsdAddress = z.infer<typeof osdSchema>;
+/** The state and the address of each OSD in `osd dump`. */
+export const osdPlaces = z.object({ osds: z.array(osdSchema).max(100_000) });
 const mdsSchema = z.object({ name, addrs: addresses });
 const serversSchema = z.object({
   fsmap: z.object({
@@ -37,24 +40,25 @@ export interface FailedHostsDeps
     PlannerDeps,
     "ceph" | "kinds" | "entries" | "members" | "isAway" | "later" | "explain" | "now"
   > {
-  /** Whether a daemon answers there; default by trying. */
+  /** Whether a daemon answers at an address. By default, a connection is attempted. */
   readonly listens?: Listens;
 }
 
 /**
- * Tells Ceph what the mesh knows after some seconds: a host has failed. Ceph itself waits for twenty seconds, and writes
- * stand still as long; a metadata server that takes over waits five minutes for an NFS gateway that died with the former
- * one. What answers lives, on a host whose daemon alone has ended, and is left to Ceph.
+ * Reports a failed host to Ceph. The mesh detects the failure within a few seconds, whereas Ceph takes twenty, during
+ * which writes are blocked. A metadata server that takes over would also wait five minutes for an NFS gateway that
+ * failed together with its predecessor. Daemons that still answer are left to Ceph, because only microcephd has stopped
+ * on their host.
  */
 export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
-  /** When a host is looked at again. */
-  const next = new Map<Handle, number>();
-  /** What Ceph was told, until the host is back. */
-  const told = new Map<Handle, string>();
-  /** Until when a metadata server may wait for the mounts of a host's lost manager. */
-  const awaited = new Map<Handle, number>();
+  /** The time of each host's next check. */
+  const nextCheck = new Map<Handle, number>();
+  /** What was reported to Ceph about each host, until that host is back. */
+  const reports = new Map<Handle, string>();
+  /** The time until which a metadata server may be waiting for the CephFS sessions of a host's failed manager. */
+  const evictUntil = new Map<Handle, number>();
 
-  /** Whether there are such daemons, and none of them answers. */
+  /** True if there is at least one address, and no daemon answers at any of them. */
   async function isGone(addresses: readonly string[]): Promise<boolean> {
     return (
       addresses.length > 0 &&
@@ -62,15 +66,19 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
     );
   }
 
-  /** OSDs that Ceph counts on still. Where one lives, the host does, and all of them are left to Ceph. */
-  async function lostOsds(host: PlannedMember, ceph: CephCommands, call: CallOptions): Promise<OsdPlace[]> {
+  /**
+   * The host's OSDs that Ceph still considers up. If any of them answers, the host is alive, and the result is empty.
+   */
+  async function lostOsds(host: PlannedMember, ceph: CephCommands, call: CallOptions): Promise<OsdAddress[]> {
     const { osds } = osdPlaces.parse(await ceph.run(["osd", "dump"], call));
     const isOn = (address: string): boolean => host.addresses.includes(hostOf(address));
     const up = osds.filter((osd) => osd.up === 1 && isOn(osd.public_addrs));
     return (await isGone(up.map((osd) => osd.public_addrs))) ? up : [];
   }
 
-  /** What others can take over. */
+  /**
+   * The types of the host's active manager and metadata server that no longer answer, and that a standby could replace.
+   */
   async function lostServers(
     { handle }: PlannedMember,
     ceph: CephCommands,
@@ -79,50 +87,54 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
     const { fsmap } = serversSchema.parse(await ceph.run(["mds", "stat"], call));
     const servers = fsmap.filesystems.flatMap(({ mdsmap }) => Object.values(mdsmap.info));
     const mgr = managerSchema.parse(await ceph.run(["mgr", "dump"], call));
-    const places = {
+    const daemonAddresses = {
       mds: servers.flatMap((server) => (server.name === handle ? [server.addrs] : [])),
       mgr: mgr.active_name === handle ? [mgr.active_addrs] : [],
     };
-    const [noMds, noMgr] = await Promise.all([isGone(places.mds), isGone(places.mgr)]);
+    const [noMds, noMgr] = await Promise.all([isGone(daemonAddresses.mds), isGone(daemonAddresses.mgr)]);
     return [...(noMds ? (["mds"] as const) : []), ...(noMgr ? (["mgr"] as const) : [])];
   }
 
-  async function tell(host: PlannedMember, ceph: CephCommands, call: CallOptions): Promise<void> {
+  async function reportFailure(host: PlannedMember, ceph: CephCommands, call: CallOptions): Promise<void> {
     const { handle } = host;
-    if (deps.now() < (next.get(handle) ?? 0)) return;
-    // Looked for meanwhile, and told after the OSDs, which all writes wait for.
-    const looking = lostServers(host, ceph, call);
-    looking.catch(() => undefined);
+    if (deps.now() < (nextCheck.get(handle) ?? 0)) return;
+    // Probe the MDS and mgr in parallel, but mark OSDs down first: every write is blocked on them.
+    const probing = lostServers(host, ceph, call);
+    probing.catch(() => undefined);
     const osds = await lostOsds(host, ceph, call);
-    // One that lives ends at the sixth time in ten minutes (osd_max_markdown_count); its supervisor starts it again.
+    // A live OSD exits when it is marked down for the sixth time in ten minutes (osd_max_markdown_count). Its
+    // supervisor then restarts it.
     if (osds.length > 0) await ceph.run(["osd", "down", ...osds.map(({ osd }) => String(osd))], call);
-    const servers = await looking;
-    // Ceph shuts out only those mounts that the manager had reported.
-    if (servers.includes("mgr")) awaited.set(handle, deps.now() + reconnectMs);
+    const servers = await probing;
+    // Ceph blocklists only the CephFS sessions that the manager had reported, so the others are evicted below.
+    if (servers.includes("mgr")) evictUntil.set(handle, deps.now() + reconnectMs);
     for (const type of servers) await failOver(ceph, type, handle, call);
     const lost = [...osds.map(({ osd }) => `osd.${osd}`), ...servers.map((type) => `${type}.${handle}`)];
-    next.set(handle, deps.now() + pauseMs);
+    nextCheck.set(handle, deps.now() + recheckIntervalMs);
     if (lost.length === 0) return;
-    told.set(handle, `${handle} has failed, so its daemons were marked as down in Ceph: ${lost.join(", ")}`);
-    deps.explain("hosts", [...told.values()]);
+    reports.set(
+      handle,
+      `${handle} has failed, so its daemons were marked as down in Ceph: ${lost.join(", ")}`,
+    );
+    deps.explain("hosts", [...reports.values()]);
   }
 
   return async (signal) => {
     const ceph = deps.ceph();
-    const away = deps.members().filter(({ peer }) => deps.isAway(peer));
-    const back = [...next.keys()].filter((host) => away.every(({ handle }) => handle !== host));
-    for (const host of back) {
-      next.delete(host);
-      awaited.delete(host);
-      if (told.delete(host)) deps.explain("hosts", [...told.values()]);
+    const offline = deps.members().filter(({ peer }) => deps.isAway(peer));
+    const returned = [...nextCheck.keys()].filter((host) => offline.every(({ handle }) => handle !== host));
+    for (const host of returned) {
+      nextCheck.delete(host);
+      evictUntil.delete(host);
+      if (reports.delete(host)) deps.explain("hosts", [...reports.values()]);
     }
-    if (away.length === 0 || ceph === null) return [];
-    const call = { deadlineMs: callMs, signal, urgent: true };
-    for (const host of away) await tell(host, ceph, call);
-    const gateways = fileGatewaysOn(away, deps);
-    const managers = [...awaited].filter(([, until]) => deps.now() < until).map(([host]) => host);
+    if (offline.length === 0 || ceph === null) return [];
+    const call = { deadlineMs: callTimeoutMs, signal, urgent: true };
+    for (const host of offline) await reportFailure(host, ceph, call);
+    const gateways = fileGatewaysOn(offline, deps);
+    const managers = [...evictUntil].filter(([, until]) => deps.now() < until).map(([host]) => host);
     if (gateways.length + managers.length === 0) return [];
-    // Who had locked something there claims it from the gateway's next run.
+    // The clients of an evicted gateway reclaim their locks from the gateway's next run.
     const { waiting, unserved } = await ceph.mdsStat({ ...call, urgent: managers.length > 0 });
     for (const { user, address, port } of waiting.length === 0 ? [] : gateways) {
       // A gateway that answers reconnects by itself. Eviction would blocklist it.
@@ -130,7 +142,7 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
       for (const server of waiting) await evict(ceph, server, user, () => true);
     }
     for (const handle of managers) await evictManager(ceph, waiting, { handle }, call);
-    if (unserved.length > 0) deps.later(lookMs);
+    if (unserved.length > 0) deps.later(pollIntervalMs);
     return [];
   };
 }

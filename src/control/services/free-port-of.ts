@@ -2,7 +2,9 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Handle } from "../../ids/ids.ts";
 import { assertPortFree } from "../../process/free-port.ts";
 
-/** Throws PORT_IN_USE in words that stand in the journal, as why a daemon could not be placed. */
+/**
+ * Throws PORT_IN_USE with a message that names the host, because the journal records it as the reason for the refusal.
+ */
 export async function assertPortFreeOn(
   handle: Handle,
   port: number,

@@ -23,15 +23,16 @@ export function givenPair(request: {
   return certificate === undefined || key === undefined ? null : { certificate, key };
 }
 
-/** Characters of a chain, or of a key, that gateways are handed (`certificatePair`). */
-const longest = 65_536;
-/** Certificates of one file that are looked at: more are a list of authorities. */
-const mostCertificates = 1000;
+/** The longest chain or key, in characters, that a gateway's task can carry (`certificatePair`). */
+const maxPemLength = 65_536;
+/** A file with more certificates than this is a bundle of certificate authorities, and is rejected. */
+const maxCertificates = 1000;
 
 /**
- * A certificate and the key that it is of, as gateways take them: the chain in its order, each block written as
- * `openssl` writes it. Given as PEM or DER however it was saved, or as base64 of that, as MicroCeph has them. Throws
- * USAGE for what is none, has run out, does not belong together or would keep a gateway from starting.
+ * Validates a certificate and its private key, and normalises them for the gateways: the chain is ordered from the leaf
+ * to the root, and each block is formatted as `openssl` writes it. The input is PEM or DER in any common encoding, or
+ * its base64 as in MicroCeph. Throws USAGE if the input cannot be read, has expired, does not match, or would keep a
+ * gateway from starting.
  */
 export function parseCertificate(
   given: { readonly certificate: string; readonly key: string },
@@ -39,9 +40,9 @@ export function parseCertificate(
 ): CertificatePair {
   const key = keyIn(given.key);
   const certificates = certificatesIn(given.certificate);
-  const own = certificates.filter((one) => one.checkPrivateKey(key.object));
-  // One that was renewed with the same key may stand beside the one before it.
-  const leaf = own.find(({ validTo }) => Date.parse(validTo) > now) ?? own[0];
+  const matching = certificates.filter((one) => one.checkPrivateKey(key.object));
+  // The file may contain both a renewed certificate and its predecessor with the same key.
+  const leaf = matching.find(({ validTo }) => Date.parse(validTo) > now) ?? matching[0];
   if (leaf === undefined) throw usage("the private key does not match the certificate");
   if (Date.parse(leaf.validTo) <= now) throw usage(`the certificate expired on ${leaf.validTo}`);
   const chain = chainOf(leaf, certificates);
@@ -51,33 +52,36 @@ export function parseCertificate(
   }
   assertKindOfKey(leaf);
   const pair = { certificate: chain.map(String).join(""), key: key.text };
-  if (pair.certificate.length > longest) throw usage("the certificate chain is longer than 64 KiB");
+  if (pair.certificate.length > maxPemLength) throw usage("the certificate chain is longer than 64 KiB");
   assertUsable(leaf, pair);
   return pair;
 }
 
-/** The certificate, and of the others those that vouch for it: each after the one that it has signed. */
+/**
+ * The leaf, followed by those of the other certificates that vouch for it. Each issuer follows the certificate that it
+ * signed.
+ */
 function chainOf(leaf: X509Certificate, others: readonly X509Certificate[]): X509Certificate[] {
   const chain = [leaf];
-  const left = new Map(others.map((one) => [one.fingerprint256, one]));
-  left.delete(leaf.fingerprint256);
-  // Those that are added are looked at in their turn.
+  const remaining = new Map(others.map((one) => [one.fingerprint256, one]));
+  remaining.delete(leaf.fingerprint256);
+  // The loop also visits the certificates that it appends.
   for (const signed of chain) {
-    for (const [print, one] of left) {
+    for (const [fingerprint, one] of remaining) {
       if (!signed.checkIssued(one) || !signed.verify(one.publicKey)) continue;
       chain.push(one);
-      left.delete(print);
+      remaining.delete(fingerprint);
     }
   }
   return chain;
 }
 
-/** The gateways' TLS library refuses to start with what it holds to be too weak, wherever in the chain it is. */
+/** The gateways' TLS library refuses to start if it considers any certificate of the chain too weak. */
 function assertUsable(certificate: X509Certificate, pair?: CertificatePair): void {
   try {
-    const told =
+    const options =
       pair === undefined ? { cert: String(certificate) } : { cert: pair.certificate, key: pair.key };
-    createSecureContext(told);
+    createSecureContext(options);
   } catch (error) {
     const bits = certificate.publicKey.asymmetricKeyDetails?.modulusLength;
     const code = error instanceof Error && "code" in error ? String(error.code) : "";
@@ -88,7 +92,10 @@ function assertUsable(certificate: X509Certificate, pair?: CertificatePair): voi
   }
 }
 
-/** Debian's OpenSSL 3.0 refuses these ("ca md too weak"), and so do clients. Nobody checks a root's own signature. */
+/**
+ * Debian's OpenSSL 3.0 rejects MD5 and SHA-1 ("ca md too weak"), and so do clients. A root's own signature is never
+ * checked.
+ */
 function assertStrongHash(certificate: X509Certificate): void {
   const hash = /md5|sha1/i.exec(certificate.signatureAlgorithm ?? "")?.[0];
   if (hash === undefined || certificate.subject === certificate.issuer) return;
@@ -97,7 +104,7 @@ function assertStrongHash(certificate: X509Certificate): void {
   );
 }
 
-/** A gateway starts with DSA or another curve, and then fails every handshake (RFC 8446, section 4.2.3; RFC 8734). */
+/** With a DSA key or another curve, a gateway starts but fails every handshake (RFC 8446, section 4.2.3; RFC 8734). */
 function assertKindOfKey({ publicKey }: X509Certificate): void {
   const curve = publicKey.asymmetricKeyDetails?.namedCurve;
   const isKnown =
@@ -118,7 +125,7 @@ function certificatesIn(given: string): X509Certificate[] {
   }
   const blocks = found.filter(({ label }) => /^(?:X509 |TRUSTED )?CERTIFICATE$/.test(label));
   if (blocks.length === 0) throw usage(`the ${what} cannot be read: ${contentsOf(found)}`);
-  if (blocks.length > mostCertificates)
+  if (blocks.length > maxCertificates)
     throw usage(`the file contains too many certificates (${blocks.length})`);
   return blocks.map((block, n) =>
     read(
@@ -164,7 +171,7 @@ const locked = (): MicrocephError =>
       "remove the passphrase (`openssl pkey -in KEY -out new.key`) and use the new file",
   );
 
-/** What a file holds instead of what was looked for. */
+/** Describes what a file contains instead of the expected certificate or key. */
 function contentsOf(blocks: readonly PemBlock[]): string {
   const labels = new Set(blocks.map(({ label }) => label));
   if (labels.has("PKCS7")) {

@@ -5,12 +5,16 @@ import { isMicrocephError } from "../../errors/microceph-error.ts";
 import type { Handle } from "../../ids/ids.ts";
 import { evict } from "./cephfs-sessions.ts";
 
-/** A metadata server that takes over waits 45 s for each client (mds_reconnect_timeout), and needs some to get there. */
+/**
+ * A metadata server that takes over waits 45 s for its clients (mds_reconnect_timeout), and needs some time to reach
+ * that state.
+ */
 export const reconnectMs = 60_000;
 
 /**
- * Have metadata servers that take over go on without the mounts of a manager that has died: Ceph shuts out only those
- * that the manager had reported. `livingPid`: of its next run, whose mounts stay.
+ * Evicts the CephFS sessions of a dead manager, so that metadata servers that take over do not wait for them. Ceph
+ * itself blocklists only the sessions that the manager had reported. The sessions of the process `livingPid`, which is
+ * the manager's next run, are kept.
  */
 export async function evictManager(
   ceph: CephCommands,
@@ -19,7 +23,7 @@ export async function evictManager(
   call: CallOptions,
 ): Promise<void> {
   if (servers.length === 0) return;
-  // Sessions do not tell mgr.NAME from client.NAME.
+  // The sessions of mgr.NAME cannot be distinguished from those of client.NAME.
   const namesake = await ceph.run(["auth", "get", `client.${handle}`], call).catch(tolerate("ENOENT"));
   if (namesake !== undefined) return;
   const isDead = (_inst: string, pid?: string): boolean =>
@@ -29,16 +33,16 @@ export async function evictManager(
 
 export interface FormerMountsDeps {
   readonly ceph: () => CephCommands | null;
-  /** Of this node's manager; null while none runs. */
+  /** The pid of this node's manager; null while no manager runs. */
   readonly pid: () => Promise<number | null>;
   readonly signal: AbortSignal;
-  /** Milliseconds between two looks. */
+  /** The time between two checks. */
   readonly lookMs?: number;
 }
 
 /**
- * After a restart of this node's manager. The mounts of its former run stay for five minutes, and each metadata server
- * that takes over in that time would wait for them.
+ * Evicts the sessions of the previous run after this node's manager has restarted. They would remain for five minutes,
+ * and every metadata server that took over in that time would wait for them.
  */
 export async function evictRestartedManager(
   handle: Handle,
@@ -51,8 +55,9 @@ export async function evictRestartedManager(
 }
 
 /**
- * After a boot, when all hosts may have been off and nobody saw this one fail. It looks on while all seems well: the
- * first maps still show the metadata servers that died. Rejects when the signal fires.
+ * Evicts the sessions of the manager's previous run after a boot. All hosts may have been off, so that no member saw
+ * this host fail. The checks continue even while all looks well, because the first maps still list the metadata servers
+ * that died. Rejects when the signal is aborted.
  */
 export async function evictFormerManager(handle: Handle, deps: FormerMountsDeps): Promise<void> {
   const { signal, lookMs = 1_000 } = deps;
@@ -66,7 +71,7 @@ export async function evictFormerManager(handle: Handle, deps: FormerMountsDeps)
       const livingPid = waiting.length === 0 ? null : await deps.pid();
       if (livingPid !== null) await evictManager(ceph, waiting, { handle, livingPid }, { signal });
     } catch (error) {
-      // Monitors have no quorum yet, or the server has gone on meanwhile.
+      // The monitors have no quorum yet, or the metadata server has changed its state in the meantime.
       if (!isMicrocephError(error)) throw error;
     }
   }

@@ -5,22 +5,23 @@ import { savedText } from "../../files/saved-text.ts";
 
 export interface PemBlock {
   readonly label: string;
-  /** Lines before the body, as `Proc-Type: 4,ENCRYPTED`. */
+  /** The header lines before the body, such as `Proc-Type: 4,ENCRYPTED`. */
   readonly headers: string;
   /** Base64 without white space. */
   readonly body: string;
 }
 
 /**
- * The blocks of PEM, however they were saved or put into one line; or, where there are none, the bytes. What is not PEM
- * itself is base64 of what a file has. Throws USAGE for neither, and for a block that is cut off.
+ * The blocks of a PEM text, in any common encoding and even if it was joined into one line; or the bytes if the input
+ * is DER. Input that is not PEM is read as the base64 of a file. Throws USAGE if it is neither PEM nor DER, or if a
+ * block is truncated.
  */
 export function pemBlocks(given: string, what: string): PemBlock[] | Buffer {
   const begins = (text: string): boolean => text.includes("-----BEGIN");
   const bytes = begins(given) ? null : Buffer.from(given, "base64");
   const text = bytes === null ? given : savedText(bytes);
   if (begins(text)) return blocksOf(text, what);
-  // DER begins with a sequence.
+  // DER begins with the tag of a SEQUENCE.
   if (bytes?.[0] === 0x30 && bytes.length > 16) return bytes;
   throw new MicrocephError(
     "USAGE",
@@ -46,13 +47,16 @@ function blocksOf(text: string, what: string): PemBlock[] {
   );
 }
 
-/** A block as `openssl` writes it. */
+/** Formats a block as `openssl` does. */
 export function pemText({ label, body }: PemBlock): string {
   const lines = body.match(/.{1,64}/g) ?? [];
   return [`-----BEGIN ${label}-----`, ...lines, `-----END ${label}-----`, ""].join("\n");
 }
 
-/** What a binary file is that holds neither a certificate nor a key by itself, and what to do; undefined: nothing known. */
+/**
+ * Names the format of a binary container of certificates or keys, and says how to convert it; undefined if it is not
+ * recognised.
+ */
 export function derKind(der: Buffer): string | undefined {
   if (isPkcs12(der)) {
     return `it is in PKCS#12 format; convert it to PEM (\`openssl pkcs12 -in FILE -nodes -out new.pem\`) and use the new file as both certificate and key`;

@@ -12,8 +12,8 @@ export interface PlacedMemory {
 }
 
 /**
- * What a node keeps of a daemon that decisions place on it and take off again: one change at a time, and none for a
- * decision that a later one has overtaken.
+ * A node's record of the decision that deployed one of its daemons. It runs one change of the daemon at a time, and
+ * ignores a removal that a later decision has superseded.
  */
 export class PlacedHere {
   readonly #memory: PlacedMemory;
@@ -31,43 +31,47 @@ export class PlacedHere {
     return done;
   }
 
-  /** `changes`: one that was placed before is told something else; known until `serves`, whatever happens. */
+  /**
+   * Records a deployment. `changes` is true if it reconfigures an existing daemon. That mark survives crashes and
+   * further deployments, until `serves` is called.
+   */
   placed(by: DecisionNumber, changes = false): void {
     const { generation, revision } = by;
     this.#memory.put(this.#key, {
-      ...{ generation, revision },
+      generation,
+      revision,
       ...(changes || this.isChanged ? { changes: true } : {}),
     });
   }
 
-  /** What it was told has taken effect. */
+  /** Records that the deployment has taken effect. */
   serves(by: DecisionNumber): void {
     this.#memory.put(this.#key, { generation: by.generation, revision: by.revision });
   }
 
   /**
-   * Whether one that was there before was told something else that has not taken effect yet: there is no way back,
-   * because its former settings are gone.
+   * Whether an existing daemon has been reconfigured and does not serve with its new settings yet. Such a deployment
+   * cannot be reverted, because the previous settings are gone.
    */
   get isChanged(): boolean {
     return changed.safeParse(this.#memory.get(this.#key)).success;
   }
 
-  /** Whether a decision has placed it here, and none has taken it off since. */
+  /** Whether a decision has deployed the daemon on this node, and none has removed it since. */
   get isHere(): boolean {
     return this.#memory.get(this.#key) !== undefined;
   }
 
-  /** Nothing of it is left here. */
+  /** Deletes the record, once nothing of the daemon is left on this node. */
   forget(): void {
     this.#memory.delete(this.#key);
   }
 
-  /** Carry out that it was removed, unless a later decision placed it again. @returns whether there was anything */
+  /** Removes the daemon, unless a decision after `by` has deployed it again. @returns whether it was removed */
   drop(by: DecisionNumber, remove: () => Promise<void>): Promise<boolean> {
     return this.inOrder(async () => {
       const placed = decisionNumber.safeParse(this.#memory.get(this.#key)).data;
-      // An order may be obeyed before this node's copy of the journal has it.
+      // The agent may have executed a deployment that this node's copy of the journal does not contain yet.
       if (placed === undefined || isLater(placed, by)) return false;
       await remove();
       this.forget();

@@ -8,5 +8,5 @@ export const serviceJob = defineJob({
   kind: "service.place",
   request: z.union([followedCounted, followedService]),
   needs: "member",
-  run: (asked, work) => ("peers" in asked ? followCounted(asked, work) : followService(asked, work)),
+  run: (request, work) => ("peers" in request ? followCounted(request, work) : followService(request, work)),
 });
