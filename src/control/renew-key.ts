@@ -26,12 +26,20 @@ const entrySchema = z
 type AuthEntry = z.output<typeof entrySchema>;
 
 /** An entity's key and capabilities. Throws CEPH_REFUSED with ENOENT. */
-async function authEntry(ceph: CephCommands, entity: string, call: CallOptions): Promise<AuthEntry> {
+async function authEntry(
+  ceph: Pick<CephCommands, "run">,
+  entity: string,
+  call: CallOptions,
+): Promise<AuthEntry> {
   return parseAnswer("auth get", entrySchema, await ceph.run(["auth", "get", entity], call));
 }
 
 /** The key of an entity. Throws CEPH_REFUSED with ENOENT. */
-export async function authKey(ceph: CephCommands, entity: string, call: CallOptions): Promise<string> {
+export async function authKey(
+  ceph: Pick<CephCommands, "run">,
+  entity: string,
+  call: CallOptions,
+): Promise<string> {
   return (await authEntry(ceph, entity, call)).key;
 }
 

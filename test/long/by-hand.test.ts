@@ -31,19 +31,72 @@ labSuite("after Ceph's own commands", () => {
     await cluster.settled("n1");
   });
 
-  it("daemons get their deleted keys back", async () => {
-    const units = [`osd.${(await diskOf("n2"))?.osd}`, "mgr.n2"];
-    await lab.waitFor("a manager on n2", () => pidOf(lab, "n2", "mgr.n2"), slowly);
+  const keyOf = (entity: string): Promise<string> => cluster.ceph("n1", "auth", "get-key", entity);
+  const warnings = async (node: string): Promise<string[]> =>
+    (await lab.cephStatus(node)).conditions.map(({ code }) => code);
+
+  it("daemons get new secrets for their deleted keys, and adopt a key that the operator has created", async () => {
+    const osd = `osd.${(await diskOf("n2"))?.osd}`;
+    const units = [osd, "mgr.n2", "mds.n2"];
+    const pids = (): Promise<number[]> => Promise.all(units.map((unit) => pidOf(lab, "n2", unit)));
+    const before = await lab.waitFor("the daemons of n2", pids, slowly);
+    const leaked = await Promise.all(units.map(keyOf));
+    const [{ caps }] = await cluster.cephJson<[{ caps: object }]>("n1", "auth", "get", "mds.n2");
     for (const unit of units) await cluster.ceph("n1", "auth", "rm", unit);
-    for (const unit of units) process.kill(await pidOf(lab, "n2", unit), "SIGKILL");
-    for (const unit of units)
-      await lab.waitFor(`the key of ${unit}`, () => cluster.ceph("n1", "auth", "get", unit), slowly);
+    const own = await cluster.ceph(
+      "n1",
+      "auth",
+      "get-or-create-key",
+      "mds.n2",
+      ...Object.entries(caps).flat(),
+    );
+    // The exit of one daemon makes the node check all keys. The OSD and the MDS are still running.
+    process.kill(await pidOf(lab, "n2", "mgr.n2"), "SIGKILL");
+
+    const keys = await lab.waitFor("all keys", () => Promise.all(units.map(keyOf)), slowly);
+    expect(keys.filter((key) => leaked.includes(key))).toEqual([]);
+    expect(keys[2]).toBe(own.trim());
+    await lab.waitFor(
+      "all daemons to serve after a restart",
+      async (note) => {
+        type Report = { osdmap: { num_up_osds: number }; mgrmap: { num_standbys: number } };
+        const { osdmap, mgrmap } = await cluster.cephJson<Report>("n1", "status");
+        const now = await pids();
+        note({ osdmap, mgrmap, before, now });
+        await cluster.ceph("n1", "tell", osd, "version");
+        const mds = await cluster.cephJson<{ state: string }>("n2", "daemon", "mds.n2", "status");
+        const isServing = osdmap.num_up_osds === 3 && mgrmap.num_standbys === 2 && mds.state === "up:standby";
+        return isServing && now.every((pid) => !before.includes(pid));
+      },
+      slowly,
+    );
     await cluster.healthy("n1", minutes(2));
   });
 
-  it("the deleted admin key is restored", async () => {
+  it("the deleted admin key is restored, with a warning that lasts until the keys are rotated", async () => {
+    const leaked = await keyOf("client.admin");
     await cluster.ceph("n1", "auth", "rm", "client.admin");
     await lab.waitFor("a command to work", () => cluster.ceph("n3", "auth", "get", "client.admin"), slowly);
+    await lab.waitFor(
+      "the warning",
+      async () => (await warnings("n3")).includes("ADMIN_KEY_RESTORED"),
+      slowly,
+    );
+    expect(JSON.stringify((await lab.cephStatus("n3")).conditions)).toContain(
+      "microceph cluster rotate-keys",
+    );
+    await lab.waitFor(
+      "a healthy cluster",
+      async () => (await lab.cephStatus("n1")).health?.status === "HEALTH_OK",
+      slowly,
+    );
+    await cluster.run("n1", "cluster", "rotate-keys");
+    expect(await keyOf("client.admin")).not.toBe(leaked);
+    await lab.waitFor(
+      "no warning",
+      async () => !(await warnings("n3")).includes("ADMIN_KEY_RESTORED"),
+      slowly,
+    );
   });
 
   it("a purged OSD is reported, and `disk remove` releases its disk", async () => {

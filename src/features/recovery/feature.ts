@@ -5,7 +5,8 @@ import type { Feature } from "../../node/feature.ts";
 import { monitorReportOf } from "../../node/member/monitor-report.ts";
 import { restartBlocklisted } from "./blocklisted.ts";
 import { recoveryEndpoints } from "./contract.ts";
-import { restoreDeletedKeys } from "./deleted-keys.ts";
+import { adminKeyConditions, restoreAdminKey } from "./deleted-admin-key.ts";
+import { repairDaemonKeys } from "./deleted-keys.ts";
 import { monitorRebuildPlanner } from "./monitor-rebuild.ts";
 import { planMonitorRebuild, rebuildJob, rebuildMonitors } from "./monitor-recovery.ts";
 import { monitorSurvivorPlanner } from "./monitor-survivor.ts";
@@ -17,8 +18,11 @@ import { tellKeys } from "./tell-keys.ts";
 export const feature: Feature<typeof recoveryEndpoints> = {
   endpoints: recoveryEndpoints,
   jobs: [recoverJob, rebuildJob],
+  conditions: adminKeyConditions,
   upkeep: (member) =>
-    [tellKeys, watchOsds, restoreDeletedKeys, restartBlocklisted].flatMap((upkeep) => upkeep(member)),
+    [tellKeys, watchOsds, repairDaemonKeys, restoreAdminKey, restartBlocklisted].flatMap((upkeep) =>
+      upkeep(member),
+    ),
   decisions: (member, holder) => ({
     planners: {
       monitorRebuild: unlessGuest(member.journal, monitorRebuildPlanner(member)),
