@@ -20,14 +20,14 @@ export const keyOption = [
 ] as const;
 
 /**
- * What is a path is read here: the daemon's files are not the caller's. What is no plain text goes on as base64, which
- * a name with a dot in it cannot be.
+ * Reads the certificate and key options. Paths are read here, because the daemon may not see the caller's files. A
+ * binary file is sent as base64. A value that contains a dot cannot be base64, and counts as a path.
  */
 export async function pairOf({
   sslCertificate,
   sslPrivateKey,
 }: CertificateOptions): Promise<{ ssl_certificate?: string; ssl_private_key?: string }> {
-  // One PKCS#12 file may be both: its passphrase is asked for once.
+  // One PKCS#12 file may hold both parts. It is opened once, so that its passphrase is asked for once.
   const opened = new Map<string, Buffer>();
   const read = async (text: string, part: "certificate" | "key"): Promise<string> => {
     if (text.includes("-----BEGIN") || !/^\.{0,2}\/|^[^\n]*\.[^\n]*$/.test(text)) return text;

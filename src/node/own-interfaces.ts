@@ -12,7 +12,10 @@ import { linkState } from "./link-state.ts";
 const historyKey = "address-history";
 const cephNetworks = cephAccess.pick({ publicNetwork: true, clusterNetwork: true });
 
-/** This node's own addresses: the kernel's without the virtual IP, and those that an outage has taken away. */
+/**
+ * This node's own addresses: those that the kernel lists except the virtual IP, plus those that an outage has removed
+ * temporarily.
+ */
 export function ownInterfaces(
   listed: readonly InterfaceFact[],
   { store, log }: { readonly store: Pick<LocalStore, "get" | "put">; readonly log: Logger },

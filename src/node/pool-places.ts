@@ -4,12 +4,12 @@ import { poolDefault } from "../control/crush/crush-facts.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import { counted } from "../ids/counted.ts";
 
-/** Pools that are to be made together. */
+/** Pools that are created together. */
 export interface WantedPools {
   readonly count: number;
-  /** Copies; undefined: what new pools get. */
+  /** The number of replicas; undefined means the default for new pools. */
   readonly size: number | undefined;
-  /** Placement groups of each; undefined: as many as suit. */
+  /** The number of placement groups of each pool; undefined lets the cluster choose. */
   readonly pgNum?: number | undefined;
 }
 
@@ -30,9 +30,9 @@ export async function fittingGroups(
 
 interface Room {
   readonly osds: number;
-  /** Copies of placement groups that may be made yet. */
+  /** How many more placement group replicas Ceph's limit allows. */
   readonly room: number;
-  /** Copies that new pools get. */
+  /** The default number of replicas of new pools. */
   readonly usualSize: number;
 }
 
@@ -54,7 +54,7 @@ function needed(message: string): MicrocephError {
   return new MicrocephError("OSD_NEEDED", message);
 }
 
-/** On how many disks, hosts or racks these OSDs are. */
+/** The number of distinct disks, hosts or racks that these OSDs are on. */
 export function placesOf(osds: readonly Pick<OsdNode, "host" | "rack">[], domain: string): number {
   if (domain === "osd") return osds.length;
   return new Set(osds.map(({ host, rack }) => (domain === "rack" ? (rack ?? host) : host))).size;

@@ -7,38 +7,38 @@ import { monitorAddressVector } from "./monitor-address.ts";
 
 export interface CephConfInput {
   readonly fsid: Fsid;
-  /** This node's handle: its host bucket in CRUSH. */
+  /** This node's handle, which is also the name of its host bucket in CRUSH. */
   readonly handle: Handle;
   /** This node's address in the public network; null leaves the choice to Ceph. */
   readonly address: string | null;
-  /** From the live monmap: each with an IP address, or with the exact vector that the map has. */
+  /** The monitors of the current map, each with an IP address or with the map's exact address vector. */
   readonly monitors: readonly { readonly name: string; readonly address: string; readonly vector?: string }[];
-  /** CIDR, or a comma list of them. */
+  /** A CIDR, or a comma-separated list of them. */
   readonly publicNetwork: string;
   /** Default: the public network. */
   readonly clusterNetwork?: string;
   readonly paths: CephPaths;
-  /** Daemons do not speak the first messenger protocol. */
+  /** If true, the daemons do not use the msgr1 protocol. */
   readonly v2Only?: boolean;
-  /** This node's monitor is starting for the first time: to found the cluster, or to join the others. */
+  /** True while this node's monitor starts for the first time, to create the cluster or to join it. */
   readonly joining?: boolean;
-  /** What clients on this host are told, by option. */
+  /** The options for the clients on this host. */
   readonly client?: Readonly<Record<string, string>>;
   /** The Ceph users of this node's services, which get a log file and an admin socket. */
   readonly clientDaemons?: readonly string[];
-  /** Text of a further configuration file, whose sections follow ours and win over them. */
+  /** The text of a further configuration file. Its sections follow the generated ones, and override them. */
   readonly extra?: string;
 }
 
 type Option = readonly [key: string, value: string];
 type Section = readonly [name: string, options: readonly Option[]];
 
-/** How often a monitor that joins asks the others whether it was let in. */
+/** How often a joining monitor asks the others whether it has been added. */
 export const joiningProbeSeconds = "0.1";
 
 /**
- * By default each pause is twice the last one, so our `ceph` would miss the first monitor for as long again as that took
- * to start. Not for good: a monitor without quorum logs each try.
+ * By default each reconnect delay is twice the previous one, so `ceph` could notice the first monitor as late as twice
+ * its start time. The short delays are temporary, because a monitor without a quorum logs every attempt.
  */
 const eagerClient: Section = [
   "client.admin",
@@ -48,31 +48,35 @@ const eagerClient: Section = [
   ],
 ];
 
-/** Where Ceph looks by itself: a client may have a copy of this file without our folders. */
+/**
+ * Ceph's default keyring paths. They stay in the list, because a client may have a copy of this file without our
+ * directories.
+ */
 const defaultKeyrings = ["$cluster.$name.keyring", "$cluster.keyring", "keyring", "keyring.bin"].map(
   (name) => `/etc/ceph/${name}`,
 );
 
 /**
- * `ceph.conf` of one node. Networks and options of clients are written with underscores, as MicroCeph does: scripts look
- * for them. Pure: the same input gives the same text, whatever the order of the monitors.
+ * Renders a node's `ceph.conf`. The networks and the clients' options are written with underscores, because scripts for
+ * MicroCeph search for them in that form. The same input gives the same text, whatever the order of the monitors.
  */
 export function renderCephConf(input: CephConfInput): string {
   const { paths, handle } = input;
   const monitors = [...input.monitors].sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
   if (monitors.length === 0) throw new MicrocephError("USAGE", "a ceph.conf needs at least one monitor");
   const networks = networksIn(input.publicNetwork);
-  const sixth = networks.some((network) => isIPv6(network.split("/")[0] ?? ""));
-  const fourth = networks.some((network) => !isIPv6(network.split("/")[0] ?? ""));
-  const own = input.address === null ? [] : [["public addr", written("address", input.address)] as const];
+  const hasIpv6 = networks.some((network) => isIPv6(network.split("/")[0] ?? ""));
+  const hasIpv4 = networks.some((network) => !isIPv6(network.split("/")[0] ?? ""));
+  const publicAddr =
+    input.address === null ? [] : [["public addr", written("address", input.address)] as const];
   // By default an OSD replicates over the first address in the network. That can be the address of a Wi-Fi interface,
   // an IPv6 privacy address, or the virtual IP.
   const extra = input.extra?.trim() ?? "";
   const isOneNetwork =
     (input.clusterNetwork ?? input.publicNetwork) === input.publicNetwork &&
     !/^\s*cluster[ _-](?:network|addr)/m.test(extra);
-  const back = isOneNetwork ? own.map(([, address]) => ["cluster addr", address] as const) : [];
-  // Only for our daemons: a client may have this file without these folders.
+  const clusterAddr = isOneNetwork ? publicAddr.map(([, address]) => ["cluster addr", address] as const) : [];
+  // These paths are set only for our daemons, because a client may have a copy of this file without the directories.
   const files = (socket: string, ...more: readonly Option[]): Option[] =>
     unlessGlobal(extra, [
       ["run dir", paths.run],
@@ -93,13 +97,14 @@ export function renderCephConf(input: CephConfInput): string {
         ],
         ["public_network", networks.join(",")],
         ["cluster_network", networksIn(input.clusterNetwork ?? input.publicNetwork).join(",")],
-        ["ms bind ipv4", String(fourth)],
-        ["ms bind ipv6", String(sixth)],
+        ["ms bind ipv4", String(hasIpv4)],
+        ["ms bind ipv6", String(hasIpv6)],
         ...(input.v2Only ? [["ms bind msgr1", "false"] as const] : []),
         ["auth allow insecure global id reclaim", "false"],
         // Ceph tracker 70390: elastic shared blobs can corrupt data. Unknown to older releases, which ignore it.
         ["bluestore elastic shared blobs", "false"],
-        // The one path of ours that clients read: with it `CEPH_CONF` alone is enough. They skip what is not there.
+        // This is the only path of ours that clients read, and it makes `CEPH_CONF` sufficient. They skip missing
+        // files.
         ["keyring", [`${paths.conf}/$cluster.$name.keyring`, ...defaultKeyrings].join(",")],
       ],
     ],
@@ -109,10 +114,11 @@ export function renderCephConf(input: CephConfInput): string {
         ...files("$name", ["mon cluster log file", `${paths.logs}/$cluster.$channel.log`]),
         ["mon data", `${paths.data}/mon/$cluster-$id`],
         ["keyring", `${paths.data}/mon/$cluster-$id/keyring`],
-        // Not restful, which Ceph has given up. By the last two `ceph orch`, `ceph nfs` and the dashboard ask microcephd.
+        // `restful` is omitted, because Ceph has dropped it. `ceph orch`, `ceph nfs` and the dashboard reach microcephd
+        // through the last two modules.
         ["mgr initial modules", "iostat microceph nfs"],
-        // A monitor that joins is let in at once, and learns of it only when it asks again: after 2 s by default, in
-        // which a second monitor costs the first its quorum.
+        // A joining monitor is added at once, but learns of that only at its next probe, by default after 2 s. In that
+        // time, a second monitor would cost the first one its quorum.
         ...(input.joining ? [["mon probe timeout", joiningProbeSeconds] as const] : []),
       ],
     ],
@@ -122,7 +128,7 @@ export function renderCephConf(input: CephConfInput): string {
         ...files("$name"),
         ["mgr data", `${paths.data}/mgr/$cluster-$id`],
         ["keyring", "$mgr_data/keyring"],
-        ...own,
+        ...publicAddr,
       ],
     ],
     [
@@ -131,7 +137,7 @@ export function renderCephConf(input: CephConfInput): string {
         ...files("$name"),
         ["mds data", `${paths.data}/mds/$cluster-$id`],
         ["keyring", "$mds_data/keyring"],
-        ...own,
+        ...publicAddr,
       ],
     ],
     [
@@ -141,11 +147,12 @@ export function renderCephConf(input: CephConfInput): string {
         ["osd data", `${paths.data}/osd/$cluster-$id`],
         ["keyring", "$osd_data/keyring"],
         ["crush location", `root=default host=${handle}`],
-        // A store that is made, started or stopped closes its device up to sixteen times, and waits for a look at it
-        // each time: 250 ms by default. A hundred OSDs that look more often take a few percent of one core.
+        // While a store is created, started or stopped, it closes its device up to sixteen times, and each close waits
+        // for one poll interval, by default 250 ms. With the shorter interval, a hundred OSDs use a few percent of one
+        // core.
         ["bdev aio poll ms", "25"],
-        ...own,
-        ...back,
+        ...publicAddr,
+        ...clusterAddr,
       ],
     ],
     ...(input.clientDaemons ?? []).map((entity): Section => [entity, files("$name.$pid")]),
@@ -159,7 +166,10 @@ export function renderCephConf(input: CephConfInput): string {
   return `${head}${text.join("\n")}${extra === "" ? "" : `\n# From the extra configuration file:\n${extra}\n`}`;
 }
 
-/** Options that every `ceph.conf` says, or that belong to one daemon: set elsewhere they would say nothing. */
+/**
+ * The options that every `ceph.conf` sets, or that belong to a single daemon. Setting them centrally would have no
+ * effect.
+ */
 export const optionsOfCephConf: ReadonlySet<string> = new Set([
   ...[
     "fsid",
@@ -202,7 +212,7 @@ export const optionsOfCephConf: ReadonlySet<string> = new Set([
   ],
 ]);
 
-/** Without what the extra file sets in `[global]`: in a daemon's section ours would win. */
+/** Omits the options that the extra file sets in `[global]`, because ours in a daemon's section would override them. */
 function unlessGlobal(extra: string, options: readonly Option[]): Option[] {
   const global = extra.split(/^\s*\[/m).filter((section) => /^\s*global\s*\]/.test(section));
   const keys = global.flatMap((section) => section.match(/^[^=\n]+(?==)/gm) ?? []);
@@ -215,7 +225,7 @@ function networksIn(list: string): string[] {
 }
 
 function entry(key: string, value: string): string {
-  // A value that could open a second line or a comment would say something else to Ceph than to us.
+  // With a line break or a comment character, Ceph would read something other than this value.
   if (/[\n\r;#]/.test(value)) {
     throw new MicrocephError("USAGE", `not a value for ceph.conf: ${key}`, { data: { key } });
   }

@@ -5,18 +5,18 @@ export const coreOrder: readonly string[] = ["mon", "mgr", "osd", "mds"];
 
 export interface RunningDaemon {
   readonly type: string;
-  /** Handle of its host, or the OSD's number. */
+  /** The handle of the daemon's host, or the OSD's number. */
   readonly id: string;
   readonly host: string;
-  /** As it says itself: `ceph version 16.2.15 (…) pacific (stable)`. */
+  /** The version that the daemon reports, such as `ceph version 16.2.15 (…) pacific (stable)`. */
   readonly running: string;
-  /** As its host says, where the program is not Ceph's; default: what the host has of Ceph. */
+  /** The installed version of a program that is not part of Ceph. By default, the host's Ceph version applies. */
   readonly installed?: string;
-  /** Its binary or libraries are from an earlier package, whatever its version says. */
+  /** True if the daemon's binary or libraries are from an earlier package, whatever its version says. */
   readonly outdated?: boolean;
-  /** It serves now, and others stand by. */
+  /** True if the daemon is the active one, and others are its standbys. */
   readonly active: boolean;
-  /** It does not run: when it is started, it runs what is installed. One that was stopped stays so. */
+  /** True if the daemon is not running. It is not started, and it runs the installed version at its next start. */
   readonly down: boolean;
 }
 
@@ -24,9 +24,9 @@ export interface RollingFacts {
   readonly daemons: readonly RunningDaemon[];
   /** The types of the services, in the order in which they are restarted after Ceph's own daemons. */
   readonly services: readonly string[];
-  /** What each host has installed; hosts that do not answer are absent. */
+  /** The Ceph version that each host has installed. Hosts that do not answer are absent. */
   readonly installed: ReadonlyMap<string, string>;
-  /** Release that OSDs must have at least, as the OSD map says. */
+  /** The oldest release that the OSD map allows OSDs to run. */
   readonly requiredRelease: string;
 }
 
@@ -39,8 +39,9 @@ export interface RollingStep {
 }
 
 /**
- * What is to be restarted so that it runs what its host has installed, in order: monitors, managers, OSDs host by host,
- * metadata servers, services; what stands by before what is active. `all`: also what runs it already.
+ * The daemons that must restart to run the installed version, in order: monitors, managers, OSDs host by host, metadata
+ * servers, and services. Standby daemons restart before active ones. With `all`, daemons that are up to date restart
+ * too.
  */
 export function planRolling(facts: RollingFacts, all: boolean): RollingStep[] {
   const order = [...coreOrder, ...facts.services];
@@ -59,13 +60,13 @@ export function planRolling(facts: RollingFacts, all: boolean): RollingStep[] {
     .map(({ active: _, ...step }) => step);
 }
 
-/** The release that every OSD runs once the steps are done, where it is newer than what is required; else null. */
+/** The release that every OSD runs after the restarts, if it is newer than the required release; otherwise null. */
 export function nextRelease(facts: RollingFacts): string | null {
   const osds = facts.daemons.filter(({ type }) => type === "osd");
   const names = new Set(osds.map(({ host, running }) => releaseOf(facts.installed.get(host) ?? running)));
   const [name] = names;
   if (names.size !== 1 || name === undefined || name === null) return null;
-  // Ceph names its releases by the alphabet.
+  // Ceph's release names are in alphabetical order.
   return name > facts.requiredRelease ? name : null;
 }
 
@@ -124,7 +125,9 @@ export function knowsNewerKeys(version: string): boolean {
   return since === undefined ? major > 20 : minor * 100 + patch >= since;
 }
 
-/** Who runs, or would run, what cannot read keys of the newer kind: one of them alone would be locked out by such. */
+/**
+ * The daemons and hosts whose Ceph version cannot read keys of the newer type. Such keys would lock each of them out.
+ */
 export function withoutNewerKeys({ daemons, installed }: RollingFacts): string[] {
   const running = daemons.flatMap(({ type, id, running: version, down, installed: ownProgram }) =>
     // The version of a program that is not Ceph's says nothing about keys.
@@ -134,7 +137,7 @@ export function withoutNewerKeys({ daemons, installed }: RollingFacts): string[]
   return [...running, ...hosts];
 }
 
-/** What an operator is told when some hosts know keys of the newer kind, and these daemons and hosts do not. */
+/** The warning for a cluster in which some hosts support keys of the newer type, but those in `behind` do not. */
 export function keysHeldBack({ installed }: RollingFacts, behind: readonly string[]): string[] {
   if (behind.length === 0 || ![...installed.values()].some(knowsNewerKeys)) return [];
   return [
@@ -142,7 +145,7 @@ export function keysHeldBack({ installed }: RollingFacts, behind: readonly strin
   ];
 }
 
-/** As it will be when every daemon whose host answers runs what is installed there. */
+/** The facts as they will be when every daemon on a reachable host runs the installed version. */
 export function afterRolling(facts: RollingFacts): RollingFacts {
   const daemons = facts.daemons.map((one) => ({
     ...one,
@@ -169,7 +172,7 @@ export function releaseOf(version: string): string | null {
   return known ?? /\)\s+(?!dev\b)([a-z]+)\s+\(/.exec(version)?.[1] ?? null;
 }
 
-/** For people: `18.2.7`. */
+/** The version number alone, such as `18.2.7`. */
 export function shortVersion(version: string): string {
   return /\b\d+\.\d+\.\d+\S*/.exec(version)?.[0] ?? version;
 }

@@ -5,7 +5,10 @@ const serviceMap = z.object({
   services: z.record(z.string().max(64), z.object({ daemons: z.record(z.string(), z.unknown()) })),
 });
 
-/** Gateways and mirrors in the answer of `ceph service dump` that the cluster did not place: `rgw on n1`. */
+/**
+ * The gateways and mirror daemons in the answer of `ceph service dump` that this cluster did not place, such as `rgw on
+ * n1`.
+ */
 export function servicesOfOthers(
   answer: unknown,
   types: readonly string[],
@@ -14,7 +17,7 @@ export function servicesOfOthers(
   const { services } = serviceMap.parse(answer);
   const names = types.flatMap((type) => {
     const ours = placed.flatMap((one) => (one.type === type ? [one.handle, `${type}.${one.handle}`] : []));
-    // Beside the daemons stands a summary.
+    // The map also has a `summary` entry, which is not a daemon.
     return Object.values(services[type]?.daemons ?? {})
       .flatMap((one) => daemon.safeParse(one).data?.metadata ?? [])
       .flatMap(({ id, hostname }) => (ours.includes(id) ? [] : `${type} on ${hostname}`));

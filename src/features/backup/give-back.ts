@@ -12,13 +12,13 @@ import type { LocalStore } from "../../state/store/local-store.ts";
 import { type CephRecords, cephRecords } from "./contents.ts";
 
 const recordsKey = "restore/ceph-records";
-const callMs = 30_000;
+const callTimeoutMs = 30_000;
 
 export function putRecords(store: LocalStore, records: CephRecords): void {
   store.put(recordsKey, records as unknown as Json);
 }
 
-/** What the backup that this node was restored from knew of Ceph goes to the monitors once they answer. */
+/** Restores the Ceph records of the backup from which this node was restored, as soon as the monitors answer. */
 export const giveRecordsBack: Upkeep = (member) => [
   {
     follows: [],
@@ -40,9 +40,11 @@ export const giveRecordsBack: Upkeep = (member) => [
 const ours = /^(?:mon\.|client\.admin$|osd\.|mgr\.|mds\.)/;
 
 /**
- * Tell monitors that were made anew what a backup knew: keys of users, settings, the key store. What they know by now
- * is left as it is. Run again it goes on. @returns what was given back, and what Ceph would not take
- * @param placed the Ceph users of placed daemons. Their hosts register the current keys, which may be newer than the backup.
+ * Restores a backup's client keys, settings and key store to rebuilt monitors. Anything that the monitors already have
+ * is kept, so an interrupted run can be repeated.
+ * @param placed the Ceph users of placed daemons. Their hosts register the current keys, which may be newer than the
+ * backup.
+ * @returns the number of restored records, and the records that Ceph refused
  */
 export async function giveBack(
   ceph: CephCommands,
@@ -50,7 +52,7 @@ export async function giveBack(
   placed: readonly string[],
   signal: AbortSignal,
 ): Promise<{ readonly given: number; readonly refused: readonly string[] }> {
-  const call = { deadlineMs: callMs, signal };
+  const call = { deadlineMs: callTimeoutMs, signal };
   const refused: string[] = [];
   let given = 0;
   const unlessRefused = async (what: string, act: () => Promise<unknown>): Promise<void> => {
@@ -69,7 +71,7 @@ export async function giveBack(
   const clients = auth.filter(
     ({ entity, key }) => !ours.test(entity) && !placed.includes(entity) && isCephKey(key),
   );
-  // Monitors that were made anew take the newer kind only.
+  // Rebuilt monitors may accept only the newer key type.
   if (clients.some(({ key }) => cephKeyKind(key) === olderKind)) await acceptOlderKeys(ceph, call);
   for (const { entity, key, caps } of clients) {
     const known = await ceph.run(["auth", "get", entity], call).catch(tolerate("ENOENT"));
@@ -79,9 +81,9 @@ export async function giveBack(
     );
   }
   for (const { name, value, ...target } of settings) {
-    const who = configuredFor(target);
-    if ((await ceph.configGet(who, name, call)) !== undefined) continue;
-    await unlessRefused(`config ${who} ${name}`, () => ceph.configSet(who, name, value, call));
+    const section = configuredFor(target);
+    if ((await ceph.configGet(section, name, call)) !== undefined) continue;
+    await unlessRefused(`config ${section} ${name}`, () => ceph.configSet(section, name, value, call));
   }
   return { given, refused };
 }

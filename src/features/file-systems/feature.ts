@@ -15,7 +15,7 @@ export const feature: Feature<typeof fileSystemEndpoints> = {
   handlers: {
     fileSystems: (_, { cluster, signal }) => listFileSystems(cluster, signal),
     createFileSystem: (request, { cluster, signal }) => createFileSystem(cluster, request, signal),
-    createFolder: (asked, { ceph, signal }) => createFolder(ceph, asked, signal),
+    createFolder: (request, { ceph, signal }) => createFolder(ceph, request, signal),
     removeFileSystem: async ({ name, confirmed }, { cluster, signal, start }) => {
       return start(removeFileSystemJob, await checkFileSystemRemoval(cluster, name, confirmed, signal));
     },

@@ -20,14 +20,14 @@ import { findMovers, type Mover, monitorEndpoint, obstacleOf } from "./plan.ts";
 import { untilSpare } from "./spare.ts";
 import { runsThere } from "./their-process.ts";
 
-const patience = { deadlineMs: 300_000, intervalMs: 250 };
+const slowWait = { deadlineMs: 300_000, intervalMs: 250 };
 /**
- * A node records which decision made its monitor, and obeys only later decisions to remove it. No decision made one that
- * moved in, so it gets the lowest number.
+ * A node records which decision created its monitor, and executes only later decisions to remove it. A monitor that has
+ * moved in was not created by a decision, so it gets the lowest number.
  */
 const undecided = { generation: 1, revision: 1 };
 
-/** The job of `cluster move-in`. It keeps no memory: the folders say how far it is. */
+/** The job of `cluster move-in`. It stores no progress, because the directories show how far the move has come. */
 export const moveJob = defineJob({
   kind: rollingKinds.move,
   request: moveRequest,
@@ -48,7 +48,8 @@ export const moveJob = defineJob({
     const { type, name } = mover;
     if (request.back) await moveBack(mover, request, tools);
     else {
-      // Taken up after a boot, it must not fail and leave an OSD stopped. A monitor may be what Ceph waits for.
+      // A job that resumes after a boot waits for Ceph, so that it does not fail and leave an OSD stopped. A monitor's
+      // move does not wait, because Ceph may need that monitor to answer.
       if (type !== "mon") await untilCephAnswers(cluster, tools);
       const obstacle = await obstacleOf(cluster, mover, { signal });
       if (obstacle !== null) throw refusal(`${name}: ${obstacle}`);
@@ -62,7 +63,9 @@ export const moveJob = defineJob({
   },
 });
 
-/** One job for each daemon: the same request follows the job that runs. Throws MOVE_REFUSED for any other. */
+/**
+ * Starts one job per daemon. The same request again returns the running job, and a different one throws MOVE_REFUSED.
+ */
 export function startMove(request: MoveRequest, { daemon, start }: Call): Job {
   const running = daemon.jobs
     .list()
@@ -86,17 +89,18 @@ async function moveOsd(mover: Mover, request: MoveRequest, tools: MemberWork): P
     await mirrorOsd(mover);
     await fenceOsd(theirs);
     report(40, `stopping MicroCeph's ${name}`);
-    // By Ceph, because the snap has one service for all its OSDs. Ceph forgets the mark when the OSD boots.
-    // Only while theirs runs: after `disk adopt`, the OSD that is up is ours.
+    // The OSD is stopped through Ceph, because the snap has one service for all its OSDs. Ceph clears the mark when the
+    // OSD boots. The command is sent only while MicroCeph's OSD runs, because after `disk adopt` the running OSD is
+    // ours.
     if (await runsThere(mover)) await ceph.run(["osd", "stop", id], { signal });
     const hasEnded = async (): Promise<true | undefined> => ((await runsThere(mover)) ? undefined : true);
-    await waitUntil(`MicroCeph's ${name} to stop`, hasEnded, { ...patience, signal });
+    await waitUntil(`MicroCeph's ${name} to stop`, hasEnded, { ...slowWait, signal });
     await unfenceOsd(ours);
   }
   report(70, `starting ${name}`);
   await controlOsd(cluster.deps.cephNode.deps, osdId(Number(id)), "start", {
     signal,
-    upDeadlineMs: patience.deadlineMs,
+    upDeadlineMs: slowWait.deadlineMs,
   });
 }
 
@@ -114,7 +118,7 @@ async function moveService(
     await waitUntil(
       `${name} to start`,
       async () => (await answersOnSocket(deps, type, handle)) || undefined,
-      { ...patience, signal },
+      { ...slowWait, signal },
     );
     return;
   }
@@ -128,13 +132,13 @@ async function moveService(
     });
     await startMon(deps, { handle, address });
   });
-  await waitMonInQuorum(deps, handle, { ...patience, signal });
+  await waitMonInQuorum(deps, handle, { ...slowWait, signal });
 }
 
 async function moveBack(mover: Mover, request: MoveRequest, tools: MemberWork): Promise<void> {
   const { cephNode } = tools.cluster.deps;
   const { type, id, owner, theirs, ours } = mover;
-  // Whatever MicroCeph's folder says: it may be left over from another OSD that had this number.
+  // MicroCeph's directory is not trusted here, because it may be left over from another OSD that had this number.
   if (type === "osd" && (await exists(ours)) && !(await shareStore(mover)))
     throw refusal(`${theirs} no longer points to this OSD's data`);
   if (!request.bypass_safety_checks && (await answersOnSocket(cephNode.deps, type, id)))

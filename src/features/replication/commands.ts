@@ -7,13 +7,13 @@ import { fileCommands } from "./file-commands.ts";
 import { imageData, poolData, poolsData, remoteData } from "./replication-data.ts";
 import { serviceCommands } from "./service-commands.ts";
 
-/** Its description is that of its verb, too. */
-const ofImages = (path: string, description: string) =>
+/** A command about RBD images. Its description also becomes the description of its parent verb. */
+const imageCommand = (path: string, description: string) =>
   command(`replication ${path}`, description).with((to) => to.parent?.description(description));
 
-/** MicroCeph has no `rbd` here: it is a whole site that is handed over. */
-const turnSite = (verb: "promote" | "demote", role: string, confirmation: string) =>
-  ofImages(`${verb} [rbd]`, `Make this site ${role} for all images mirrored with the remote`)
+/** The word `rbd` is optional, because MicroCeph's commands do not have it: they promote or demote a whole site. */
+const siteCommand = (verb: "promote" | "demote", role: string, confirmation: string) =>
+  imageCommand(`${verb} [rbd]`, `Make this site ${role} for all images mirrored with the remote`)
     .requiredOption("--remote <name>", "name of the remote site")
     .option(confirmOption, confirmation)
     .run(({ client, printResult }, { remote, yesIReallyMeanIt: force }) =>
@@ -67,7 +67,7 @@ export const commands: CliCommand[] = [
 
   ...fileCommands,
 
-  ofImages("enable rbd", "Mirror a pool, or one image, with another site, in both directions")
+  imageCommand("enable rbd", "Mirror a pool, or one image, with another site, in both directions")
     .argument("<resource>", "POOL or POOL/IMAGE")
     .requiredOption("--remote <name>", "name of the remote site")
     .preset("--type <type>", "mirroring mode", ["journal", "snapshot"], "journal")
@@ -78,7 +78,7 @@ export const commands: CliCommand[] = [
       await print(client.enableReplication(request), (one) => poolTable([one]));
     }),
 
-  ofImages("disable rbd", "Stop mirroring a pool or one image")
+  imageCommand("disable rbd", "Stop mirroring a pool or one image")
     .argument("<resource>", "POOL or POOL/IMAGE")
     .option("--force", "confirm that the other site deletes its copies")
     .run(async ({ client, print }, resource, options) => {
@@ -86,7 +86,7 @@ export const commands: CliCommand[] = [
       await print(reply, () => `${resource} is no longer mirrored.\n`);
     }),
 
-  ofImages("list rbd", "List the mirrored images")
+  imageCommand("list rbd", "List the mirrored images")
     .option("--pool <pool>", "list only the images of this pool")
     .option(...jsonOption)
     .list(async ({ client, print, printLine }, options) => {
@@ -95,7 +95,7 @@ export const commands: CliCommand[] = [
       await print(pools, poolTable);
     }),
 
-  ofImages("status rbd", "Show the mirroring status of a pool or an image")
+  imageCommand("status rbd", "Show the mirroring status of a pool or an image")
     .argument("<resource>", "POOL or POOL/IMAGE")
     .option(...jsonOption)
     .run(async ({ client, print, printLine }, resource, { json }) => {
@@ -115,7 +115,7 @@ export const commands: CliCommand[] = [
       await print(pools, poolTable);
     }),
 
-  ofImages("configure rbd", "Set the mirror snapshot interval of an image")
+  imageCommand("configure rbd", "Set the mirror snapshot interval of an image")
     .argument("<resource>", "POOL/IMAGE")
     .requiredOption("--schedule <interval>", "interval between mirror snapshots, such as 5m, 2h or 1d")
     .run(async ({ client, print }, resource, options) => {
@@ -126,7 +126,7 @@ export const commands: CliCommand[] = [
       await print(client.configureReplication(request), (one) => poolTable([one]));
     }),
 
-  ofImages("resync rbd", "Copy images again from the remote site, after a split brain")
+  imageCommand("resync rbd", "Copy images again from the remote site, after a split brain")
     .argument("<resource>", "POOL or POOL/IMAGE")
     .option(confirmOption, "confirm that changes written only at this site are lost")
     .run(async ({ client, print }, resource, { yesIReallyMeanIt: confirmed }) => {
@@ -134,12 +134,12 @@ export const commands: CliCommand[] = [
       await print(reply, ({ images }) => `Started to resynchronize ${images.join(", ")}.\n`);
     }),
 
-  turnSite(
+  siteCommand(
     "promote",
     "primary",
     "promote even if the remote site is not demoted; changes that it has not sent are lost",
   ),
-  turnSite("demote", "non-primary", "has no effect; accepted for compatibility with MicroCeph scripts"),
+  siteCommand("demote", "non-primary", "has no effect; accepted for compatibility with MicroCeph scripts"),
 ];
 
 /** Throws USAGE. */
@@ -156,7 +156,10 @@ function remoteTable(rows: readonly RemoteRow[]): Table {
   return {
     header: ["REMOTE NAME", "LOCAL NAME", "IMPORTED", "EXPORTED"],
     rows: rows.map(({ name, local_name, imported, exported }) => [
-      ...[name, local_name ?? "", word(imported), word(exported)],
+      name,
+      local_name ?? "",
+      word(imported),
+      word(exported),
     ]),
   };
 }
@@ -166,7 +169,13 @@ function poolTable(pools: readonly ReplicatedPool[]): Table {
     header: ["POOL", "IMAGE", "TYPE", "IS PRIMARY", "STATE", "LAST UPDATE", "DESCRIPTION"],
     rows: pools.flatMap(({ images }) =>
       images.map(({ pool, image, type, is_primary, state, last_update, description }) => [
-        ...[pool, image, type, is_primary ? "yes" : "no", state, last_update, description],
+        pool,
+        image,
+        type,
+        is_primary ? "yes" : "no",
+        state,
+        last_update,
+        description,
       ]),
     ),
   };

@@ -4,7 +4,7 @@ import { disableServiceRequest, placedReport, placementRequest } from "../../api
 import { flag, type Shape, text } from "../../api/contract/shape.ts";
 import { plainName } from "../../ids/label.ts";
 
-/** Names of sites, as MicroCeph has them. */
+/** The name of a site, with the same rules as in MicroCeph. */
 export const siteName = z
   .string()
   .regex(/^[a-z0-9]{1,63}$/, "a site name must have 1 to 63 lowercase letters and digits")
@@ -40,7 +40,7 @@ const resource = {
   pool: poolName,
   image: imageName.optional().describe("one image; omitted: the whole pool"),
 };
-/** Ceph's: a number of days, hours or minutes. */
+/** Ceph's format: a number of days, hours or minutes. */
 const schedule = z
   .string()
   .regex(/^[1-9][0-9]{0,4}[dhm]$/, "must be a number followed by d, h or m, for example 2h");
@@ -63,7 +63,10 @@ const replicatedImage = z.object({
   image: z.string(),
   type: z.string(),
   is_primary: z.boolean(),
-  /** As the daemon here says: `up+replaying`, `up+stopped`, `up+error`; `unknown` where none says anything. */
+  /**
+   * The state that this site's mirror daemon reports, such as `up+replaying`, `up+stopped` or `up+error`; otherwise
+   * `unknown`.
+   */
   state: text,
   description: text,
   last_update: z.string(),
@@ -78,17 +81,17 @@ const replicatedPool = z.object({
   mode: z.enum(["pool", "image"]),
   remotes: z.array(z.string()),
   peers: z.array(z.object({ name: z.string(), uuid: z.string(), direction: z.string() })),
-  /** As Ceph says: `OK`, `WARNING`, `ERROR`, `UNKNOWN`. */
+  /** Each value is `OK`, `WARNING`, `ERROR` or `UNKNOWN`, as Ceph reports it. */
   health: z.object({ replication: text, daemons: text, images: text }),
   images: z.array(replicatedImage),
 });
 export type ReplicatedPool = Shape<typeof replicatedPool>;
-/** Result of the jobs. */
+/** The result of the jobs that promote and demote a site. */
 const siteReply = z.object({ remote: z.string(), changed: z.array(z.string()) });
 export type SiteReply = Shape<typeof siteReply>;
 
 const volume = plainName(128);
-/** Of a file system: from its root, no part of it `.` or `..`. */
+/** An absolute path in a file system, without `.` or `..` components. */
 const directory = z
   .string()
   .max(4096)
@@ -98,25 +101,25 @@ const directory = z
     "the path must not contain . or .. components",
   );
 const part = plainName(128);
-const what = {
+const mirroredPath = {
   dir_path: directory.optional().describe("a directory"),
   subvolume: part.optional().describe("a subvolume, instead of a directory"),
   subvolume_group: part.optional().describe("the group of the subvolume"),
 };
 
-export const enableFileReplicationRequest = z.strictObject({ volume, remote: siteName, ...what });
+export const enableFileReplicationRequest = z.strictObject({ volume, remote: siteName, ...mirroredPath });
 export const disableFileReplicationRequest = z.strictObject({
   volume,
-  ...what,
+  ...mirroredPath,
   force: flag("disable the whole file system even if directories are still mirrored"),
 });
 
-/** What the daemon that copies a folder says of it. */
+/** The status of a directory, as the mirror daemon that replicates it reports it. */
 export const folderProgress = z.object({
   path: z.string(),
-  /** `idle`, `syncing`, `failed`; `unknown` where no daemon says anything. */
+  /** `idle`, `syncing` or `failed`; `unknown` if no daemon reports it. */
   state: text,
-  /** Name of the last snapshot that is at the other site. */
+  /** The name of the last snapshot that has reached the other site. */
   last_snapshot: z.string().nullable(),
   synced: z.int().describe("snapshots since the daemon started"),
   deleted: z.int(),

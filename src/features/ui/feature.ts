@@ -8,8 +8,8 @@ import { warning } from "../status/condition.ts";
 import { type openPageRequest, type PageLinks, uiEndpoints } from "./contract.ts";
 import { PageHost } from "./page-host.ts";
 
-/** Milliseconds that another member has to name its certificate. */
-const askMs = 5_000;
+/** The time that another member gets to report its certificate. */
+const requestTimeoutMs = 5_000;
 
 /** The web page of the mesh. */
 export const feature: Feature<typeof uiEndpoints> = {
@@ -21,7 +21,7 @@ export const feature: Feature<typeof uiEndpoints> = {
     return trouble === null ? [] : [warning("PAGE_NOT_SERVED", text)];
   },
   handlers: {
-    openPage: (asked, { daemon }) => openPage(daemon, asked),
+    openPage: (request, { daemon }) => openPage(daemon, request),
     closePage: async (_, { daemon }) => {
       await daemon.settled();
       await daemon.resident(PageHost).close();
@@ -35,18 +35,20 @@ export const feature: Feature<typeof uiEndpoints> = {
   },
 };
 
-async function openPage(daemon: NodeContext, asked: Shape<typeof openPageRequest>): Promise<PageLinks> {
+async function openPage(daemon: NodeContext, request: Shape<typeof openPageRequest>): Promise<PageLinks> {
   await daemon.settled();
   const { cluster } = daemon;
   const host = daemon.resident(PageHost);
-  const given = givenPair(asked);
-  const port = await host.open(asked.port, given && parseCertificate(given, daemon.now()));
+  const given = givenPair(request);
+  const port = await host.open(request.port, given && parseCertificate(given, daemon.now()));
 
   const virtualIp = cluster && activeVirtualIp(cluster);
   const holders = virtualIp?.nodes.map(({ node }) => node) ?? [];
   const own = cluster?.publicAddress(cluster.self) ?? host.addresses()[0] ?? "localhost";
   const answers = await Promise.allSettled(
-    [undefined, ...holders].map((node) => host.api.withTarget(node).within(askMs).pageCertificate()),
+    [undefined, ...holders].map((node) =>
+      host.api.withTarget(node).within(requestTimeoutMs).pageCertificate(),
+    ),
   );
   const certificates = answers.flatMap((answer) => (answer.status === "fulfilled" ? [answer.value] : []));
 

@@ -24,9 +24,9 @@ const ownProgram = z
 /** The programs of the services that Ceph's maps do not list, by type; null if the service does not run on the node. */
 export const ownPrograms = z.object({ nfs: ownProgram });
 
-/** What a node's disk has now, which its running daemons need not be. */
+/** The versions that are installed on a node. Its running daemons may be older. */
 export const installedPrograms = z.object({
-  /** First line of `ceph-mon --version`; empty where it is not installed. */
+  /** The first line of `ceph-mon --version`; empty if Ceph is not installed. */
   ceph: text,
   pending_ceph: text
     .default("")
@@ -63,22 +63,22 @@ const upgradeStep = z.object({
   installed: text.describe("the version installed on the daemon's node"),
 });
 export const upgradePlan = z.object({
-  /** In the order in which they are restarted. */
+  /** The steps in restart order. */
   steps: z.array(upgradeStep),
   nodes: z.array(
     z.object({
       node: name,
       ceph: text,
       product: z.string(),
-      /** Why it is left out; empty when it is not. */
+      /** Why the node is skipped; empty if it is not. */
       problem: text,
     }),
   ),
-  /** Release that all OSDs will run and older ones can no longer join; null: stays as it is. */
+  /** The release that all OSDs will run, after which older OSDs can no longer join; null if that does not change. */
   release: z.string().nullable(),
-  /** Keys of the cluster's own that are replaced by ones of the newer kind; their daemons restart for it. */
+  /** The number of the cluster's own keys that are replaced with the newer type. Their daemons restart for that. */
   older_keys: z.int().default(0),
-  /** Clients outside the cluster with a key of the older kind: it goes on to open until they are shut out. */
+  /** The external clients with a key of the older type. Those keys keep working until `shut_out` replaces them. */
   older_clients: z.array(text).default([]),
   warnings: z.array(text),
   blocked: text.nullable().optional().describe("why the upgrade would be refused"),
@@ -89,23 +89,23 @@ export const upgradePlan = z.object({
 });
 export type UpgradePlan = Shape<typeof upgradePlan>;
 
-/** Result of the job. */
+/** The result of the upgrade job. */
 const upgradeReply = z.object({
   restarted: z.array(z.string()),
   release: z.string().nullable(),
-  /** Who got a key of the newer kind. */
+  /** The Ceph users that got a key of the newer type. */
   renewed: z.array(text).default([]),
-  /** Clients outside the cluster that have a key of the older kind still. */
+  /** The external clients that still have a key of the older type. */
   older_clients: z.array(text).default([]),
   warnings: z.array(text),
 });
 export type UpgradeReply = Shape<typeof upgradeReply>;
 
 export const rotationRequest = upgradeRequest.pick({ force: true, disconnect_clients: true });
-/** Result of the job. */
+/** The result of the key rotation job. */
 export interface RotationReply {
   readonly renewed: readonly string[];
-  /** Who keeps its key: clients outside the cluster, and daemons that `force` left out. */
+  /** The Ceph users that keep their keys: external clients, and daemons that `force` skipped. */
   readonly left: readonly string[];
   /** The daemons among `left`, whose hosts were unreachable. A member of an earlier version sends no list. */
   readonly skipped?: readonly string[];

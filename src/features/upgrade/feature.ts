@@ -16,7 +16,10 @@ import { outdatedUnits, RuntimeSwitch } from "./runtime-switch.ts";
 import { restartServiceJob, startRestart } from "./service-restart.ts";
 import { planUpgrade, restartInTurnJob, upgradeJob } from "./upgrade.ts";
 
-/** Daemons run what is installed, and have keys of its kind. */
+/**
+ * Restarts daemons so that they run the installed version, and replaces their keys with the type that this version
+ * prefers.
+ */
 export const feature: Feature<typeof upgradeEndpoints> = {
   endpoints: upgradeEndpoints,
   jobs: [upgradeJob, restartInTurnJob, rotationJob, liveOsdKeyJob, restartServiceJob],

@@ -50,7 +50,7 @@ import { serveMembers } from "./serve-members.ts";
 import type { Survivor } from "./survivor.ts";
 import { Voter } from "./voter.ts";
 
-/** Everything that runs on a member: mesh, document, journal, agent; and on a voter its etcd. */
+/** Everything that runs on a member: the mesh, the document, the journal and the agent, and on a voter also etcd. */
 export class ClusterRuntime extends MemberKnowledge implements MemberContext {
   readonly self: PeerId;
   readonly handle: Handle;
@@ -105,7 +105,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
       },
     );
     this.presence = new Presence({}, { mesh: this.mesh, now: steadyNow, random: Math.random, log });
-    this.documentSync = documentSyncOf(this, () => this.#heeded());
+    this.documentSync = documentSyncOf(this, () => this.#trustedPeers());
     this.journalSync = journalSyncOf(this);
     this.#renewal = renewalOf(this);
     this.relay = relayOf(this);
@@ -132,7 +132,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     });
     this.quorum = quorumOf(this, this.voter, (report) => {
       this.clusterEvents.leaseChanged(report);
-      // Members that are no voters cannot see it for themselves.
+      // Members that are not voters cannot watch the lease themselves.
       if (report.holder === this.self) this.#news.hint("lease");
       this.wake("quorum");
     });
@@ -182,7 +182,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     const { log } = this.deps;
     this.journal.open();
     this.document.open();
-    // A founder, or the only member, has nobody to fetch from: what is here is the document.
+    // A founder or a sole member has no peer to fetch from, so its own copy is the whole document.
     const alone = this.journal.members().size === 1 && this.journal.members().has(this.self);
     if (this.options.founded !== null || alone) this.document.endRefetch();
     this.clusterEvents.start();
@@ -249,34 +249,40 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     return this.#news.lostVoters;
   }
 
-  /** Something changed that a decision may follow from. */
+  /** Wakes the controller, because something has changed that may lead to a decision. */
   wake(reason: string): void {
     this.deps.log.debug({ reason }, "woken");
     this.voter.wake();
   }
 
-  /** Tell every member whether this voter has lost its etcd's data. */
+  /** Publishes whether this voter has lost its etcd data. */
   tellVote(lost: boolean): void {
     this.#news.voteHeard(this.self, { lost });
     this.mesh.publish("seats", { lost }).catch(() => undefined);
   }
 
-  /** Someone proved itself in a lobby by certificate: whether it is a member says the journal, which may have news. */
+  /**
+   * A node has presented a certificate of this cluster in a lobby. The journal decides whether it is a member, and may
+   * be behind.
+   */
   introduce(fellow: Fellow): void {
     this.#links.introduce(fellow);
   }
 
-  /** Whether the mesh lets it in: the journal names it, or what else counts before the journal is here. */
+  /**
+   * Whether the mesh admits a peer, according to the journal or, until the journal has arrived, to the provisional
+   * list.
+   */
   isMember(peer: PeerId): boolean {
     return this.#links.members.includes(peer);
   }
 
-  /** Hand a request of the API to another member. */
+  /** Forwards an API request to another member. */
   forward(peer: PeerId, request: ForwardRequest, options: RequestContext): Promise<ForwardReply> {
     return forwardTo(this, peer, request, options);
   }
 
-  /** How to reach Ceph, from the holder of the secrets; asked by members that have none yet. */
+  /** The access data for Ceph, from etcd's secrets if possible. Members that have none yet request it. */
   async cephAccess(signal: AbortSignal): Promise<CephAccess | null> {
     const own = await this.voter.access(signal).catch(() => null);
     return own ?? this.deps.cephNode.access;
@@ -296,8 +302,8 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     this.wake("journal");
   }
 
-  /** Whose requests count: linked members, and none where one of the two is expelled. */
-  #heeded(): PeerId[] {
+  /** The peers whose requests are accepted: the connected members, unless they or this node have been expelled. */
+  #trustedPeers(): PeerId[] {
     return this.#expelled.has(this.self)
       ? []
       : this.mesh.connected().filter((peer) => !this.#expelled.has(peer));
@@ -306,9 +312,9 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
   #followExpulsions(): void {
     const before = this.#expelled;
     this.#expelled = expelledBy(this.journal.entries());
-    const heeded = this.#heeded();
+    const trusted = this.#trustedPeers();
     for (const peer of this.mesh.connected()) {
-      if (!heeded.includes(peer)) this.documentSync.onDisconnect(peer);
+      if (!trusted.includes(peer)) this.documentSync.onDisconnect(peer);
       else if (before.has(peer) || before.has(this.self)) this.documentSync.onConnect(peer);
     }
   }
@@ -322,12 +328,13 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
 
   #connection(peer: PeerId, up: boolean): void {
     if (up) {
-      if (this.#heeded().includes(peer)) this.documentSync.onConnect(peer);
+      if (this.#trustedPeers().includes(peer)) this.documentSync.onConnect(peer);
       this.journalSync.ask(peer);
       this.relay.onConnect(peer);
     } else {
       this.documentSync.onDisconnect(peer);
-      // It is gone, or has cut us off: its lobby says so at once, and hands one that was removed its tombstone.
+      // The peer is gone or has cut this node off. Its lobby shows which at once, and gives a removed node its
+      // tombstone.
       this.deps.membership.hurry(peer);
     }
     this.#links.connectionChanged();
@@ -342,7 +349,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     if (state === "failed") this.voter.memberFailed(peer);
     if (state === "suspect") this.upkeep.links.memberSilent(peer);
     if (state === "alive") this.upkeep.links.memberAnswers(peer);
-    // A monitor may have gone with it, or this node from all of them.
+    // A monitor may have failed with that member, or this node may be cut off from all monitors.
     this.cephView.refresh();
     if (state !== "suspect") this.#links.link();
     this.wake("presence");
@@ -354,7 +361,9 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     );
   }
 
-  /** Each voter tells of a decision: of many members each asks the one it has a link to, and not all the same. */
+  /**
+   * Every voter announces a decision. Each member fetches it from a connected voter, so that not all ask the same one.
+   */
   #headHeard(from: PeerId, body: Json): void {
     const linked = new Set(this.mesh.connected());
     if (linked.has(from) || !this.voters().some((peer) => linked.has(peer)))

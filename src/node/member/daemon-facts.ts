@@ -7,14 +7,17 @@ import { mostOfFacts } from "../../state/document/entry-schemas.ts";
 
 export interface DaemonFacts {
   readonly facts: Pick<NodeFacts, "osds" | "services" | "failing" | "exits" | "missingExports">;
-  /** All run, and nothing is the matter with any. */
+  /** True if all daemons are running and none has a fault. */
   readonly isWell: boolean;
 }
 
-/** Milliseconds that a daemon which ended repeatedly must run until it no longer counts as failing. */
+/** How long a daemon that has exited repeatedly must run before it no longer counts as failing. */
 const probationMs = 10_000;
 
-/** What a member says of its Ceph daemons: some twenty files are read for each OSD. `now`: ms since the epoch. */
+/**
+ * The facts that a member publishes about its Ceph daemons. This reads about twenty files per OSD. `now` is a Unix time
+ * in milliseconds.
+ */
 export async function readDaemonFacts(cephNode: CephNode, now: number): Promise<DaemonFacts> {
   const osds = await cephNode.osds();
   const units = await cephNode.deps.runner.list();
@@ -39,7 +42,10 @@ export async function readDaemonFacts(cephNode: CephNode, now: number): Promise<
   return {
     facts: {
       osds: osds.map(({ osd, path, uuid, state, reason }, at) => ({
-        ...{ osd, path, uuid, state },
+        osd,
+        path,
+        uuid,
+        state,
         ...(reason === null ? {} : { reason: reason.slice(0, 500) }),
         ...(devices[at]?.length ? { devices: devices[at].map(publishedDevice) } : {}),
       })),
@@ -59,7 +65,10 @@ function publishedDevice({ role, name, model, serial, bytes, signs = [] }: Devic
   return { role, name, model, serial, bytes, ...(signs.length > 0 && { signs }) };
 }
 
-/** A daemon in a crash loop runs for a moment at each turn, which is no news for the document. */
+/**
+ * A daemon in a crash loop runs briefly after each restart. It still counts as failing, so that the document does not
+ * change each time.
+ */
 function isFailing({ state, restarts, since }: UnitStatus, now: number): boolean {
   return state === "waiting" || (state === "running" && restarts > 1 && Math.abs(now - since) < probationMs);
 }

@@ -2,7 +2,9 @@ import { networkInterfaces } from "node:os";
 import { virtualAddresses } from "../../control/services/virtual-addresses.ts";
 import type { HeldVirtualIp } from "../../state/document/cluster-document.ts";
 
-/** The virtual IPs that keepalived has assigned to this host. Those that it held before keep their dates. */
+/**
+ * The virtual IPs that keepalived has assigned to this host. An address that the host already held keeps its `since`.
+ */
 export function heldVirtualIps(
   memory: { get(key: string): unknown },
   before: readonly HeldVirtualIp[],

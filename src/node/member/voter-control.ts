@@ -51,20 +51,20 @@ export interface VoterControlDeps {
   readonly decider: Decider<ClusterKey>;
   readonly lease: LeaseKeeper;
   readonly client: EtcdClient;
-  /** Offer sockets for all who vote, or are being given a vote. */
+  /** Opens the etcd sockets for all voters and learners. */
   readonly followVoters: () => Promise<void>;
-  /** The cluster's key has been read: decisions can be signed now. */
+  /** Called once the cluster's key has been read, so that decisions can be signed. */
   readonly onKey: () => void;
 }
 
-const orderMs = 180_000;
-const voterMs = 60_000;
+const taskTimeoutMs = 180_000;
+const voterTimeoutMs = 60_000;
 const longestCallMs = 30_000;
 const shortestCallMs = 500;
-/** Managers and metadata servers wanted, each. */
+/** The desired number of managers, and of metadata servers. */
 export const daemonLimit = 3;
 
-/** What a voter decides and carries out while it holds the lease. */
+/** What a voter decides and executes while it is the leader. */
 export class VoterControl {
   readonly #runtime: MemberContext;
   readonly #deps: VoterControlDeps;
@@ -77,18 +77,18 @@ export class VoterControl {
     this.keys = new ClusterKeys(runtime, deps.decider, deps.onKey);
   }
 
-  /** The controller of this voter, with all that its planners and executors need. */
+  /** Creates this voter's controller, with everything that its planners and executors need. */
   controller(): Controller {
     const runtime = this.#runtime;
     const { decider, lease, client } = this.#deps;
     const { deps, journal, mesh } = runtime;
-    // Woken, all of them plan again.
+    // When the timer fires, all planners run again.
     const timer = new SoonestTimer(() => controller.wake());
     const later = (ms: number): void => timer.after(ms);
     const admission = admissionControl(runtime, { writer: decider, later }, () => this.keys.key());
     const genesis = genesisPlanner(runtime, decider, () => this.keys.key());
     const isAway = (peer: PeerId): boolean => runtime.isGone(peer);
-    // A Ceph command cannot be fenced, so it must end well before another may hold the lease.
+    // A Ceph command cannot be fenced, so it must end well before another voter can acquire the lease.
     const callMs = (): number => Math.min(longestCallMs, Math.max(shortestCallMs, lease.remaining() / 2));
     const holder: HolderContext = {
       etcd: async () => (await client.memberList()).flatMap((member) => handleOf(member) ?? []),
@@ -110,7 +110,7 @@ export class VoterControl {
       hasMonitorQuorum: () => (runtime.cephView.health?.monitors.inQuorum ?? 0) > 0,
       mappedMonitors: () => deps.cephNode.access?.monitors.map(({ name }) => name),
       entries: () => journal.entries(),
-      // Plans follow from a finished bootstrap only, however far this node is with it.
+      // Planners see Ceph only once the journal has the bootstrap as done, even if this node can already reach it.
       ceph: () => (fsidOf(journal.entries()) === null ? null : deps.cephNode.commands),
       cephChanges: () => runtime.cephChanges,
       setting: (name) => runtime.document.view().settings[name],
@@ -133,7 +133,7 @@ export class VoterControl {
       if (!entry) throw new MicrocephError("NOT_FOUND", `no journal entry ${id}`);
       return entry;
     };
-    const acting: ExecutorDeps = {
+    const executorDeps: ExecutorDeps = {
       ceph: () => deps.cephNode.commands,
       secrets: () => this.#secrets(),
       access: async (signal) => {
@@ -155,11 +155,11 @@ export class VoterControl {
         remove: async (id, name) => {
           const members = await client.memberList();
           if (!members.some((member) => member.id === id)) return;
-          await removeMember(client, name, { deadlineMs: voterMs });
+          await removeMember(client, name, { deadlineMs: voterTimeoutMs });
         },
-        takeOut: (name, signal) => removeMember(client, name, { deadlineMs: voterMs, signal }),
+        takeOut: (name, signal) => removeMember(client, name, { deadlineMs: voterTimeoutMs, signal }),
         addLearner: (name) => this.#addLearner(name),
-        promote: (name, signal) => promoteLearner(client, name, { deadlineMs: voterMs, signal }),
+        promote: (name, signal) => promoteLearner(client, name, { deadlineMs: voterTimeoutMs, signal }),
       },
       current,
       nextSecrets: async (entry) => {
@@ -211,7 +211,7 @@ export class VoterControl {
         planners: {
           genesis,
           admission: async (signal, epoch) => {
-            // A founder claims others once it is a member itself: it proves that with its certificate.
+            // A founder claims other nodes only once it is a member itself, because it needs its certificate for that.
             if (deps.membership.lifecycle.state !== "member") return [];
             while (await admission.step(signal, epoch)) if (signal.aborted) break;
             return [];
@@ -225,7 +225,7 @@ export class VoterControl {
           ...cephPlanners({ daemonLimit }, holder),
         },
         executors: {
-          ...cephExecutors(acting, registered),
+          ...cephExecutors(executorDeps, registered),
           [recoveredKind]: judgementExecutor,
           [kinds.takeOver]: judgementExecutor,
           [expelKind]: judgementExecutor,
@@ -247,7 +247,7 @@ export class VoterControl {
     return controller;
   }
 
-  /** Voters that have said that their etcd lost its data: each is taken out and given another vote. */
+  /** Replaces the etcd member of each voter that has reported the loss of its etcd data. */
   async #planLostVotes(): Promise<Proposal[]> {
     const { journal, presence, lostVoters } = this.#runtime;
     if (lostVoters.size === 0) return [];
@@ -264,7 +264,7 @@ export class VoterControl {
     });
   }
 
-  /** Why what it plans is as it is, by subject; only of what it has planned since it holds the lease. */
+  /** The planners' reasons, by subject. They cover only what this voter has planned as the leader. */
   reasons(): ReadonlyMap<string, readonly string[]> {
     return this.#reasons;
   }
@@ -283,7 +283,7 @@ export class VoterControl {
     const { mesh, agent, self } = this.#runtime;
     if (peer === self) return agent.obey(order);
     const body = { ...order, number: { ...order.number } } as unknown as Json;
-    return mesh.request(peer, methods.obey, body, { deadlineMs: orderMs, signal });
+    return mesh.request(peer, methods.obey, body, { deadlineMs: taskTimeoutMs, signal });
   }
 
   async #secrets(): Promise<CephSecrets> {
@@ -296,7 +296,7 @@ export class VoterControl {
     return bootstrapPayload.parse(secret);
   }
 
-  /** How to reach Ceph; null before it is there. */
+  /** The access data for Ceph; null until Ceph has been bootstrapped. */
   async access(signal: AbortSignal): Promise<CephAccess | null> {
     const { journal, deps } = this.#runtime;
     const fsid = fsidOf(journal.entries());
@@ -304,10 +304,11 @@ export class VoterControl {
     const secrets = bootstrapPayload.parse(await this.#deps.decider.getSecret(cephSecret));
     const map = await deps.cephNode.commands?.monMap({ deadlineMs: 3000, signal }).catch(() => undefined);
     const entries = journal.entries();
-    // The journal does not follow the monitors of an adopted Ceph.
+    // The journal does not track the monitors of an adopted Ceph.
     const seen = map ?? (isGuest(entries) ? (deps.cephNode.access ?? originOf(entries).adopted) : undefined);
     const monitors = plainMonitors(seen?.monitors ?? placedMonitors(entries));
-    // As they are after the waiting: what was decided meanwhile is followed once, and not to be taken back by this.
+    // The networks are read after the waits above, so that this result does not revert a change that was decided
+    // meanwhile.
     const networks = networksOf(journal.entries());
     if (networks === null) return null;
     const { publicNetwork, clusterNetwork } = networks;
@@ -315,7 +316,7 @@ export class VoterControl {
   }
 
   async #addLearner(name: Handle): Promise<{ handle: Handle; peer: PeerId }[]> {
-    const members = await addLearner(this.#deps.client, name, { deadlineMs: voterMs });
+    const members = await addLearner(this.#deps.client, name, { deadlineMs: voterTimeoutMs });
     await this.#deps.followVoters();
     return membersAmong(members, this.#runtime.journal.members());
   }
@@ -323,13 +324,13 @@ export class VoterControl {
 
 type Members = ReadonlyMap<PeerId, { readonly handle: Handle }>;
 
-/** The members of etcd that the journal names. */
+/** The etcd members that the journal lists as members of the cluster. */
 function membersAmong(etcd: readonly EtcdMember[], members: Members): { handle: Handle; peer: PeerId }[] {
   const named = new Map([...members].map(([peer, { handle }]) => [handle as string, { handle, peer }]));
   return etcd.flatMap((member) => named.get(handleOf(member) ?? "") ?? []);
 }
 
-/** Who of the members of etcd votes; a learner does not yet. */
+/** The etcd members that vote. Learners do not vote yet. */
 export function votersAmong(etcd: readonly EtcdMember[], members: Members): PeerId[] {
   const voting = etcd.filter(({ learner }) => !learner);
   return membersAmong(voting, members).map(({ peer }) => peer);
