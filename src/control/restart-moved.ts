@@ -1,11 +1,14 @@
+import { readFile } from "node:fs/promises";
 import type { DaemonDeps } from "../ceph/daemons/deps.ts";
-import { waitOsdUp } from "../ceph/daemons/osd.ts";
+import { osdState, waitOsdUp } from "../ceph/daemons/osd.ts";
 import { isMicrocephError } from "../errors/microceph-error.ts";
-import { osdId } from "../ids/ids.ts";
+import { type OsdId, osdId } from "../ids/ids.ts";
 
 export interface MovedDeps extends DaemonDeps {
   /** How long the move waits for an OSD to come up at its new address; default 45 s. */
   readonly upMs?: number;
+  /** How many bytes a process has read from storage; null if that is unknown. By default /proc is asked. */
+  readonly bytesRead?: (pid: number) => Promise<number | null>;
 }
 
 interface Wait {
@@ -17,6 +20,7 @@ interface Wait {
 const defaultUpMs = 45_000;
 /** Milliseconds between two looks whether the node has moved on meanwhile. */
 const lookUpMs = 5_000;
+const maxRestarts = 4;
 
 /** Restart the daemons of this node, monitors aside, at their new addresses, and wait for its OSDs. @returns which */
 export async function restartMoved(deps: MovedDeps, wait: Wait): Promise<string[]> {
@@ -28,16 +32,58 @@ export async function restartMoved(deps: MovedDeps, wait: Wait): Promise<string[
   return units;
 }
 
-/** An OSD that takes longer is left to its supervisor. A restart would make a slow disk begin its recovery again. */
-async function untilServing(deps: MovedDeps, unit: string, { isStill, signal }: Wait): Promise<void> {
-  const osd = Number(/^osd\.(\d+)$/.exec(unit)?.[1]);
-  if (Number.isNaN(osd)) return;
-  const end = performance.now() + (deps.upMs ?? defaultUpMs);
-  for (let left = end - performance.now(); left > 0 && isStill(); left = end - performance.now()) {
+/**
+ * With Ceph 16, an OSD's first connection to a monitor sometimes never begins, even twice in a row. Such an OSD neither
+ * answers nor reads its disk, and is restarted. An OSD that is reading is left alone however long it takes, because a
+ * restart would make a slow disk begin its recovery again.
+ */
+async function untilServing(deps: MovedDeps, unit: string, wait: Wait): Promise<void> {
+  const id = Number(/^osd\.(\d+)$/.exec(unit)?.[1]);
+  if (Number.isNaN(id)) return;
+  const osd = osdId(id);
+  const halfMs = (deps.upMs ?? defaultUpMs) / 2;
+  for (let restarts = 0; ; restarts += 1) {
+    if (await comesUp(deps, osd, halfMs, wait)) return;
+    const before = await readingProgress(deps, unit);
+    if (await comesUp(deps, osd, halfMs, wait)) return;
+    const isIdle = before !== null && before === (await readingProgress(deps, unit));
+    if (!isIdle || restarts === maxRestarts || (await osdState(deps, osd)) !== undefined || !wait.isStill())
+      return;
+    deps.log.warn({ osd }, "the OSD hangs while starting at its new address; restarting it again");
+    await deps.runner.restart(unit);
+  }
+}
+
+async function comesUp(
+  deps: MovedDeps,
+  osd: OsdId,
+  withinMs: number,
+  { isStill, signal }: Wait,
+): Promise<boolean> {
+  const end = performance.now() + withinMs;
+  for (let left = withinMs; left > 0 && isStill(); left = end - performance.now()) {
     try {
-      return await waitOsdUp(deps, osdId(osd), { deadlineMs: Math.min(left, lookUpMs), signal });
+      await waitOsdUp(deps, osd, { deadlineMs: Math.min(left, lookUpMs), signal });
+      return true;
     } catch (error) {
       if (!isMicrocephError(error, "DEADLINE_EXCEEDED")) throw error;
     }
   }
+  return false;
+}
+
+/** Changes whenever the unit's process reads from storage or is replaced; null if there is no process to ask. */
+async function readingProgress(
+  { runner, bytesRead = bytesReadBy }: MovedDeps,
+  unit: string,
+): Promise<string | null> {
+  const pid = (await runner.status(unit))?.pid ?? null;
+  const bytes = pid === null ? null : await bytesRead(pid);
+  return bytes === null ? null : `${pid} ${bytes}`;
+}
+
+async function bytesReadBy(pid: number): Promise<number | null> {
+  const text = await readFile(`/proc/${pid}/io`, "utf8").catch(() => "");
+  const bytes = /^read_bytes: (\d+)$/m.exec(text)?.[1];
+  return bytes === undefined ? null : Number(bytes);
 }
