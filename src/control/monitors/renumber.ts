@@ -42,6 +42,12 @@ export function renumberingOf(entries: readonly Entry[]): Renumbering | null {
     : { ...body, entry: last.id, number: last.openedNumber };
 }
 
+/** Whether the monitors are being moved. Their hosts' ceph.conf is then ahead of the journal. */
+export function isRenumbering(entries: readonly Entry[]): boolean {
+  const latest = entries.findLast(({ kind, state }) => wholeMaps.includes(kind) && state !== "abandoned");
+  return latest?.kind === kinds.renumber && latest.state === "open";
+}
+
 /** How to reach Ceph once the monitors are where this decision says. */
 export function accessAfter(access: CephAccess, body: RenumberBody): CephAccess {
   const { publicNetwork, clusterNetwork } = body;
@@ -175,6 +181,8 @@ export function renumberStep(node: CephNode): Step {
         keepFormerMap(node, await readMonMap(deps, handle, { signal }));
         await injectMonMap(deps, { handle, monitors: body.monitors, signal });
         node.rememberMonAddress(address, order.number);
+        // Another task may have written the old networks since, and the monitor would report every OSD as unreachable.
+        await node.configure(access);
       }
       await startMon(deps, { handle, address });
       return { address };

@@ -1,6 +1,5 @@
-import { kinds } from "../../control/decisions.ts";
 import { changedNetworks } from "../../control/monitors/networks.ts";
-import { accessAfter, catchUp, renumberingOf, wholeMaps } from "../../control/monitors/renumber.ts";
+import { accessAfter, catchUp, isRenumbering, renumberingOf } from "../../control/monitors/renumber.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { Upkeep } from "../../node/member/upkeep-task.ts";
 
@@ -27,8 +26,7 @@ async function follow(member: MemberContext): Promise<boolean> {
   const entries = journal.entries();
   // An open move has already rewritten ceph.conf for the monitor that it restarts. Following the previous decision now
   // would give that monitor the old public network, and it would then report every OSD as unreachable.
-  const latest = entries.findLast(({ kind, state }) => wholeMaps.includes(kind) && state !== "abandoned");
-  if (latest?.kind === kinds.renumber && latest.state === "open") return false;
+  if (isRenumbering(entries)) return false;
   const body = renumberingOf(entries);
   // What a member was told by another, a moment before the decision reached that one, is set right here.
   const networks = changedNetworks(entries) ?? (body && { ...body, id: body.entry });

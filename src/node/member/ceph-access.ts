@@ -1,5 +1,6 @@
 import { cephAccess } from "../../control/decisions.ts";
 import { lastRekey } from "../../control/monitors/rekey.ts";
+import { isRenumbering } from "../../control/monitors/renumber.ts";
 import { fsidOf, networksOf } from "./cluster-facts.ts";
 import { methods } from "./member-rpc.ts";
 import type { Upkeep } from "./upkeep-task.ts";
@@ -40,6 +41,8 @@ export const fetchAccess: Upkeep = (member) => {
             ? await member.cephAccess(signal)
             : await mesh.request(voter, methods.cephAccess, null, { deadlineMs: callMs, signal }),
         );
+        // The monitors are silent during a move, and the journal still has the old networks.
+        if (cephNode.access !== null && isRenumbering(journal.entries())) return;
         // Who was asked may not know of a change yet that is known here, and is followed once.
         const { publicNetwork, clusterNetwork } = networksOf(journal.entries()) ?? said;
         const access = { ...said, publicNetwork, clusterNetwork };

@@ -279,6 +279,14 @@ describe("a node whose monitors or address have moved", () => {
     expect(node.monAddress()).toBe("10.9.0.1");
   });
 
+  it("starts its monitor with the new network, although ceph.conf was rewritten in the meantime", async () => {
+    await prepareMon(fake.deps, { handle: self, fsid: cluster, monitors: [], monKey: key });
+    await startMon(fake.deps, { handle: self, address: "10.0.0.1" });
+    const tools = { signal: new AbortController().signal, log: fake.deps.log };
+    await cephSteps(node)[kinds.renumber]?.(order, { ...tools, confirm: () => node.configure(access) });
+    expect(await config()).toContain("public_network = 10.9.0.0/24");
+  });
+
   it("which was away when the others met gives its monitor their map, once, and at the address that it has", async () => {
     await prepareMon(fake.deps, { handle: self, fsid: cluster, monitors: [], monKey: key });
     node.rememberMonAddress("10.0.0.1", { generation: 1, revision: 1 });
