@@ -14,6 +14,7 @@ export const list = {
   shutdown: { api: await import("./shutdown/routes.ts"), words: ["cluster"] },
   recovery: { api: await import("./recovery/routes.ts"), words: ["cluster"] },
   duplicates: { api: await import("./duplicates/routes.ts"), words: ["cluster"] },
+  rollback: { api: await import("./rollback/routes.ts"), words: [] },
   backup: { api: await import("./backup/routes.ts"), words: ["cluster"] },
   networks: { api: await import("./networks/routes.ts"), words: ["cluster"] },
   upgrade: { api: await import("./upgrade/routes.ts"), words: ["cluster"] },

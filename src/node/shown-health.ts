@@ -4,6 +4,7 @@ import type { CephHealth, Condition } from "../features/status/contract.ts";
 const beforeCeph = new Map([
   ["LINK_BROKEN", "some members cannot reach each other"],
   ["DUPLICATE_RUNNING", "two machines are running as the same member"],
+  ["MONITOR_ROLLED_BACK", "the monitors have older maps than the OSDs"],
   ["OSD_DOWN", "an OSD is not running"],
   ["OSD_FAILING", "an OSD is failing"],
 ]);

@@ -14,6 +14,8 @@ const elsewhere = {
   "microceph cluster recover --lost n2 --lost n3": "test/lab/recovery.test.ts",
   "microceph cluster recover --monitors-from-osds --dry-run": "test/long/monitor-stores.test.ts",
   "microceph cluster recover --monitors-from-osds --yes-i-really-mean-it": "test/long/monitor-stores.test.ts",
+  "microceph cluster recover --rolled-back --dry-run": "test/long/rolled-back.test.ts",
+  "microceph cluster recover --rolled-back --yes-i-really-mean-it": "test/long/rolled-back.test.ts",
 } as const;
 
 labSuite("a backup of a cluster that is lost", () => {

@@ -1,7 +1,7 @@
 import { checkChain, type Tail, tailOf } from "../../src/state/journal/chain.ts";
 import { foldRecords } from "../../src/state/journal/fold.ts";
 import type { RecordSink } from "../../src/state/journal/read-records.ts";
-import { numberOf, parseRecord } from "../../src/state/journal/record.ts";
+import { hashOf, numberOf, parseRecord } from "../../src/state/journal/record.ts";
 import type { DecisionNumber, Entry, JournalRecord } from "../../src/state/journal/types.ts";
 
 /** A copy of the journal in memory, under the same rules as the one on disk but for signatures. */
@@ -14,6 +14,11 @@ export class MemoryCopy implements RecordSink {
   head(): DecisionNumber | null {
     const last = this.records.at(-1);
     return last ? numberOf(last) : null;
+  }
+
+  hashAt(revision: number): string {
+    const record = this.records[revision - 1];
+    return record ? hashOf(record) : "";
   }
 
   append(values: readonly unknown[]): number {

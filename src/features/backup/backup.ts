@@ -88,6 +88,20 @@ const authDump = z.object({
   ),
 });
 
+/** Reads what the monitors store beside their maps: users, settings and the key store. */
+export async function readRecords(ceph: CephCommands, call: CallOptions): Promise<CephRecords> {
+  const [auth, settings, keyStore] = await Promise.all([
+    ceph.run(["auth", "ls"], call),
+    ceph.run(["config", "dump"], call),
+    ceph.run(["config-key", "dump"], call),
+  ]);
+  return cephRecords.parse({
+    auth: authDump.parse(auth).auth_dump,
+    settings: configDump.parse(settings),
+    keyStore: keyStore ?? {},
+  });
+}
+
 /** Null, with the reason in the log, while Ceph does not answer: the rest is worth keeping without. */
 async function recordsOf(
   cluster: MemberContext,
@@ -95,16 +109,7 @@ async function recordsOf(
   call: CallOptions,
 ): Promise<CephRecords | null> {
   try {
-    const [auth, settings, keyStore] = await Promise.all([
-      ceph.run(["auth", "ls"], call),
-      ceph.run(["config", "dump"], call),
-      ceph.run(["config-key", "dump"], call),
-    ]);
-    return cephRecords.parse({
-      auth: authDump.parse(auth).auth_dump,
-      settings: configDump.parse(settings),
-      keyStore: keyStore ?? {},
-    });
+    return await readRecords(ceph, call);
   } catch (error) {
     call.signal?.throwIfAborted();
     cluster.deps.log.warn(

@@ -12,6 +12,7 @@ import type { NodeContext } from "../../node/node-context.ts";
 import { CapacityWatch, headroomOf } from "../capacity/capacity-watch.ts";
 import { currentIncidents } from "../incidents/current.ts";
 import { asTyped } from "../incidents/words.ts";
+import { withRollbackRemedies } from "../rollback/doctor-remedies.ts";
 import { cephChecks, conditionRemedies, unexplainedChecks } from "./ceph-checks.ts";
 import { compareNodes, type Examined } from "./compare.ts";
 import { doctorEndpoints, type Examination, type Finding, nodeExamination } from "./contract.ts";
@@ -62,7 +63,9 @@ async function examine(daemon: NodeContext, signal: AbortSignal): Promise<Examin
   return {
     examined: nodes.map(({ name }) => name),
     silent: members.filter((_, at) => asked[at] === null).map(({ name }) => name),
-    findings: findings.sort((a, b) => ranks.indexOf(a.severity) - ranks.indexOf(b.severity)),
+    findings: withRollbackRemedies(findings).sort(
+      (a, b) => ranks.indexOf(a.severity) - ranks.indexOf(b.severity),
+    ),
     incidents: currentIncidents(daemon),
     ...headroomOf(daemon),
   };

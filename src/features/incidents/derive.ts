@@ -13,6 +13,7 @@ import {
 import { daemons, noLeader, noMonitors, unplacedServices } from "./rules/daemons.ts";
 import { disks } from "./rules/disks.ts";
 import { disconnectedHosts, lostMajority, maintenance, shutdown, silentHosts } from "./rules/hosts.ts";
+import { rollback } from "./rules/rollback.ts";
 import { consequences, unexplained } from "./rules/unexplained.ts";
 import { type Cause, type Rule, type Situation, situationOf } from "./situation.ts";
 import type { Symptom } from "./symptoms.ts";
@@ -26,6 +27,7 @@ const rules: readonly Rule[] = [
   silentHosts,
   disconnectedHosts,
   noLeader,
+  rollback,
   noMonitors,
   disks,
   daemons,

@@ -3,6 +3,7 @@ import { collect } from "../../cli/option-values.ts";
 import { borderedTable } from "../../cli/render/table.ts";
 import type { Session } from "../../cli/session.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import { recoverFromRollback } from "../rollback/recover-command.ts";
 import type { RebuildPlan, RebuildReply, RecoveryPlan, RecoveryReply } from "./contract.ts";
 import { freshSelf } from "./fresh-self.ts";
 
@@ -36,8 +37,13 @@ export const commands: CliCommand[] = [
       "show each member's last known state and the recovery steps, without changing anything",
     )
     .option("--monitors-from-osds", "rebuild a monitor from the OSDs after all Ceph monitors are lost")
-    .option("--yes-i-really-mean-it", "confirm --monitors-from-osds")
+    .option("--rolled-back", "recover after the only monitor's host was rolled back to a snapshot")
+    .option("--yes-i-really-mean-it", "confirm --monitors-from-osds or --rolled-back")
     .run(async (session, options) => {
+      if (options.rolledBack && options.monitorsFromOsds) {
+        throw new MicrocephError("USAGE", "--rolled-back cannot be combined with --monitors-from-osds");
+      }
+      if (options.rolledBack) return recoverFromRollback(session, options);
       if (options.monitorsFromOsds) return rebuild(session, options);
       const plan = await session.client.planRecovery();
       if (options.dryRun) await session.print(plan, planText);

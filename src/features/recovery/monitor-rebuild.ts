@@ -96,6 +96,11 @@ export function monitorRebuildPlanner(runtime: MemberContext): Planner {
     if (address === null) return [];
     const v2Only = speakV2Only(deps.cephNode.access?.monitors ?? []);
     const asked = hosts.filter(({ alive, osds }) => alive && osds > 0);
+    // The first OSD that has an epoch supplies it. After a rollback, this host's OSDs hold maps of a false history.
+    const { nodes } = document.view();
+    const trust = ({ peer }: OsdHost): number =>
+      peer === self ? -1 : (nodes[peer]?.rollback?.osdMaps?.osdEpoch ?? 0);
+    asked.sort((a, b) => trust(b) - trust(a));
     const body: RebuildBody = {
       publicNetwork: networks.publicNetwork,
       clusterNetwork: networks.clusterNetwork,

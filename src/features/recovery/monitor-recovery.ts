@@ -30,6 +30,9 @@ function refusal(cluster: MemberContext): string | null {
   if (looks === 0)
     return "the monitors have not been checked since this daemon started; try again in a moment";
   if (!answers) return null;
+  if (Object.values(cluster.document.view().nodes).some(({ rollback }) => rollback?.osdMaps)) {
+    return "the monitors are responding, but were rolled back; run: microceph cluster recover --rolled-back";
+  }
   return `the monitors are responding (${health?.monitors.inQuorum ?? 0} in quorum), so no rebuild is needed`;
 }
 

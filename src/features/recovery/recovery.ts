@@ -176,7 +176,7 @@ export const recoverJob = defineJob({
     let request: RecoveryRequest | undefined = recoveryRequest.safeParse(tools.memory).data;
     if (request === undefined) {
       const known = await surveyOnceCertain(lost, tools);
-      request = { generation: known.generation, lost: declared(cluster, known, lost), agreed: null };
+      request = recoveryRequest.parse({ generation: known.generation, lost: declared(cluster, known, lost) });
       tools.remember({ ...request });
     }
     const { generation } = request;

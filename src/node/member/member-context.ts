@@ -139,6 +139,8 @@ export interface VoterContext {
   reasons(): ReadonlyMap<string, readonly string[]>;
   /** Why decisions that are open are not done yet, by what their last try said. */
   troubles(): ReadonlyMap<EntryId, string>;
+  /** Whether etcd lacks the newest decision in this member's copy of the journal, as it does after a rollback. */
+  lacksDecisions(signal: AbortSignal): Promise<boolean>;
   /** Decide something at once. Throws NO_QUORUM, LEASE_LOST where this member does not decide. */
   decide(draft: Draft): Promise<void>;
   /** Whether a decision is open under this number. Throws NO_QUORUM on a member that is no voter, as the next two. */

@@ -20,6 +20,7 @@ import { heldVirtualIps } from "./held-virtual-ips.ts";
 import { LinkUpkeep } from "./link-upkeep.ts";
 import type { MemberContext } from "./member-context.ts";
 import { dropMonitor } from "./own-monitor.ts";
+import { RollbackWatch } from "./rollback-watch.ts";
 import { TaskRunner } from "./upkeep-task.ts";
 
 const periodMs = 10_000;
@@ -49,6 +50,7 @@ export class MemberUpkeep {
   #monitorsDecided = 0;
   readonly #pace: BuildPace;
   readonly #reports: OsdReports;
+  readonly #rollback: RollbackWatch;
   #stop = new AbortController();
   #daemons: DaemonFacts | null = null;
   /** Periods since they were read. */
@@ -71,7 +73,8 @@ export class MemberUpkeep {
     this.links = new LinkUpkeep(runtime);
     const { cephNode, log, upkeep } = runtime.deps;
     const tasks = [fetchAccess, dropMonitor, ...upkeep].flatMap((make) => make(runtime));
-    this.#tasks = tasks.map((task) => new TaskRunner(task, log));
+    this.#rollback = new RollbackWatch(runtime);
+    this.#tasks = [...tasks, this.#rollback.task].map((task) => new TaskRunner(task, log));
     this.#pace = new BuildPace({
       quietMs: builtMs,
       slowDown: async () => {
@@ -197,6 +200,7 @@ export class MemberUpkeep {
     const unreached = this.#runtime.presence.unreached().sort().slice(0, mostOfFacts.unreached);
     this.#virtualIps = heldVirtualIps(cephNode.deps.memory, this.#virtualIps, now());
     const virtualIps = this.#virtualIps.slice(0, mostOfFacts.virtualIps);
+    const rollback = this.#rollback.facts;
     const facts: NodeFacts = {
       name: settings.name,
       addresses: publishedAddresses(interfaces(), this.#runtime.publicNetwork()),
@@ -210,6 +214,7 @@ export class MemberUpkeep {
       ...this.#daemons.facts,
       ...(unreached.length > 0 && { unreached }),
       ...(virtualIps.length > 0 && { virtualIps }),
+      ...(rollback && { rollback }),
       namesMemory: true,
       knowsOrigin: true,
       cephLinks: cephLinks(interfaces(), this.#runtime.publicNetwork()),

@@ -16,6 +16,8 @@ export const recoveryRequest = z.object({
   lost: z.array(z.custom<PeerId>(isPeerId)).max(1000),
   /** So many members agreed, and no operator had to say it; null: one did. */
   agreed: z.int().min(1).nullable().default(null),
+  /** The voter was rolled back, and restores the journal in its etcd from its copy. */
+  fromCopy: z.boolean().default(false),
 });
 export type RecoveryRequest = z.infer<typeof recoveryRequest>;
 
@@ -51,7 +53,9 @@ export function recoveryPlanner(runtime: MemberContext): Planner {
     if (voter.generation < generation) return [];
     const body = { peer: self, generation, lost: [...lost] } as unknown as Json;
     const who = agreed === null ? "an operator declared" : `a majority of ${agreed} members declared`;
-    const reason = `${who} ${counted(lost.length, "voter")} lost; ${handle} is now the only voter`;
+    const reason = request.fromCopy
+      ? `an operator recovered ${handle} from a rollback`
+      : `${who} ${counted(lost.length, "voter")} lost; ${handle} is now the only voter`;
     return [{ kind: recoveredKind, body, agent: null, reason, lane: `${recoveredKind} ${self}` }];
   };
 }

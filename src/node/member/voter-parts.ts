@@ -8,11 +8,14 @@ import { EtcdProcess } from "../../state/etcd/etcd-process.ts";
 import { PeerSockets } from "../../state/etcd/peer-sockets.ts";
 import { Decider } from "../../state/journal/decider.ts";
 import { JournalFeed } from "../../state/journal/journal-feed.ts";
+import { headKey } from "../../state/journal/keys.ts";
+import { restoreEtcd } from "../../state/journal/restore-etcd.ts";
 import { sealDomain } from "../../state/journal/seals.ts";
 import { LeaseKeeper } from "../../state/lease/lease-keeper.ts";
 import { votersToBe } from "./cluster-facts.ts";
 import { hasLivingFellow } from "./living-fellow.ts";
 import type { MemberContext } from "./member-context.ts";
+import { recoveryRequestOf } from "./recovery.ts";
 import { VoterControl } from "./voter-control.ts";
 import type { VoterRecord } from "./voter-record.ts";
 
@@ -39,6 +42,7 @@ interface VoterHooks {
 }
 
 const tunnelService = "etcd-peer";
+const electionTimeoutMs = 60_000;
 
 /** Start the etcd of this voter, and make what acts with it; feed, lease and controller are for the caller to start. */
 export async function openParts(
@@ -66,14 +70,18 @@ export async function openParts(
   // Those who were there when it got its vote, and those who have come since.
   await sockets.start([...record.members, ...otherVoters(runtime)]);
   const closeTunnel = mesh.offerTunnel(tunnelService, (from) => sockets.connectOwn(from));
+  const client = new EtcdClient({ socketPath: etcd.clientSocket });
   try {
     await etcd.start();
+    await restoreAfterRollback(runtime, record, client).catch(async (error: unknown) => {
+      await etcd.stop();
+      throw error;
+    });
   } catch (error) {
     closeTunnel();
     await sockets.stop();
     throw error;
   }
-  const client = new EtcdClient({ socketPath: etcd.clientSocket });
   const lease = new LeaseKeeper(
     { self: runtime.self, ttlSeconds: options.settings.leaseTtlSeconds },
     { etcd: client, now: () => performance.now(), log },
@@ -131,6 +139,19 @@ export async function openParts(
       for (const end of undo) end();
     },
   };
+}
+
+/** Runs before the lease keeper and the controller start, so nothing else writes to etcd. */
+async function restoreAfterRollback(
+  runtime: MemberContext,
+  record: VoterRecord,
+  client: EtcdClient,
+): Promise<void> {
+  const request = recoveryRequestOf(runtime);
+  if (!request?.fromCopy || (record.generation ?? 1) < request.generation) return;
+  await client.range(headKey, { deadlineMs: electionTimeoutMs });
+  const records = runtime.journal.records(0, Number.MAX_SAFE_INTEGER);
+  await restoreEtcd(client, records, { cluster: runtime.options.cluster.id, generation: request.generation });
 }
 
 function otherVoters({ journal, self }: MemberContext): { readonly peer: PeerId; readonly handle: Handle }[] {

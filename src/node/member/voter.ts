@@ -10,6 +10,7 @@ import type { ClusterKey } from "../../mesh/identity/cluster-key.ts";
 import type { EtcdClient } from "../../state/etcd/etcd-client.ts";
 import type { EtcdProcess } from "../../state/etcd/etcd-process.ts";
 import { placeRestored, saveSnapshot } from "../../state/etcd/snapshot.ts";
+import { recordKey as journalKey } from "../../state/journal/keys.ts";
 import type { DecisionNumber, Draft } from "../../state/journal/types.ts";
 import { decodeLease, leaseKey } from "../../state/lease/lease-value.ts";
 import { votesNoMore } from "./cluster-facts.ts";
@@ -128,6 +129,13 @@ export class Voter {
   async confirm(question: { entry: string; number: DecisionNumber }): Promise<boolean> {
     if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is not a voter");
     return this.#parts.decider.confirm(question.entry as EntryId, question.number);
+  }
+
+  async lacksDecisions(signal: AbortSignal): Promise<boolean> {
+    const head = this.#runtime.journal.head();
+    // The first decision of a later generation replaces what etcd lacks.
+    if (!this.#parts || head === null || head.generation < this.generation) return false;
+    return (await this.#parts.client.range(journalKey(head.revision), { signal })).kvs.length === 0;
   }
 
   /** Decide something at once. Throws NO_QUORUM, LEASE_LOST where this member does not decide. */

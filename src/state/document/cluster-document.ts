@@ -75,8 +75,17 @@ export interface NodeFacts {
   readonly cephLinks?: readonly CephLink[] | undefined;
   /** Absent while it holds none. */
   readonly virtualIps?: readonly HeldVirtualIp[] | undefined;
+  /** Absent unless the node has evidence that a monitor or the only voter was rolled back. */
+  readonly rollback?: RollbackFacts | undefined;
   /** How many addresses, disks, OSDs and services it has besides, for which there is no room. */
   readonly leftOut?: Readonly<Record<string, number>> | undefined;
+}
+
+export interface RollbackFacts {
+  /** An OSD of the node has a newer map than the monitors. */
+  readonly osdMaps?: { readonly osdEpoch: number } | undefined;
+  /** The generation in which the only voter's etcd lacks decisions that a member has recorded. */
+  readonly journalGeneration?: number | undefined;
 }
 
 /** What operators call a node and where they say it stands. */

@@ -136,6 +136,12 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
     .array(z.object({ address: ipAddress, since: time }))
     .max(mostOfFacts.virtualIps)
     .optional(),
+  rollback: z
+    .object({
+      osdMaps: z.object({ osdEpoch: z.int().min(0) }).optional(),
+      journalGeneration: z.int().min(1).optional(),
+    })
+    .optional(),
   leftOut: z.record(z.string().max(32), z.int().min(1)).optional(),
 });
 

@@ -44,6 +44,11 @@ export interface Taken {
   readonly unsealed: boolean;
 }
 
+interface TakeOptions {
+  readonly fromVoter: boolean;
+  readonly replacesRival?: boolean;
+}
+
 const clusterRow = "journal/cluster";
 
 /**
@@ -70,6 +75,8 @@ export class JournalCopy implements RecordSink {
   #rule: SealRule = noSeals;
   #entries = new Map<EntryId, Entry>();
   #membership: Membership | null = null;
+  /** The generation in which a signed record has contradicted this copy. */
+  #contradictedIn: number | null = null;
 
   constructor(options: JournalCopyOptions, deps: JournalCopyDeps) {
     this.#options = options;
@@ -126,12 +133,27 @@ export class JournalCopy implements RecordSink {
     return this.take(records, { fromVoter: true }).taken;
   }
 
+  /** Whether a member has offered a different history of the current generation, which only a rollback produces. */
+  get isContradicted(): boolean {
+    return this.#contradictedIn !== null && this.#contradictedIn === this.#tail?.generation;
+  }
+
+  /**
+   * As `take`, but the records also replace records of their own generation. Only a rolled-back voter calls it, on an
+   * operator's request. @returns whether the copy now has all the records
+   */
+  adopt(records: readonly JournalRecord[]): boolean {
+    this.take(records, { fromVoter: false, replacesRival: true });
+    const last = records.at(-1);
+    return last === undefined || this.hashAt(last.revision) === tailOf(last).hash;
+  }
+
   /**
    * Take records that continue the copy, in order; ones it has are skipped, others are counted and left. A
    * record of a later generation replaces what an older one has from its revision on: the cluster was
    * recovered without those. `fromVoter`: a voter gave them, which knows every key there is.
    */
-  take(records: readonly unknown[], { fromVoter }: { readonly fromVoter: boolean }): Taken {
+  take(records: readonly unknown[], { fromVoter, replacesRival = false }: TakeOptions): Taken {
     const taken: JournalRecord[] = [];
     const { verify } = this.#deps;
     const { clusterKey } = this.#options;
@@ -149,7 +171,8 @@ export class JournalCopy implements RecordSink {
       }
       const before = taken.length > 0 ? null : this.#storedBefore(record);
       if (before?.same) continue;
-      const verdict = checkChain(before ? before.tail : tail, record, before?.replaced ?? null);
+      const protectedRecord = replacesRival ? null : (before?.replaced ?? null);
+      const verdict = checkChain(before ? before.tail : tail, record, protectedRecord);
       if (verdict !== "continues" || !this.#isSigned(record)) {
         this.#refuse(record, verdict);
         break;
@@ -261,6 +284,8 @@ export class JournalCopy implements RecordSink {
         return;
       case "forked":
         this.#counters.forked += 1;
+        if (generation === this.#tail?.generation && this.#isSigned(record))
+          this.#contradictedIn = generation;
         this.#deps.log.error({ revision, generation }, "a journal record contradicts the local copy");
         return;
     }

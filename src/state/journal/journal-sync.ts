@@ -31,7 +31,7 @@ export interface JournalSyncDeps {
 
 const defaultEveryMs = 30_000;
 /** Most records in a reply, and the size in characters after which a reply ends early; a message holds 4 MiB. */
-const mostRecords = 200;
+export const mostRecords = 200;
 const fullReply = 1_000_000;
 /** Replies that are kept until a later record vouches for what is in them; a new member may need the whole journal. */
 const mostHeld = { first: 256, later: 32 };
@@ -39,7 +39,7 @@ const mostHeld = { first: 256, later: 32 };
 const count = z.int().min(0).max(Number.MAX_SAFE_INTEGER);
 const numberSchema = z.object({ generation: count, revision: count });
 const pullSchema = z.object({ after: count, hash: z.string().max(64), limit: count });
-const replySchema = z.object({
+export const pullReplySchema = z.object({
   head: numberSchema.nullable(),
   /** The answerer has another record at `after`. */
   diverged: z.boolean(),
@@ -185,7 +185,7 @@ export class JournalSync {
     let held: (readonly unknown[])[] = [];
     while (!signal.aborted) {
       const question = { after, hash: hashOfLast(held.at(-1)) ?? copy.hashAt(after), limit: mostRecords };
-      const { diverged, head, records } = replySchema.parse(await request(peer, question, signal));
+      const { diverged, head, records } = pullReplySchema.parse(await request(peer, question, signal));
       if (records.length === 0 && held.length > 0) return this.#askVoter(peer);
       const own = copy.head();
       const recovered = records.length === 0 && head && own && compareNumbers(head, own) > 0;

@@ -10,7 +10,7 @@ import { entryIdOf } from "./numbers.ts";
 import { catchUp, type RecordSink } from "./read-records.ts";
 import { hashOf, maxRecordBytes, parseRecord, parseRecordText, signedText, withoutSeal } from "./record.ts";
 import { decodeEntry, decodeHead, encodeEntry, encodeHead, type Head } from "./stored.ts";
-import type { Entry, JournalRecord, RecordEvent } from "./types.ts";
+import type { DecisionNumber, Entry, JournalRecord, RecordEvent } from "./types.ts";
 
 /** What the journal says, in one linearizable read under our lease. */
 export interface View {
@@ -156,6 +156,7 @@ export class JournalWriter {
       previous: view.head?.hash ?? "",
     };
     const { etcd, copy } = this.#deps;
+    await this.#assertNotRolledBack(view, number);
     // The copy says which key is in use.
     if ((copy.head()?.revision ?? 0) < number.revision - 1) {
       await catchUp(etcd, copy);
@@ -175,6 +176,25 @@ export class JournalWriter {
     const record = parseRecord({ ...unsigned, signature: this.#deps.signRecord(text) });
     if (!record) throw new TypeError(`not a valid record: ${event} of ${unsigned.entry}`);
     return record;
+  }
+
+  /** The copy would refuse the record, so the decision would be carried out unrecorded, again and again. */
+  async #assertNotRolledBack(view: View, number: DecisionNumber): Promise<void> {
+    const { copy } = this.#deps;
+    const known = copy.head();
+    const { generation, revision } = number;
+    if (known === null || known.generation < generation || known.revision < revision - 1) return;
+    const isRolledBack =
+      copy.hashAt(revision - 1) !== (view.head?.hash ?? "") ||
+      (known.revision >= revision && (await this.#recordAt(revision)) === undefined);
+    if (!isRolledBack) return;
+    throw new MicrocephError(
+      "STATE_CORRUPT",
+      "etcd lacks decisions that are in this node's copy of the journal",
+      {
+        hint: "If this host was rolled back to a snapshot, run `microceph cluster recover --rolled-back`.",
+      },
+    );
   }
 
   async #try(lease: Lease, view: View, record: JournalRecord, entry: Entry): Promise<boolean> {

@@ -6,6 +6,8 @@ import type { DecisionNumber } from "./types.ts";
 /** Where records are kept beside etcd: the node's copy of the journal. */
 export interface RecordSink {
   head(): DecisionNumber | null;
+  /** The hash of the record with this revision; "" if there is none. */
+  hashAt(revision: number): string;
   /** Takes the records that continue what is there, in order; others are left. @returns how many it took */
   append(records: readonly unknown[]): number;
 }

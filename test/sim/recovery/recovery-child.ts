@@ -40,6 +40,7 @@ const journal = {
   openEntries: () => copy.openEntries(),
   entry: (id: Parameters<typeof copy.entry>[0]) => copy.entry(id),
   head: () => copy.head(),
+  hashAt: (revision: number) => copy.hashAt(revision),
   append: (values: readonly unknown[]) => copy.append(values),
   members: () => new Map(names.map(({ peer, handle: name }) => [peer, { handle: name, name }])),
   tombstones: () => new Map(),

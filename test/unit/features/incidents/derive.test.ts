@@ -33,6 +33,14 @@ it.each<[string, Change]>([
   expect(idsAfter(change)).toEqual([]);
 });
 
+it("does not blame the disks that a rolled-back monitor reports as down", () => {
+  const text = "n1 was rolled back; to keep your data, on n1, run: microceph cluster recover --rolled-back";
+  const incidents = deriveIncidents(factsAfter(osdDown(2), condition("MONITOR_ROLLED_BACK", text)));
+  expect(incidents.map(({ data, action }) => [data?.state, action.command])).toEqual([
+    ["blocked", "microceph cluster recover --rolled-back"],
+  ]);
+});
+
 it("keeps independent causes apart", () => {
   expect(idsAfter(hostDead(3), broken, check("OSDMAP_FLAGS", "noout flag(s) set")).sort()).toEqual([
     "flags",

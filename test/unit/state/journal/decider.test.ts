@@ -7,6 +7,7 @@ import type { Transaction } from "../../../../src/state/etcd/etcd-api.ts";
 import { Decider } from "../../../../src/state/journal/decider.ts";
 import { headKey, recordPrefix } from "../../../../src/state/journal/keys.ts";
 import { hashOf, recordDomain, signedText, withoutSeal } from "../../../../src/state/journal/record.ts";
+import { restoreEtcd } from "../../../../src/state/journal/restore-etcd.ts";
 import { agentPeer, key } from "../../../support/journal-records.ts";
 import { MemoryCopy } from "../../../support/memory-copy.ts";
 import { noFaults } from "../../../support/simulated-etcd.ts";
@@ -75,6 +76,59 @@ class Deciding {
     await this.voters.pass(300);
   }
 }
+
+describe("Decider on an etcd that was rolled back", () => {
+  /** The copy has two decisions, of which the first is done. etcd has `rivals` other decisions instead. */
+  async function rolledBack(rivals: number) {
+    const before = new Deciding();
+    const original = await before.ready("n1");
+    const { id } = await before.settle(original.decider.open(draft));
+    await before.settle(original.decider.close(id, "done", { reason: "" }));
+    await before.settle(original.decider.open(other));
+    const world = new Deciding();
+    const first = await world.ready("n1");
+    for (let count = 0; count < rivals; count += 1) {
+      await world.settle(first.decider.open({ ...draft, kind: "test.rival" }));
+    }
+    await world.settle(first.voter.lease.stop());
+    return { world, records: original.copy.records, entries: original.copy.entries() };
+  }
+
+  test.each([0, 1, 3, 5])("decides nothing, after %i decisions of its own", async (rivals) => {
+    const { world, records } = await rolledBack(rivals);
+    const { voter, decider, copy } = world.decider("n2");
+    copy.append(records);
+    voter.lease.start();
+    await world.voters.pass(200);
+    const decided = decider.restampOpen().then(() => decider.open(draft));
+    await expect(world.settle(decided)).rejects.toThrow(/etcd lacks decisions|forks the journal/);
+    expect((await world.settle(voter.etcd.range(recordPrefix, { prefix: true }))).kvs).toHaveLength(rivals);
+  });
+
+  test.each([0, 1, 3, 5])(
+    "continues the copy once etcd is restored, after %i decisions of its own",
+    async (rivals) => {
+      const { world, records, entries } = await rolledBack(rivals);
+      const { voter, decider, copy } = world.decider("n2", { generation: 2 });
+      const restore = (): Promise<void> =>
+        world.settle(
+          restoreEtcd(voter.etcd, records, { cluster: clusterId(simulatedCluster), generation: 2 }),
+        );
+      await restore();
+      await restore();
+      voter.lease.start();
+      await world.voters.pass(200);
+      const open = await world.settle(decider.restampOpen());
+      expect(open).toEqual([{ ...entries[1], number: { generation: 2, revision: 4 } }]);
+      // A repetition after a crash must not undo the new generation's records.
+      await restore();
+      await world.settle(decider.open(draft));
+      expect(copy.records.slice(0, 3)).toEqual(records);
+      expect(copy.entries().map(({ state }) => state)).toEqual(["done", "open", "open"]);
+      expect((await world.settle(voter.etcd.range(recordPrefix, { prefix: true }))).kvs).toHaveLength(5);
+    },
+  );
+});
 
 describe("Decider", () => {
   test("numbers records without gap, chains and signs them", async () => {

@@ -130,6 +130,23 @@ describe("JournalCopy", () => {
     expect(copy.head()?.revision ?? 0).toBe(taken);
   });
 
+  test("notes a signed rival of the same generation, and takes it only when told to adopt it", () => {
+    const { records } = threeRecords();
+    const copy = opened();
+    copy.append(records);
+    const rival = new RecordChain(records.slice(0, 1));
+    rival.open({ kind: "test.rival" });
+    const forged = rival.records.slice(1).map((record) => ({ ...record, reason: "forged" }));
+    expect([copy.append(forged), copy.adopt(forged), copy.isContradicted]).toEqual([0, false, false]);
+    expect([copy.append(rival.records), copy.isContradicted]).toEqual([0, true]);
+    expect(copy.records(0, 9)).toEqual(records);
+    expect(copy.adopt(rival.records.slice(1))).toBe(true);
+    rival.generation = 2;
+    rival.open();
+    expect([copy.append(rival.records), copy.isContradicted]).toEqual([1, false]);
+    expect(opened().records(0, 9)).toEqual(rival.records);
+  });
+
   test("another continuation of the same generation is refused, one of a later generation replaces", () => {
     const { records } = threeRecords();
     const copy = opened();

@@ -1,0 +1,29 @@
+import { z } from "zod";
+import type { Endpoint } from "../../api/contract/endpoint.ts";
+import { flag, nodeReference, type Shape } from "../../api/contract/shape.ts";
+
+const rollbackPlan = z.object({
+  refused: z.string().nullable().describe("why the recovery cannot run now; null if it can"),
+  rebuildsMonitor: z.boolean(),
+  lost: z.array(z.string()).describe("unreachable members; each must come online or be declared lost"),
+  steps: z.array(z.string()),
+});
+export type RollbackPlan = Shape<typeof rollbackPlan>;
+
+export const rollbackEndpoints = {
+  planRollbackRecovery: {
+    summary: "Preview the recovery of this node after it was rolled back to a snapshot",
+    reply: rollbackPlan,
+  },
+  recoverFromRollback: {
+    summary: "Recover the only voter and monitor after its host was rolled back to a snapshot",
+    body: z.strictObject({
+      confirm: flag("accept the losses that the preview lists"),
+      lost: z
+        .array(nodeReference)
+        .max(100)
+        .default([])
+        .describe("unreachable members, by name or PeerId; each must be permanently lost"),
+    }),
+  },
+} as const satisfies Record<string, Endpoint>;

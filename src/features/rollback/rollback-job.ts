@@ -1,0 +1,219 @@
+import { z } from "zod";
+import { isUnanswered } from "../../ceph/command/words.ts";
+import { setMonAside, storeFsid } from "../../ceph/daemons/mon.ts";
+import { letRun } from "../../ceph/daemons/osd-control.ts";
+import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import type { Json } from "../../ids/json.ts";
+import { defineJob, type MemberWork } from "../../node/define-job.ts";
+import { recoveryOf } from "../../node/member/cluster-facts.ts";
+import { namedMembers } from "../../node/member/cluster-report.ts";
+import { putRecoveryRequest } from "../../node/member/recovery.ts";
+import { commandsOf } from "../../node/runtime-of.ts";
+import { placedKeys } from "../../node/services/placed-keys.ts";
+import { readRecords } from "../backup/backup.ts";
+import { cephRecords } from "../backup/contents.ts";
+import { giveBack } from "../backup/give-back.ts";
+import { osdHosts } from "../recovery/monitor-rebuild.ts";
+import { rebuildJob } from "../recovery/monitor-recovery.ts";
+import { heldOsds, holdOsds, obstacleToRelease } from "./held-osds.ts";
+import { conflictingMembers, newestMaps } from "./rollback-plan.ts";
+import { rollbackMembers, surveyJournal, undeclared } from "./survey.ts";
+
+const callTimeoutMs = 60_000;
+/** Holds the monitor's users, settings and keys until the rebuilt monitor has them. */
+const savedRecordsKey = "rollback/ceph-records";
+
+const memorySchema = z.object({
+  /** The generation in which the voter continues; null until its copy of the journal is complete. */
+  generation: z.int().nullable(),
+  /** The rolled-back monitor and this node's OSDs have been stopped. */
+  retired: z.boolean(),
+  /** The memory of the monitor rebuild. */
+  rebuild: z.custom<Json>(),
+});
+type Memory = z.infer<typeof memorySchema>;
+
+/** The job of `cluster recover --rolled-back`. It continues from its memory after a crash. */
+export const rollbackJob = defineJob({
+  kind: "cluster.recover-rollback",
+  request: z.object({ rebuildsMonitor: z.boolean(), lost: z.array(z.string()) }),
+  needs: "member",
+  run: async ({ rebuildsMonitor, lost }, tools): Promise<Json> => {
+    const { cluster, daemon } = tools;
+    let memory: Memory = memorySchema.safeParse(tools.memory).data ?? {
+      generation: null,
+      retired: false,
+      rebuild: null,
+    };
+    const remember = (change: Partial<Memory>): void => {
+      memory = { ...memory, ...change };
+      tools.remember(memory);
+    };
+    // The monitor stops first, so that the leader makes no decision from its outdated maps.
+    if (rebuildsMonitor && !memory.retired) {
+      await retireMonitor(tools);
+      await holdOsds(cluster.deps.cephNode.deps);
+      remember({ retired: true });
+    }
+    const nextGeneration = (): number =>
+      Math.max(cluster.voter.generation, cluster.journal.head()?.generation ?? 1) + 1;
+    if (cluster.voter.generation < (memory.generation ?? Number.POSITIVE_INFINITY)) {
+      await completeJournal(lost, tools);
+    }
+    const generation = memory.generation ?? nextGeneration();
+    remember({ generation });
+    await continueFromCopy(generation, tools);
+    if (!rebuildsMonitor) return { generation };
+
+    await untilOsdHostsOnline(lost, tools);
+    const rebuilt = await rebuildJob.run(
+      daemon,
+      { lost: [...lost] },
+      { ...tools, memory: memory.rebuild, remember: (rebuild) => remember({ rebuild }) },
+    );
+    await restoreRecords(tools);
+    await assertMapsRecovered(lost, tools);
+    await releaseOsds(lost, tools);
+    return { generation, rebuilt };
+  },
+});
+
+/** Saves what only the monitor knows, and moves its store aside. Throws RECOVERY_REFUSED unless it is behind the OSDs. */
+async function retireMonitor({ cluster, report, signal }: MemberWork): Promise<void> {
+  const { cephNode, store } = cluster.deps;
+  if ((await storeFsid(cephNode.deps, cluster.handle)) === undefined) return;
+  const ceph = commandsOf(cluster);
+  const call = { deadlineMs: callTimeoutMs, signal };
+  report(2, "saving the monitor's users, settings and keys");
+  const records = await readRecords(ceph, call);
+  const { epoch } = await ceph.osdStat(call);
+  if (epoch >= (newestMaps(rollbackMembers(cluster))?.osdEpoch ?? 0)) {
+    throw new MicrocephError(
+      "RECOVERY_REFUSED",
+      "the monitor is no longer behind the OSDs, so it was not rebuilt",
+    );
+  }
+  store.put(savedRecordsKey, records as Json);
+  await cephNode.inOrder(() => setMonAside(cephNode.deps, cluster.handle));
+}
+
+/** Makes this node's copy of the journal contain every other member's records. */
+async function completeJournal(
+  lost: readonly string[],
+  { cluster, daemon, report, signal }: MemberWork,
+): Promise<void> {
+  for (;;) {
+    const survey = await surveyJournal(cluster, signal);
+    const missing = undeclared(survey, lost);
+    if (missing.length > 0) {
+      report(3, `waiting for ${missing.join(", ")} to come online`);
+      await daemon.events.next(signal, 1_000);
+      continue;
+    }
+    if (survey.conflict) throw new MicrocephError("RECOVERY_REFUSED", conflictingMembers);
+    const { history, dropped } = survey;
+    if (history === null) return;
+    if (!cluster.journal.adopt(history.records)) {
+      throw new MicrocephError("STATE_CORRUPT", "another member's copy of the journal failed verification");
+    }
+    if (dropped.length > 0)
+      cluster.deps.log.warn({ dropped }, "dropped decisions that were made after the rollback");
+    // The records may name members that this node did not know, so the survey is repeated.
+  }
+}
+
+/** Restores etcd from the copy. The new generation is needed because a rolled-back etcd reuses lease epochs. */
+async function continueFromCopy(
+  generation: number,
+  { cluster, daemon, report, signal }: MemberWork,
+): Promise<void> {
+  const isRecorded = (): boolean => (recoveryOf(cluster.journal.entries())?.generation ?? 1) >= generation;
+  if (isRecorded()) return;
+  report(4, "restoring the cluster's decisions");
+  putRecoveryRequest(cluster.deps.store, { generation, lost: [], fromCopy: true });
+  if (cluster.voter.generation < generation) await cluster.voter.recover(generation);
+  while (!isRecorded()) {
+    cluster.wake("recovery");
+    await daemon.events.next(signal, 500);
+  }
+}
+
+/** The planner discards a request for a rebuild while a host seems offline, as all do after this daemon's start. */
+async function untilOsdHostsOnline(
+  lost: readonly string[],
+  { cluster, daemon, report, signal }: MemberWork,
+): Promise<void> {
+  for (;;) {
+    const hosts = new Set(osdHosts(cluster).flatMap(({ peer, osds }) => (osds > 0 ? peer : [])));
+    const offline = namedMembers(cluster).find(
+      ({ id, name, alive }) => hosts.has(id) && !alive && !lost.includes(name),
+    );
+    if (offline === undefined) return;
+    report(5, `waiting for ${offline.name} to come online`);
+    await daemon.events.next(signal, 1_000);
+  }
+}
+
+/** Repeats a step until the monitor answers. The members reconnect to it just after the rebuild. */
+async function onceAnswered<T>(step: () => Promise<T>, { daemon, report, signal }: MemberWork): Promise<T> {
+  for (;;) {
+    try {
+      return await step();
+    } catch (error) {
+      if (!isUnanswered(error)) throw error;
+      report(70, "waiting for the rebuilt monitor to answer");
+      await daemon.events.next(signal, 1_000);
+    }
+  }
+}
+
+/** This node's OSDs need their settings and encryption keys before they start. */
+async function restoreRecords(tools: MemberWork): Promise<void> {
+  const { cluster, report, signal } = tools;
+  const { store, log } = cluster.deps;
+  const saved = cephRecords.safeParse(store.get(savedRecordsKey)).data;
+  if (saved === undefined) return;
+  report(70, "restoring the monitor's users, settings and keys");
+  const placed = placedKeys(cluster).map(({ entity }) => entity);
+  const result = await onceAnswered(() => giveBack(commandsOf(cluster), saved, placed, signal), tools);
+  log.info(result, "restored the users, settings and keys of the rolled-back monitor");
+  store.delete(savedRecordsKey);
+}
+
+/** The rebuild skips an OSD that it cannot read, and may then have used this node's false maps. */
+async function assertMapsRecovered(lost: readonly string[], tools: MemberWork): Promise<void> {
+  const { cluster, signal } = tools;
+  const newest = newestMaps(rollbackMembers(cluster).filter(({ name }) => !lost.includes(name)));
+  const call = { deadlineMs: callTimeoutMs, signal };
+  const { epoch } = await onceAnswered(() => commandsOf(cluster).osdStat(call), tools);
+  if (newest === undefined || epoch >= newest.osdEpoch) return;
+  throw new MicrocephError(
+    "RECOVERY_REFUSED",
+    `the newest maps could not be read from the OSDs of ${newest.name}, so this node's OSDs stay stopped`,
+    { hint: `Check the disks of ${newest.name} with \`microceph disk list\`, then run the command again.` },
+  );
+}
+
+async function releaseOsds(
+  lost: readonly string[],
+  { cluster, daemon, report, signal }: MemberWork,
+): Promise<void> {
+  const { deps } = cluster.deps.cephNode;
+  const { nodes } = cluster.document.view();
+  const elsewhere = namedMembers(cluster)
+    .filter(({ id, name }) => id !== cluster.self && !lost.includes(name))
+    .flatMap(({ id }) => nodes[id]?.osds.map(({ osd }) => osd) ?? []);
+  for (let held = await heldOsds(deps); held.length > 0; held = await heldOsds(deps)) {
+    const call = { deadlineMs: callTimeoutMs, signal };
+    const obstacle = await obstacleToRelease(commandsOf(cluster), { held, elsewhere }, call).catch(
+      (error: unknown) => `Ceph to answer (${messageOf(error)})`,
+    );
+    if (obstacle === null) {
+      for (const osd of held) await letRun(deps, osd);
+      return;
+    }
+    const skip = `to stop waiting and risk the newest data, run: microceph disk start ${held[0]}`;
+    report(80, `waiting for ${obstacle} before this node's OSDs start; ${skip}`);
+    await daemon.events.next(signal, 2_000);
+  }
+}

@@ -1,0 +1,99 @@
+import { counted } from "../../ids/counted.ts";
+import type { RollbackFacts } from "../../state/document/cluster-document.ts";
+import { fault } from "../status/condition.ts";
+import type { Condition } from "../status/contract.ts";
+import type { RollbackPlan } from "./contract.ts";
+
+export interface RollbackMember {
+  readonly name: string;
+  readonly isSelf: boolean;
+  readonly voter: boolean;
+  readonly monitor: boolean;
+  /** Set if its OSDs are ahead of the monitors. */
+  readonly osdMaps: RollbackFacts["osdMaps"];
+  /** It has found that the voter's etcd lacks decisions of the current generation. */
+  readonly missesDecisions: boolean;
+}
+
+/** What the other members' copies of the journal show. */
+export interface JournalFindings {
+  readonly unreachable: readonly string[];
+  /** The members contradict each other. */
+  readonly conflict: boolean;
+  /** The reasons of the decisions that only this node has, and that contradict the other members' decisions. */
+  readonly dropped: readonly string[];
+}
+
+const command = "microceph cluster recover --rolled-back";
+
+/** The member whose OSDs are furthest ahead of the monitors. */
+export function newestMaps(
+  members: readonly RollbackMember[],
+): { readonly name: string; readonly osdEpoch: number } | undefined {
+  return members
+    .flatMap(({ name, osdMaps }) => (osdMaps ? [{ name, ...osdMaps }] : []))
+    .sort((a, b) => b.osdEpoch - a.osdEpoch)[0];
+}
+
+/** The member that is both the only voter and the only monitor, if there is one. */
+function soleHost(members: readonly RollbackMember[]): RollbackMember | undefined {
+  const hosts = members.filter(({ voter, monitor }) => voter || monitor);
+  return hosts.length === 1 ? hosts[0] : undefined;
+}
+
+const severalHosts =
+  "this cluster has more than one voter or monitor, and the guided recovery handles only one. Restore the newest state of the monitors' hosts";
+
+export function rollbackConditions(members: readonly RollbackMember[]): Condition[] {
+  const host = soleHost(members);
+  const remedy = host === undefined ? severalHosts : `on ${host.name}, run: ${command}`;
+  const maps = newestMaps(members);
+  if (maps !== undefined) {
+    const text = `the OSDs of ${maps.name} have a newer cluster map (epoch ${maps.osdEpoch}) than the monitors, so ${host?.name ?? "every monitor's host"} was probably rolled back to a snapshot; to keep your data, stop all clients, change nothing in Ceph, and recover before the monitors reach that epoch: ${remedy}`;
+    return [fault("MONITOR_ROLLED_BACK", text)];
+  }
+  if (host === undefined || !members.some(({ missesDecisions }) => missesDecisions)) return [];
+  const text = `the only voter, ${host.name}, lacks decisions that another member has recorded, so it was probably rolled back to a snapshot; to let the cluster make changes again, ${remedy}`;
+  return [fault("VOTER_ROLLED_BACK", text)];
+}
+
+export function rollbackPlan(members: readonly RollbackMember[], journal: JournalFindings): RollbackPlan {
+  const maps = newestMaps(members);
+  const { unreachable, dropped } = journal;
+  const droppedSteps = [
+    `drop the ${counted(dropped.length, "decision")} that this node made on its own after the rollback (${dropped.slice(0, 5).join("; ")}); the cluster repeats those that its configuration needs`,
+  ];
+  const rebuildSteps = [
+    "save the monitor's users, settings and disk encryption keys, then stop it and move its store aside",
+    `stop each OSD briefly, and build a new monitor from the maps on the OSDs (epoch ${maps?.osdEpoch})`,
+    "start this node's OSDs last, so that they copy the newer data from the other hosts",
+    "restore the saved users, settings and keys, and recover the file systems from their pools; clients must mount them again",
+    "NOT recovered: changes to users (`ceph auth`), settings (`ceph config`) and keys since the snapshot, data whose only replicas were on this node, and data that was written after the rollback",
+  ];
+  return {
+    refused: refusal(members, journal),
+    rebuildsMonitor: maps !== undefined,
+    lost: unreachable,
+    steps: [
+      "take over the decisions that the other members recorded since the snapshot",
+      ...(dropped.length === 0 ? [] : droppedSteps),
+      ...(maps === undefined ? [] : rebuildSteps),
+      ...unreachable.map(
+        (name) => `NOT recovered: decisions and data that only ${name} has, which is unreachable`,
+      ),
+    ],
+  };
+}
+
+export const conflictingMembers =
+  "some members have recorded decisions from before the rollback, and others contradicting decisions from after it. Power off the members of one group, declare them lost with --lost, and remove them after the recovery";
+
+function refusal(members: readonly RollbackMember[], { conflict }: JournalFindings): string | null {
+  if (members.every(({ osdMaps, missesDecisions }) => osdMaps === undefined && !missesDecisions)) {
+    return "no member has found signs of a rollback. If a host has just started, try again in a minute";
+  }
+  const host = soleHost(members);
+  if (host === undefined) return severalHosts;
+  if (!host.isSelf) return `the recovery must run on the monitor's host; run the command on ${host.name}`;
+  return conflict ? conflictingMembers : null;
+}

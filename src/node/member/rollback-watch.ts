@@ -1,0 +1,80 @@
+import { z } from "zod";
+import { askAdminSocket } from "../../ceph/command/admin-socket.ts";
+import type { RollbackFacts } from "../../state/document/cluster-document.ts";
+import type { MemberContext } from "./member-context.ts";
+import type { UpkeepTask } from "./upkeep-task.ts";
+
+const callTimeoutMs = 8_000;
+/** Ceph 20 prints the epoch as a string. */
+const osdStatus = z.object({ newest_map: z.coerce.number().int().min(0) });
+
+type Member = Pick<
+  MemberContext,
+  "self" | "document" | "journal" | "cephView" | "voter" | "voters" | "upkeep" | "deps"
+>;
+
+/**
+ * Finds evidence that a monitor or the only voter was restored to an earlier state. OSDs receive only maps that the
+ * monitors have committed, and a copy of the journal only records that etcd has committed, so neither can be ahead
+ * otherwise.
+ */
+export class RollbackWatch {
+  readonly #member: Member;
+  #evidence: RollbackFacts | null = null;
+
+  readonly task: UpkeepTask = {
+    follows: [],
+    trouble: "could not check whether the monitors were rolled back",
+    level: "debug",
+    run: (signal) => this.#check(signal),
+  };
+
+  constructor(member: Member) {
+    this.#member = member;
+  }
+
+  /** Undefined while there is no evidence. What was published before a restart counts until it can be checked again. */
+  get facts(): RollbackFacts | undefined {
+    const { document, self } = this.#member;
+    this.#evidence ??= document.view().nodes[self]?.rollback ?? {};
+    const { osdMaps, journalGeneration } = this.#evidence;
+    if (osdMaps === undefined && journalGeneration === undefined) return undefined;
+    return { ...(osdMaps && { osdMaps }), ...(journalGeneration && { journalGeneration }) };
+  }
+
+  async #check(signal: AbortSignal): Promise<void> {
+    const member = this.#member;
+    const { cephView, journal, voter } = member;
+    if (cephView.osdEpoch !== null)
+      this.#update({ osdMaps: await this.#newerMaps(cephView.osdEpoch, signal) });
+    const generation = journal.head()?.generation;
+    const isRolledBack =
+      member.voters().length === 1 && (journal.isContradicted || (await voter.lacksDecisions(signal)));
+    this.#update({ journalGeneration: isRolledBack ? generation : undefined });
+  }
+
+  #update(change: RollbackFacts): void {
+    const before = JSON.stringify(this.facts);
+    this.#evidence = { ...this.#evidence, ...change };
+    if (JSON.stringify(this.facts) !== before) this.#member.upkeep.publishFacts();
+  }
+
+  async #newerMaps(knownEpoch: number, signal: AbortSignal): Promise<RollbackFacts["osdMaps"]> {
+    const { document, self, deps } = this.#member;
+    const { commands, deps: cephDeps } = deps.cephNode;
+    const epochs = await Promise.all(
+      (document.view().nodes[self]?.osds ?? []).map(async ({ osd }) => {
+        const socket = cephDeps.paths.adminSocket("osd", osd);
+        const status = await askAdminSocket(socket, { prefix: "status" }, { signal }).catch(() => null);
+        return osdStatus.safeParse(status).data?.newest_map ?? 0;
+      }),
+    );
+    // An OSD that has stopped still has the maps that it reported.
+    const stored = epochs.includes(0) ? (this.facts?.osdMaps?.osdEpoch ?? 0) : 0;
+    const osdEpoch = Math.max(stored, ...epochs);
+    if (commands === null || osdEpoch <= knownEpoch) return undefined;
+    // The monitors are asked after the OSDs, so a map that was committed in between cannot look like a rollback.
+    const { epoch } = await commands.osdStat({ deadlineMs: callTimeoutMs, signal });
+    return osdEpoch > epoch ? { osdEpoch } : undefined;
+  }
+}

@@ -1,0 +1,52 @@
+import type { ClusterId } from "../../ids/ids.ts";
+import type { EtcdApi, Operation } from "../etcd/etcd-api.ts";
+import { foldRecords } from "./fold.ts";
+import { closedKey, closedPrefix, entryKey, entryPrefix, headKey, recordKey, recordPrefix } from "./keys.ts";
+import { hashOf } from "./record.ts";
+import { decodeHead, encodeEntry, encodeHead } from "./stored.ts";
+import type { JournalRecord } from "./types.ts";
+
+const keysPerRead = 200;
+/** etcd accepts 1.5 MiB per request, and a record or an entry has at most a few hundred KiB. */
+const operationsPerWrite = 4;
+/** No lease has this epoch, so the next leader gives every open entry a new number. */
+const noEpoch = 1;
+
+/**
+ * Makes the journal in a rolled-back etcd equal to the verified records of this node's copy. Nothing else may write to
+ * etcd meanwhile. Idempotent, and it does nothing once etcd has a record of `generation`, in which the voter continues.
+ */
+export async function restoreEtcd(
+  etcd: Pick<EtcdApi, "range" | "txn">,
+  records: readonly JournalRecord[],
+  { cluster, generation }: { readonly cluster: ClusterId; readonly generation: number },
+): Promise<void> {
+  const last = records.at(-1);
+  const [head] = (await etcd.range(headKey)).kvs;
+  if (last === undefined || (head !== undefined && decodeHead(head.value).generation >= generation)) return;
+
+  const desired = new Map(records.map((record) => [recordKey(record.revision), JSON.stringify(record)]));
+  for (const entry of foldRecords(records).entries.values()) {
+    const key = entry.state === "open" ? entryKey(entry.id) : closedKey(entry.id);
+    desired.set(key, encodeEntry({ epoch: noEpoch, entry }));
+  }
+  const operations: Operation[] = [];
+  for (const prefix of [recordPrefix, entryPrefix, closedPrefix]) {
+    for (let from = prefix; ; ) {
+      const { kvs } = await etcd.range(prefix, { prefix: true, from, limit: keysPerRead });
+      for (const { key, value } of kvs) {
+        if (!desired.has(key)) operations.push({ do: "delete", key });
+        else if (desired.get(key) === value) desired.delete(key);
+      }
+      if (kvs.length < keysPerRead) break;
+      from = `${kvs.at(-1)?.key}\0`;
+    }
+  }
+  for (const [key, value] of desired) operations.push({ do: "put", key, value });
+  const { revision, epoch } = last;
+  const value = encodeHead({ cluster, generation: last.generation, revision, hash: hashOf(last), epoch });
+  operations.push({ do: "put", key: headKey, value });
+  while (operations.length > 0) {
+    await etcd.txn({ compare: [], success: operations.splice(0, operationsPerWrite), failure: [] });
+  }
+}
