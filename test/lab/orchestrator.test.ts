@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import type { PlacedReport } from "../../src/api/contract/services.ts";
 import { browserOn, visit } from "./support/browser.ts";
 import { LabCluster, minutes } from "./support/cluster.ts";
-import { configWithDashboard, openDashboard, tableOn } from "./support/dashboard.ts";
+import { configWithDashboard, openDashboard, overviewOf, tableOn } from "./support/dashboard.ts";
 import { Lab } from "./support/lab.ts";
 import { labSuite } from "./support/lab-suite.ts";
 
@@ -134,6 +134,9 @@ labSuite("Ceph's orchestrator", () => {
   it("fills the dashboard's pages in a real browser", async () => {
     await using browser = await browserOn(lab, "n3", folder);
     const page = await openDashboard(cluster, browser);
+    const overview = await overviewOf(page);
+    expect(overview.failed).toEqual([]);
+    expect(overview.text).toMatch(/Orchestrator\s+microceph/i);
     const hosts = await tableOn(page, "hosts", "n3");
     for (const node of three) expect(hosts).toMatch(new RegExp(`${node}\\s[^]*?available`));
     await tableOn(page, "inventory", "/dev/loop");

@@ -6,7 +6,11 @@ import type { DaemonDeps } from "./deps.ts";
 import { putOwnFile } from "./own-file.ts";
 
 /** Ours, by the names under which a manager looks for the system's; each says why it is there. */
-const modules = { "bcrypt.py": "mgr-bcrypt.py", "OpenSSL.py": "mgr-openssl.py" } as const;
+const modules = {
+  "bcrypt.py": "mgr-bcrypt.py",
+  "OpenSSL.py": "mgr-openssl.py",
+  "mgr_module.py": "mgr-module.py",
+} as const;
 
 /** Have the manager's Python find ours first, and `common` last. Idempotent. @returns its environment */
 export async function prepareMgrPython(

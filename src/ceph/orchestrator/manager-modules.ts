@@ -14,6 +14,7 @@ export function cephsModules(): string {
 const ours = {
   orchestrator: { "__init__.py": "orch-select.py" },
   nfs: { "__init__.py": "orch-nfs-select.py" },
+  dashboard: { "__init__.py": "orch-dashboard.py" },
   microceph: {
     ...{ "__init__.py": "orch-package.py", "module.py": "orch-module.py" },
     ...{ "backend.py": "orch-backend.py", "changes.py": "orch-changes.py", "client.py": "orch-client.py" },
@@ -58,7 +59,12 @@ export async function prepareManagerModules(
     for (const [file, source] of Object.entries(files)) {
       await putOwnFile(join(import.meta.dirname, source), join(folder, name, file));
     }
-    if (wraps) await link(join(folder, name, "module.py"), join(system, name, "module.py"));
+    if (!wraps) continue;
+    // A manager that was started with a link to Ceph's directory still reads its files through this path.
+    for (const entry of await readdir(join(system, name))) {
+      const isOurs = entry in files || entry === "__pycache__";
+      if (!isOurs) await link(join(folder, name, entry), join(system, name, entry));
+    }
   }
   return {
     args: [`--mgr-module-path=${folder}`],

@@ -1,6 +1,6 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { Browser, Page, Request } from "playwright-core";
+import type { Browser, Page, Request, Response } from "playwright-core";
 import { checkout } from "../../../scripts/lab/layout.ts";
 import type { PanelReport } from "../../../src/features/panels/contract.ts";
 import { picture, visit } from "./browser.ts";
@@ -25,6 +25,26 @@ export async function openDashboard(cluster: LabCluster, browser: Browser): Prom
   await page.keyboard.press("Enter");
   await page.waitForURL((url) => !url.hash.includes("login"));
   return page;
+}
+
+/** Loads the overview, and returns its text and the requests that failed once it has asked for all its data. */
+export async function overviewOf(page: Page): Promise<{ text: string; failed: string[] }> {
+  const { href } = new URL("#/", page.url());
+  await page.goto("about:blank");
+  const failed: string[] = [];
+  const note = (response: Response): void => {
+    if (response.status() >= 400) failed.push(`${response.status()} ${response.url()}`);
+  };
+  page.on("response", note);
+  const awaited = ["orchestrator/get_name", "mgr/module/cephadm", "prometheus/data"];
+  await Promise.all([
+    ...awaited.map((path) => page.waitForResponse((response) => response.url().includes(path))),
+    page.goto(href),
+  ]);
+  await page.getByText("Cluster ID").waitFor();
+  await picture(page, "dashboard-overview");
+  page.off("response", note);
+  return { text: await page.locator("body").innerText(), failed };
 }
 
 /** The text of the table on one of its pages, once the word is in it. */

@@ -73,7 +73,7 @@ describe("the bcrypt that a manager finds first", () => {
     const before = await stat(path);
     expect(await prepareMgrPython({ paths: cephPaths(folder) }, handle("n1"))).toEqual(env);
     expect((await stat(path)).ino).toBe(before.ino);
-    expect(await readdir(env.PYTHONPATH ?? "")).toEqual(["OpenSSL.py", "bcrypt.py"]);
+    expect(await readdir(env.PYTHONPATH ?? "")).toEqual(["OpenSSL.py", "bcrypt.py", "mgr_module.py"]);
   });
 });
 
@@ -126,4 +126,10 @@ for pair in ((certificate, make("other")[1]), (certificate, b"no key"), (b"none"
       ...["refused", "refused", "refused"],
     ]);
   });
+});
+
+it("gives Ceph's base class of manager modules the attribute NOTIFY_TYPES", async () => {
+  const system = await systemHas("class MgrModule: pass\nOption = 7\n", "mgr_module");
+  const script = "from mgr_module import MgrModule, Option; print(MgrModule.NOTIFY_TYPES, Option)";
+  expect(await python(system, script)).toBe("[] 7");
 });

@@ -1,0 +1,22 @@
+"""Loads Ceph's own mgr_module, and gives its base class a default for NOTIFY_TYPES.
+
+For a module without that attribute, the manager leaves an AttributeError pending (PyModule::load_notify_types). The
+error makes the next call fail, which looks for the module's standby class. The manager then writes a crash dump for
+nearly every module at every start, and runs Prometheus's exporter without its standby mode.
+"""
+
+import importlib.machinery
+import importlib.util
+import os
+import sys
+
+_here = os.path.dirname(os.path.realpath(__file__))
+_spec = importlib.machinery.PathFinder.find_spec(__name__, [path for path in sys.path if os.path.realpath(path) != _here])
+if _spec is None:
+    raise ModuleNotFoundError(f"No module named {__name__!r}", name=__name__)
+# The import statement returns whatever is in sys.modules when this file has run.
+_cephs = sys.modules[__name__] = importlib.util.module_from_spec(_spec)
+_spec.loader.exec_module(_cephs)
+
+if not hasattr(_cephs.MgrModule, "NOTIFY_TYPES"):
+    _cephs.MgrModule.NOTIFY_TYPES = []

@@ -1,0 +1,69 @@
+"""Ceph's dashboard, without the errors that it shows in a cluster that has neither cephadm nor Prometheus.
+
+A manager finds this package instead of Ceph's. It loads Ceph's from the directory that module.py links to, and changes
+three answers of the API when the dashboard starts to serve.
+"""
+
+import functools
+import logging
+import os
+
+__path__ = [os.path.dirname(os.path.realpath(os.path.join(os.path.dirname(__file__), "module.py")))]
+with open(os.path.join(__path__[0], "__init__.py"), encoding="utf-8") as _source:
+    exec(compile(_source.read(), _source.name, "exec"))  # pylint: disable=exec-used
+
+
+def _wrap(owner, name, wrapper):
+    """The dashboard reads an endpoint's route and parameters from the attributes that `wraps` copies."""
+    original = getattr(owner, name)
+    setattr(owner, name, functools.wraps(original)(lambda *args, **named: wrapper(original, *args, **named)))
+
+
+def _name_the_orchestrator():
+    """The overview reads the option `orchestrator`, which is empty while microceph is the default."""
+    from . import mgr
+    from .controllers.orchestrator import Orchestrator
+
+    def get_name(original, self):
+        return original(self) or mgr.remote("orchestrator", "_select_orchestrator")
+
+    _wrap(Orchestrator, "get_name", get_name)
+
+
+def _tolerate_missing_cephadm():
+    """The overview asks for cephadm's options, and gets status 500 if that module is not installed."""
+    from .controllers.mgr_modules import MgrModules
+
+    def get(original, self, module_name):
+        is_missing = module_name == "cephadm" and not self._is_module_managed(module_name)
+        return {} if is_missing else original(self, module_name)
+
+    _wrap(MgrModules, "get", get)
+
+
+def _tolerate_missing_prometheus():
+    """The overview's charts query Prometheus even if no server is configured. They stay empty instead."""
+    from .controllers.prometheus import PrometheusRESTController
+    from .settings import Settings
+
+    result_types = {"/query": "vector", "/query_range": "matrix"}
+
+    def proxy(original, self, method, path, *args, **named):
+        if path in result_types and not Settings.PROMETHEUS_API_HOST:
+            return {"resultType": result_types[path], "result": []}
+        return original(self, method, path, *args, **named)
+
+    _wrap(PrometheusRESTController, "prometheus_proxy", proxy)
+
+
+def _serve(original, self):
+    # Every manager imports the dashboard, but only one that serves it should spend time on importing the controllers.
+    for change in (_name_the_orchestrator, _tolerate_missing_cephadm, _tolerate_missing_prometheus):
+        try:
+            change()
+        except (ImportError, AttributeError) as error:
+            logging.getLogger(__name__).info("%s does not apply to this release: %s", change.__name__, error)
+    return original(self)
+
+
+_wrap(Module, "serve", _serve)  # noqa: F821
