@@ -22,11 +22,11 @@ export function stepsEnvironment(files: NodeFiles): Record<string, string> {
   };
 }
 
-/** End the daemon with SIGKILL at its step of this number, counted from now. */
-export async function crashAtStep(files: NodeFiles, step: number): Promise<void> {
+/** End the daemon with SIGKILL at its step of this number, counted from now, or at the first step whose name matches. */
+export async function crashAtStep(files: NodeFiles, step: number | RegExp): Promise<void> {
   mkdirSync(folder(files), { recursive: true });
   rmSync(join(folder(files), "crashed"), { force: true });
-  // The second word tells one order from the next of the same number.
+  // The last word tells one order from the next of the same number.
   await writeFileAtomic(join(folder(files), "crash-at"), `${step} ${process.hrtime.bigint()}\n`);
 }
 

@@ -141,8 +141,8 @@ export async function setNodeClock(lab: LabHosts, name: string, seconds: number)
   setClock(lab.node(name).files, seconds);
 }
 
-/** End the node's daemon with SIGKILL at its step of this number, counted from now. */
-export async function crashNodeAt(lab: LabHosts, name: string, step: number): Promise<void> {
+/** End the node's daemon with SIGKILL at its step of this number, counted from now, or of a matching name. */
+export async function crashNodeAt(lab: LabHosts, name: string, step: number | RegExp): Promise<void> {
   if (lab.record().steps !== true) {
     throw new LabError("USAGE", "the daemons' steps are not watched; make the lab with: up --steps");
   }

@@ -16,7 +16,7 @@ delete process.env.NODE_OPTIONS;
 
 let order = "";
 let count = 0;
-let target = Number.NaN;
+let isTarget = (_name: string): boolean => false;
 
 /** The daemon is about to do this, or has just had the answer to it. */
 function step(name: string): void {
@@ -24,11 +24,14 @@ function step(name: string): void {
   if (said !== order) {
     order = said;
     count = 0;
-    target = said === "" ? Number.NaN : Number(said.split(" ")[0]);
+    const wanted = said.slice(0, said.lastIndexOf(" "));
+    isTarget = wanted.startsWith("/")
+      ? (one) => new RegExp(wanted.slice(1, -1)).test(one)
+      : () => String(count) === wanted;
   }
   count += 1;
   appendFileSync(join(folder, "log"), `${order === "" ? "-" : count}\t${name}\n`);
-  if (count !== target) return;
+  if (!isTarget(name)) return;
   appendFileSync(join(folder, "crashed"), `${count}\t${name}\n`);
   // Once: the next run of the daemon must get past it.
   rmSync(join(folder, "crash-at"));
@@ -120,7 +123,11 @@ http.request = (...args) => {
   const what = writesToEtcd(path);
   if (what !== undefined) step(`etcd ${what}`);
   const call = request(...args);
-  if (what !== undefined) call.once("response", () => step(`etcd ${what}: answered`));
+  if (what !== undefined) {
+    call.once("response", ({ statusCode }) =>
+      step(`etcd ${what}: ${statusCode === 200 ? "answered" : "refused"}`),
+    );
+  }
   return call;
 };
 syncBuiltinESMExports();

@@ -114,8 +114,8 @@ export class Lab {
     return verbs.setNodeClock(this.hosts, name, seconds);
   }
 
-  /** End the node's daemon at its step of this number, counted from now. */
-  crashAtStep(name: string, step: number): Promise<void> {
+  /** End the node's daemon at its step of this number, counted from now, or at the first step whose name matches. */
+  crashAtStep(name: string, step: number | RegExp): Promise<void> {
     return verbs.crashNodeAt(this.hosts, name, step);
   }
 
