@@ -1,4 +1,4 @@
-// The first release (scripts/lab/released.sh) is killed in the middle of its work; this one finishes it. Real Ceph.
+// Each released version is killed in the middle of its work, and the current version finishes that work.
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { checkout } from "../../scripts/lab/layout.ts";
@@ -6,14 +6,17 @@ import { run } from "../../scripts/lab/run.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
-import { releasedBinary, useVersion } from "../lab/support/released.ts";
+import { type ReleasedCommit, releasedBinary, releasedCommits, useVersion } from "../lab/support/released.ts";
 
-labSuite("a host of the first release", () => {
+for (const commit of releasedCommits)
+  labSuite(`a host of the release ${commit}`, () => takeOverTests(commit));
+
+function takeOverTests(commit: ReleasedCommit): void {
   let lab: Lab;
   let cluster: LabCluster;
-  /** The first release's CLI: a program that was written against its API. */
+  /** The released CLI stands for programs that were written against the released API. */
   const old = (line: string): Promise<string> =>
-    lab.run("n1", [releasedBinary("b3edead", "microceph"), ...line.split(" ")], minutes(3));
+    lab.run("n1", [releasedBinary(commit, "microceph"), ...line.split(" ")], minutes(3));
   const soon = <T>(look: () => Promise<T>) => expect.poll(look, { timeout: 120_000, interval: 50 });
   const gateway = async (): Promise<string[]> =>
     (await cluster.journal("n1"))
@@ -22,7 +25,7 @@ labSuite("a host of the first release", () => {
 
   beforeAll(async () => {
     await run("sh", [join(checkout, "scripts/lab/tree.sh"), "16"], { deadlineMs: 400_000 });
-    useVersion("b3edead");
+    useVersion(commit);
     lab = await Lab.up("take-over", { nodes: 1, ceph: "16" });
     cluster = new LabCluster(lab);
     await old("cluster bootstrap");
@@ -55,7 +58,7 @@ labSuite("a host of the first release", () => {
     expect(await cluster.cephJson("n1", "osd", "stat")).toMatchObject({ num_osds: 4, num_up_osds: 4 });
   });
 
-  it("still answers the first release's CLI", async () => {
+  it("still answers the released CLI", async () => {
     for (const [line, printed] of [
       ["status", "rgw"],
       ["mesh status", "n1"],
@@ -70,4 +73,4 @@ labSuite("a host of the first release", () => {
       expect(await old(line), line).toContain(printed);
     }
   });
-});
+}
