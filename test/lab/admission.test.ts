@@ -88,6 +88,7 @@ labSuite("a cluster that asks before it takes a node", () => {
     await cluster.settled("n1");
   });
 
+  // Gate: mesh
   it("lists a stranger as pending, with the words that the stranger shows, until it is approved", async () => {
     const id = (await lab.mesh("n1")).cluster?.id ?? "";
     await lab.add("n4");

@@ -167,6 +167,7 @@ labSuite("three fresh hosts, no command", () => {
     }
   });
 
+  // Gate: failure-domain
   it("spread copies over hosts once three have disks, and leave the user's rule and pool alone", async () => {
     await lab.waitFor(
       "a default rule of our own over OSDs",
@@ -233,6 +234,7 @@ labSuite("three fresh hosts, no command", () => {
     expect(await cluster.run("n2", "waitready", "--storage", "--timeout", "60")).toBe("");
   });
 
+  // Gate: status
   it("print MicroCeph's layout where nobody watches", async () => {
     const shown = await lab.waitFor(
       "managers, metadata servers and one disk on each node",

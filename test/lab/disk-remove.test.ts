@@ -46,6 +46,7 @@ labSuite("OSDs that are taken out", () => {
     await lab?.down();
   });
 
+  // Gate: disks
   it("are drained, purged and emptied from any member; the disk can be used again", async () => {
     const [disk] = await osdsOf("n2");
     const osd = disk?.osd ?? -1;

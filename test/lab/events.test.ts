@@ -88,6 +88,7 @@ labSuite("events of three hosts", () => {
     }
   });
 
+  // Gate: events
   it("tell of a job and its OSD", async () => {
     const cause = { from: marks(), at: performance.now() };
     for (const node of trio) await cluster.run("n1", "disk", "add", "loop,1G,1", "--target", node);

@@ -65,6 +65,7 @@ labSuite("three hosts with a disk each and Ceph's own defaults", () => {
     return ["--ssl-certificate", `${certificate}.txt`, "--ssl-private-key", `${key}.txt`];
   };
 
+  // Gate: pools, s3, file-systems
   it("have room for images, S3, files and more", async () => {
     await cluster.run("n1", "pool", "create", "images");
     await cluster.run("n1", "pool", "create", "small", "--pg-num", "8");
@@ -100,6 +101,7 @@ labSuite("three hosts with a disk each and Ceph's own defaults", () => {
     await cluster.healthy("n1");
   });
 
+  // Gate: nfs
   it("serve files to clients of NFS", async () => {
     await cluster.run("n1", "nfs", "export", "create", "/shared", "--fs", "files");
     await cluster.run("n1", "enable", "nfs", "--cluster-id", "share", "--v4-min-version", "0");
@@ -110,6 +112,7 @@ labSuite("three hosts with a disk each and Ceph's own defaults", () => {
     expect(await lab.run("n3", ["nfs-cat", note], minutes(2))).toBe(text);
   });
 
+  // Gate: connect
   it("give an outside client one key for its own storage, and stay healthy", async () => {
     const first = await connect(cluster, "n1", "linux", "laptop", "--fs", "files", "--size", "1G");
     expect(first).toMatchObject({ older_key: true, known_monitors: 3, mount: "/mnt/files", image: "laptop" });
@@ -126,6 +129,7 @@ labSuite("three hosts with a disk each and Ceph's own defaults", () => {
     await lab.run("n1", ["rbd", "rm", "images/laptop"]);
   });
 
+  // Gate: config
   it("take odd names and values, and refuse what is not there", async () => {
     for (const user of ["a@b.c", "acme$tina", "Jörg M"]) {
       for (const verb of ["create", "remove"]) await cluster.run("n1", "s3", "user", verb, user);

@@ -131,6 +131,7 @@ labSuite("Ceph's orchestrator", () => {
     expect(await refused("host", "add", "n9")).toContain("NOT_FOUND");
   });
 
+  // Gate: panels
   it("fills the dashboard's pages in a real browser", async () => {
     await using browser = await browserOn(lab, "n3", folder);
     const page = await openDashboard(cluster, browser);
@@ -144,6 +145,7 @@ labSuite("Ceph's orchestrator", () => {
     await tableOn(page, "osd", "n2");
   });
 
+  // Gate: ui
   it("shows the same hosts on the mesh's own page", async () => {
     await using browser = await browserOn(lab, "n3", folder);
     const page = await visit(browser, /https:\S+/.exec(await cluster.run("n1", "ui"))?.[0] ?? "");

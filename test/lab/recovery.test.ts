@@ -57,6 +57,7 @@ labSuite("a cluster that lost its majority", () => {
     expect([half.exitCode, half.stderr]).toEqual([4, expect.stringContaining("also specify it with --lost")]);
   });
 
+  // Gate: recovery
   it("decides again on the survivor, also when its daemon is killed in the middle", async () => {
     const begun = await lab.api(survivor, "POST", "/1.0/cluster/recovery", { lost });
     const job = (begun.body as { metadata: { id: string } }).metadata;
