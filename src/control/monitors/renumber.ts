@@ -24,16 +24,16 @@ import { handOver } from "../engine/hand-over.ts";
 import { decisionNumber, isLater } from "../engine/numbers.ts";
 import { quorumOrNull } from "./quorum-or-null.ts";
 
-/** Decisions that say which monitors there are, all of them. */
+/** The kinds of decisions whose bodies list all monitors. */
 export const wholeMaps: readonly string[] = [kinds.renumber, kinds.rebuild];
 
-/** The last whole map that was carried out. */
+/** A completed decision that lists all monitors. */
 export interface Renumbering extends RenumberBody {
   readonly entry: string;
   readonly number: DecisionNumber;
 }
 
-/** The last whole map that was carried out: where the monitors are to be found since, and in which network. */
+/** The last completed decision that lists all monitors, with their addresses and networks. */
 export function renumberingOf(entries: readonly Entry[]): Renumbering | null {
   const last = entries.findLast(({ kind, state }) => wholeMaps.includes(kind) && state === "done");
   const body = last === undefined ? undefined : renumberBody.safeParse(last.body).data;
@@ -48,16 +48,16 @@ export function isRenumbering(entries: readonly Entry[]): boolean {
   return latest?.kind === kinds.renumber && latest.state === "open";
 }
 
-/** How to reach Ceph once the monitors are where this decision says. */
+/** The access data for reaching Ceph once this decision has moved the monitors. */
 export function accessAfter(access: CephAccess, body: RenumberBody): CephAccess {
   const { publicNetwork, clusterNetwork } = body;
   const monitors = plainMonitors(body.monitors);
   return { ...access, publicNetwork, clusterNetwork, monitors };
 }
 
-/** Milliseconds for a look whether the monitors answer, and for their election with the new map. */
-const lookMs = 5_000;
-const electionMs = 20_000;
+/** The timeouts for checking whether the monitors answer, and for their election with the new map. */
+const probeTimeoutMs = 5_000;
+const electionTimeoutMs = 20_000;
 
 type RenumberDeps = Pick<
   ExecutorDeps,
@@ -65,16 +65,19 @@ type RenumberDeps = Pick<
 >;
 
 /**
- * Every monitor injects the same map, whichever hosts are there; it is done when a majority has met with it. While
- * nobody has injected it, it is given up when hosts have moved once more, or when the monitors answer at their old
- * addresses and no operator has requested the move.
+ * Makes every online monitor host inject the same map. The decision is done when a majority has formed a quorum with
+ * that map. Until then it is abandoned if hosts have moved again, or if the monitors answer at their old addresses and
+ * no operator has requested the move.
  */
 export function renumberExecutor(deps: RenumberDeps): Executor {
   const quorum = (deadlineMs: number, signal: AbortSignal): Promise<QuorumStatus | null> =>
     quorumOrNull(deps.ceph(), { deadlineMs, signal });
 
-  /** Ended without effect once every agent that is there has promised not to begin it; null when one has. */
-  async function giveUp(
+  /**
+   * Abandons the decision once every reachable agent has promised not to execute it; null if it has taken effect on
+   * one.
+   */
+  async function abandon(
     entry: Entry,
     peers: readonly PeerId[],
     why: string,
@@ -87,7 +90,7 @@ export function renumberExecutor(deps: RenumberDeps): Executor {
         )
       : [];
     if (promises.includes(false)) return null;
-    // One that cannot be asked asks before it injects, and finds the decision closed.
+    // An unreachable agent confirms the decision before it injects the map, and then finds it closed.
     return { state: "abandoned", reason: why, cancelAcknowledged: true };
   }
 
@@ -99,7 +102,7 @@ export function renumberExecutor(deps: RenumberDeps): Executor {
       return [{ peer, isThere: addresses.some(({ address }) => own.includes(hostOf(address))) }];
     });
     const peers = targets.map(({ peer }) => peer);
-    const seen = await quorum(lookMs, signal);
+    const seen = await quorum(probeTimeoutMs, signal);
     if (seen !== null && matches(seen.monMap, body)) return finished(entry, seen);
     // A requested move replaces only the map that it was planned from.
     const isNeedless = seen !== null && (body.wish === undefined || !hasSameNames(seen.monMap, body));
@@ -107,24 +110,24 @@ export function renumberExecutor(deps: RenumberDeps): Executor {
       const why = isNeedless
         ? "the monitors are answering at their old addresses"
         : "the monitor hosts changed again";
-      const ended = await giveUp(entry, peers, why, signal);
+      const ended = await abandon(entry, peers, why, signal);
       if (ended !== null) return ended;
     }
     const access = accessAfter(await deps.access(signal), body);
     await deps.handed(entry.id);
-    const given = await Promise.allSettled(
+    const results = await Promise.allSettled(
       peers.map((peer) => handOver(deps, entry, peer, { access }, signal)),
     );
-    const moved = given.filter(({ status }) => status === "fulfilled").length;
+    const moved = results.filter(({ status }) => status === "fulfilled").length;
     if (moved * 2 <= body.monitors.length) {
-      const [why] = given.flatMap((each) => (each.status === "rejected" ? [messageOf(each.reason)] : []));
+      const [why] = results.flatMap((each) => (each.status === "rejected" ? [messageOf(each.reason)] : []));
       throw new MicrocephError(
         "NO_QUORUM",
         `${moved} of ${body.monitors.length} monitors have the new map${why === undefined ? "" : `: ${why}`}`,
       );
     }
     await deps.adopt(access);
-    const after = await quorum(electionMs, signal);
+    const after = await quorum(electionTimeoutMs, signal);
     if (after === null || !matches(after.monMap, body)) {
       throw new MicrocephError(
         "DEADLINE_EXCEEDED",
@@ -146,7 +149,7 @@ function hasSameNames(map: { readonly monitors: readonly PlacedMonitor[] }, body
   return map.monitors.length === names.size && map.monitors.every(({ name }) => names.has(name));
 }
 
-/** Whether the map is the one that was decided. */
+/** Whether the map is the one in the decision. */
 function matches(map: { readonly monitors: readonly PlacedMonitor[] }, body: RenumberBody): boolean {
   if (map.monitors.length !== body.monitors.length) return false;
   return body.monitors.every(({ name, addresses }) => {
@@ -155,7 +158,9 @@ function matches(map: { readonly monitors: readonly PlacedMonitor[] }, body: Ren
   });
 }
 
-/** What a monitor's host does: the map into its store while it is stopped, and started at its new address. */
+/**
+ * The step of a monitor's host: stops the monitor, injects the map into its store, and starts it at its new address.
+ */
 export function renumberStep(node: CephNode): Step {
   const { deps, handle } = node;
   return (order, { confirm, signal }) =>
@@ -166,7 +171,7 @@ export function renumberStep(node: CephNode): Step {
       if (own === undefined)
         throw new MicrocephError("USAGE", `this decision does not list ${handle} as a monitor`);
       const address = hostOf(own.address);
-      keepFormer(node, order.entry);
+      storeFormer(node, order.entry);
       await node.configure(access);
       const status = await monState(deps, handle);
       if (status === undefined || !matches(status.monMap, body)) {
@@ -178,7 +183,7 @@ export function renumberStep(node: CephNode): Step {
           if (before !== null) await startMon(deps, { handle, address: before });
           throw error;
         }
-        keepFormerMap(node, await readMonMap(deps, handle, { signal }));
+        storeFormerMap(node, await readMonMap(deps, handle, { signal }));
         await injectMonMap(deps, { handle, monitors: body.monitors, signal });
         node.rememberMonAddress(address, order.number);
         // Another task may have written the old networks since, and the monitor would report every OSD as unreachable.
@@ -190,8 +195,8 @@ export function renumberStep(node: CephNode): Step {
 }
 
 /**
- * The monitor of a host that was away when the others met at new addresses: it knows none of these, and is given the
- * map with which they met. @returns whether it was to be moved
+ * Moves the monitor of a host that was offline while the others moved. That monitor knows none of the new addresses, so
+ * it gets the map with which the others formed their quorum. @returns whether the monitor had to be moved
  */
 export function catchUp(node: CephNode, done: Renumbering, isLast: () => boolean): Promise<boolean> {
   const { deps, handle } = node;
@@ -200,7 +205,8 @@ export function catchUp(node: CephNode, done: Renumbering, isLast: () => boolean
     const before = node.monAddress();
     if (own === undefined || before === null || !isLast()) return false;
     const address = hostOf(own.address);
-    // One that was moved by the decision, or made since, knows; a host that has moved on waits for the next.
+    // A monitor that the decision moved, or that was created since, already has the map. A host that has moved again
+    // waits for the next decision.
     if (address === before || !deps.hasAddress(address)) return false;
     // After a requested move the host still has the old address, so only the decision's number shows what it missed.
     const placedBy = decisionNumber.safeParse(deps.memory.get(monDecisionKey)).data;
@@ -219,8 +225,8 @@ export function catchUp(node: CephNode, done: Renumbering, isLast: () => boolean
 }
 
 /**
- * A map with which monitors have met has taken effect. While it was only injected, the former one is put back: hosts
- * may have moved on before a majority was there.
+ * A map has taken effect once monitors have formed a quorum with it. If it was only injected, the previous map is
+ * restored, because hosts may have moved again before a majority was online.
  */
 export function renumberUndo(node: CephNode): Undo {
   const { deps, handle } = node;
@@ -251,12 +257,12 @@ export function renumberUndo(node: CephNode): Undo {
 }
 
 const formerSchema = z.object({
-  /** The decision before which it was so. */
+  /** The decision that changed this state. */
   entry: z.string(),
   access: cephAccess.nullable(),
-  /** Where the monitor ran. */
+  /** The address on which the monitor ran. */
   address: z.string().nullable(),
-  /** The map in its store; null until it was read. */
+  /** The map in the monitor's store; null until it has been read. */
   monitors: cephAccess.shape.monitors.nullable(),
 });
 type Former = z.infer<typeof formerSchema>;
@@ -265,14 +271,16 @@ function formerOf({ deps }: CephNode): Former | undefined {
   return formerSchema.safeParse(deps.memory.get(formerKey)).data;
 }
 
-/** Only what was there before the decision: begun again after a crash, a step finds what it made itself. */
-function keepFormer(node: CephNode, entry: EntryId): void {
+/**
+ * Stores the state before the decision, but only once: a step that runs again after a crash would see its own changes.
+ */
+function storeFormer(node: CephNode, entry: EntryId): void {
   if (formerOf(node)?.entry === entry) return;
   const former: Former = { entry, access: node.access, address: node.monAddress(), monitors: null };
   node.deps.memory.put(formerKey, former);
 }
 
-function keepFormerMap(node: CephNode, monitors: readonly PlacedMonitor[]): void {
+function storeFormerMap(node: CephNode, monitors: readonly PlacedMonitor[]): void {
   const former = formerOf(node);
   if (former === undefined || former.monitors !== null) return;
   node.deps.memory.put(formerKey, { ...former, monitors: plainMonitors(monitors) });

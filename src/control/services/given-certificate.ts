@@ -2,7 +2,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
 import { z } from "zod";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import { derKind, type PemBlock, pemBlocks, pemText } from "./pem.ts";
+import { describeDerContainer, type PemBlock, pemBlocks, pemText } from "./pem.ts";
 
 /** A certificate chain and its private key, both as PEM. */
 export const certificatePair = z.object({
@@ -119,7 +119,7 @@ function certificatesIn(given: string): X509Certificate[] {
   const what = "certificate";
   const found = pemBlocks(given, what);
   if (!Array.isArray(found)) {
-    const kind = derKind(found);
+    const kind = describeDerContainer(found);
     if (kind !== undefined) throw usage(`the ${what} cannot be read: ${kind}`);
     return [read(() => new X509Certificate(found), what)];
   }
@@ -139,7 +139,7 @@ function keyIn(given: string): { readonly text: string; readonly object: KeyObje
   const what = "private key";
   const found = pemBlocks(given, what);
   if (!Array.isArray(found)) {
-    const kind = derKind(found);
+    const kind = describeDerContainer(found);
     if (kind !== undefined) throw usage(`the ${what} cannot be read: ${kind}`);
     const object = derKey(found);
     return { text: String(object.export({ format: "pem", type: "pkcs8" })), object };

@@ -57,7 +57,7 @@ export function pemText({ label, body }: PemBlock): string {
  * Names the format of a binary container of certificates or keys, and says how to convert it; undefined if it is not
  * recognised.
  */
-export function derKind(der: Buffer): string | undefined {
+export function describeDerContainer(der: Buffer): string | undefined {
   if (isPkcs12(der)) {
     return `it is in PKCS#12 format; convert it to PEM (\`openssl pkcs12 -in FILE -nodes -out new.pem\`) and use the new file as both certificate and key`;
   }

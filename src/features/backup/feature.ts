@@ -1,13 +1,13 @@
 import type { Feature } from "../../node/feature.ts";
 import { makeBackup } from "./backup.ts";
 import { backupEndpoints } from "./contract.ts";
-import { giveRecordsBack } from "./give-back.ts";
+import { restoreCephRecords } from "./give-back.ts";
 import { restoreBackup } from "./restore.ts";
 
 /** What a cluster is, in one sealed file. */
 export const feature: Feature<typeof backupEndpoints> = {
   endpoints: backupEndpoints,
-  upkeep: giveRecordsBack,
+  upkeep: restoreCephRecords,
   handlers: {
     backup: makeBackup,
     restore: restoreBackup,

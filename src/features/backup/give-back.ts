@@ -19,7 +19,7 @@ export function putRecords(store: LocalStore, records: CephRecords): void {
 }
 
 /** Restores the Ceph records of the backup from which this node was restored, as soon as the monitors answer. */
-export const giveRecordsBack: Upkeep = (member) => [
+export const restoreCephRecords: Upkeep = (member) => [
   {
     follows: [],
     trouble: "could not restore the backup's Ceph keys and settings to the monitors yet",

@@ -8,7 +8,13 @@ import type { WritableDevice } from "../../ceph/disks/writable-device.ts";
 import { type OsdId, osdId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { type AddRequest, type AddRequestDraft, addRequest } from "./add-request.ts";
-import { type CarrierDeps, carrierKeys, dropAux, prepareCarrier, realizeAux } from "./carriers.ts";
+import {
+  type CarrierDeps,
+  carrierKeys,
+  prepareAux,
+  prepareCarrier,
+  removeAuxPartitions,
+} from "./carriers.ts";
 import { type Choice, type ChooseDeps, chooseDisks, type DiskResult, failure } from "./choose-disks.ts";
 import type { DiskReport } from "./contract.ts";
 import { type WantedDisks, type WantedOsd, wantedDisks } from "./wanted-disks.ts";
@@ -150,8 +156,8 @@ async function claimDevices(
   const wipes = { block: request.wipe, wal: request.wal?.wipe ?? false, db: request.db?.wipe ?? false };
   for (const key of carrierKeys(osd)) await ready.get(key);
   const parts = await deps.exclusive(carrierKeys(osd), async () => ({
-    wal: encrypted(await realizeAux("wal", osd, osd.wal, deps), request.wal?.encrypt),
-    db: encrypted(await realizeAux("db", osd, osd.db, deps), request.db?.encrypt),
+    wal: encrypted(await prepareAux("wal", osd, osd.wal, deps), request.wal?.encrypt),
+    db: encrypted(await prepareAux("db", osd, osd.db, deps), request.db?.encrypt),
   }));
   const { encrypt } = request;
   const keys = await diskKeys(osd, deps);
@@ -217,7 +223,7 @@ async function createOsd(
     await abandonOsdPlan(deps.daemons, osd.uuid);
     if (!(await isFinished(osd.uuid, deps))) {
       await eraseDevices(osd, deps).catch(() => undefined);
-      await deps.exclusive(carrierKeys(osd), () => dropAux(osd, deps)).catch(() => undefined);
+      await deps.exclusive(carrierKeys(osd), () => removeAuxPartitions(osd, deps)).catch(() => undefined);
       if (registeredId !== null) await unregister(registeredId, deps, tools).catch(() => undefined);
     }
     return failure(osd.spec, error);

@@ -49,7 +49,7 @@ export async function prepareCarrier(carrier: WantedCarrier, deps: CarrierDeps):
  * Resolves an OSD's WAL or database to a stable path. A partition is first created and registered with the kernel.
  * Idempotent.
  */
-export async function realizeAux(
+export async function prepareAux(
   kind: AuxKind,
   osd: WantedOsd,
   aux: WantedAux | null,
@@ -71,7 +71,7 @@ export async function realizeAux(
 }
 
 /** Deletes the partitions of an OSD whose creation has failed. */
-export async function dropAux(osd: WantedOsd, deps: CarrierDeps): Promise<void> {
+export async function removeAuxPartitions(osd: WantedOsd, deps: CarrierDeps): Promise<void> {
   for (const aux of [osd.wal, osd.db]) {
     if (aux?.kind !== "partition") continue;
     await deletePartition(await deps.guard.toPartition(aux.carrier), aux.uuid, deps);

@@ -19,7 +19,7 @@ interface ProbeTools {
  * the request for its hardware address (ARP, RFC 826; NDP, RFC 4861) that the kernel sends before the ping. The
  * kernel's neighbour entry is flushed first, because the kernel would use and list a stale entry for several seconds.
  */
-export async function assertNobodyAnswers(
+export async function assertAddressUnused(
   address: string,
   signal: AbortSignal,
   tools: ProbeTools = { run: runProgram, refuses: refusesDatagram },

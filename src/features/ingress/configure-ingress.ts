@@ -13,7 +13,7 @@ import { clustersById } from "../nfs/nfs-clusters.ts";
 import { defaultNfsPort, refuseVirtualPort } from "../nfs/spec.ts";
 import { exportsOf, refuseHiddenClients } from "../nfs/stored-exports.ts";
 import { defaultPort, defaultTlsPort } from "../s3/spec.ts";
-import { assertNobodyAnswers } from "./address-use.ts";
+import { assertAddressUnused } from "./address-use.ts";
 import type { enableIngressRequest } from "./contract.ts";
 import { ingressKind } from "./kind.ts";
 import { parseVirtualIp } from "./parse-virtual-ip.ts";
@@ -63,7 +63,7 @@ export async function configureIngress(
   if (inNetwork.length === 0)
     throw new MicrocephError("USAGE", `no member has an address in the network of ${vip}/${prefix}`);
   // If the address is unchanged, one of our own hosts answers there.
-  if (before === null || canonicalAddress(before.vip) !== vip) await assertNobodyAnswers(vip, signal);
+  if (before === null || canonicalAddress(before.vip) !== vip) await assertAddressUnused(vip, signal);
   const count = request.count ?? before?.count ?? (targets.length > 0 ? 0 : defaultHolders);
   const zone = zoneOf(request.zone, before?.zone);
   const fronted = {

@@ -6,7 +6,7 @@ import { type CertificatePair, certificatePair } from "../../control/services/gi
 const nameOf = (digest: string): string => `microceph/rgw-certificate/${digest}`;
 
 /** Stores a certificate and its key for the gateways. @returns the digest */
-export async function keepCertificate(
+export async function storeCertificatePair(
   ceph: CephCommands,
   pair: CertificatePair,
   call: CallOptions,

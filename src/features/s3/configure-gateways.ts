@@ -14,13 +14,13 @@ import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
 import type { FollowedService } from "../../node/services/follow-service.ts";
 import { hostsOf, specOf } from "../../node/services/placed-report.ts";
 import { putSpec, refuseOwnPorts, targetsOf, zoneOf } from "../../node/services/placed-services.ts";
-import { keepCertificate, readCertificate } from "./certificate-store.ts";
+import { readCertificate, storeCertificatePair } from "./certificate-store.ts";
 import type { certificateRequest, enableGatewayRequest } from "./contract.ts";
 import {
   type GivenCertificate,
-  notShownBy,
   recipients,
   renews,
+  unusedDigests,
   withCertificate,
 } from "./gateway-certificates.ts";
 import { checkGatewayCapacity } from "./gateway-pools.ts";
@@ -100,7 +100,7 @@ async function storeCertificate(
     const earlier = await readCertificate(ceph, digest, call);
     if (!earlier || renews(pair.certificate, earlier.certificate)) renewed.push(digest);
   }
-  return { digest: await keepCertificate(ceph, pair, call), renewed };
+  return { digest: await storeCertificatePair(ceph, pair, call), renewed };
 }
 
 /** Replaces the certificate of one gateway or of all. Throws NOT_FOUND if the service is not enabled, USAGE. */
@@ -136,7 +136,7 @@ export async function setCertificate(
   const { certificates: _, ...spec } = before;
   // The other gateways keep their certificates, even one that the new certificate renews.
   const others = hosts.filter((peer) => peer !== host.id);
-  const renewed = notShownBy(before, others, stored.renewed);
+  const renewed = unusedDigests(before, others, stored.renewed);
   return putSpec(cluster, s3Kind, {
     ...spec,
     ...withCertificate(before, hosts, { ...stored, renewed, to: [host.id], port: tls.port }),

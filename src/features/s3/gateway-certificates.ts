@@ -36,7 +36,7 @@ export function recipients(
 }
 
 /** Returns the digests that none of these gateways uses. */
-export function notShownBy(
+export function unusedDigests(
   { tls, certificates = {} }: Certificates,
   hosts: readonly PeerId[],
   digests: readonly string[],

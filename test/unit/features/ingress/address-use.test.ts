@@ -2,7 +2,7 @@ import { createSocket, Socket } from "node:dgram";
 import { once } from "node:events";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { assertNobodyAnswers, refusesDatagram } from "../../../../src/features/ingress/address-use.ts";
+import { assertAddressUnused, refusesDatagram } from "../../../../src/features/ingress/address-use.ts";
 
 const { signal } = new AbortController();
 const vip = "192.0.2.10";
@@ -28,7 +28,7 @@ describe("an address that somebody may have", () => {
       },
       refuses: async () => refuses,
     };
-    const asked = assertNobodyAnswers(vip, signal, means);
+    const asked = assertAddressUnused(vip, signal, means);
     if (used) await expect(asked).rejects.toMatchObject({ code: "ADDRESS_IN_USE" });
     else await asked;
   });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { CephCommands } from "../../../../src/ceph/command/commands.ts";
-import { keepCertificate, readCertificate } from "../../../../src/features/s3/certificate-store.ts";
+import { readCertificate, storeCertificatePair } from "../../../../src/features/s3/certificate-store.ts";
 
 const one = { certificate: "certificate of one\n", key: "key of one\n" };
 const two = { ...one, key: "another key\n" };
@@ -21,8 +21,8 @@ describe("a gateway's certificate", () => {
       },
     } as unknown as CephCommands;
     const call = { deadlineMs: 1000 };
-    const digest = await keepCertificate(ceph, one, call);
-    expect(await keepCertificate(ceph, two, call)).not.toBe(digest);
+    const digest = await storeCertificatePair(ceph, one, call);
+    expect(await storeCertificatePair(ceph, two, call)).not.toBe(digest);
     expect(await readCertificate(ceph, digest, call)).toEqual(one);
     expect(await readCertificate(ceph, "0".repeat(64), call)).toBeUndefined();
   });

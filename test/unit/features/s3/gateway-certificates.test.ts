@@ -1,9 +1,9 @@
 import { execFileSync } from "node:child_process";
 import { expect, it } from "vitest";
 import {
-  notShownBy,
   recipients,
   renews,
+  unusedDigests,
   withCertificate,
 } from "../../../../src/features/s3/gateway-certificates.ts";
 import { peerId } from "../../../../src/ids/ids.ts";
@@ -37,13 +37,13 @@ it("without a target it is everyone's; where gateways differ, it replaces only w
 });
 
 it("a renewal for one gateway reaches the ingress once no other gateway shows the old one", () => {
-  const given = { digest: "new", renewed: notShownBy(common("old"), [b], ["old"]), to: [a], port };
+  const given = { digest: "new", renewed: unusedDigests(common("old"), [b], ["old"]), to: [a], port };
   expect(withCertificate(common("old"), [a, b], given)).toEqual({
     ...common("old"),
     certificates: { [a]: "new" },
   });
   const before = { ...common("old"), certificates: { [b]: "own" } };
-  const renewed = notShownBy(before, [b], ["old"]);
+  const renewed = unusedDigests(before, [b], ["old"]);
   expect(withCertificate(before, [a, b], { ...given, renewed })).toEqual({ ...before, ...common("new") });
 });
 
