@@ -6,8 +6,9 @@ cannot be said to it is refused with the command that helps, rather than half do
 
 import json
 import re
+import threading
 from inspect import signature
-from typing import Any, Dict, List, Tuple
+from typing import Any, Callable, Dict, List, Tuple
 from urllib.parse import quote
 
 from ceph.deployment.drive_group import DriveGroupSpec
@@ -19,6 +20,7 @@ from .client import Client
 
 placed_kinds = ("rgw", "ingress", "nfs", "rbd-mirror", "cephfs-mirror")
 _named = ("rgw", "ingress")
+_reply_seconds = 2
 _unknown_to_osds = ("osds_per_device", "crush_device_class", "block_db_size", "block_wal_size")
 
 
@@ -342,7 +344,9 @@ class Changes(Orchestrator):
             raise OrchestratorError(f"{action} is not for {kind}; it takes {', '.join(known)}")
         place = f"/1.0/disks/{name}" if kind == "osd" else f"/1.0/services/{kind}"
         path = f"{place}/{'rekey' if action == 'rotate-key' else action}"
-        return f"{action} of {daemon_name}: {self._client.begin('POST', path, {}, host)}"
+        begin = lambda: self._client.begin("POST", path, {}, host)
+        is_self = kind == "mgr" and name == self._module.get_mgr_id()
+        return f"{action} of {daemon_name}: {self._after_reply(begin) if is_self else begin()}"
 
     @handle_orch_error
     def service_action(self, action: str, service_name: str) -> List[str]:
@@ -350,8 +354,14 @@ class Changes(Orchestrator):
             raise OrchestratorError(f"there is no service {service_name} (ceph orch ls)")
         if action != "restart":
             raise OrchestratorError(f"{action} is not for a whole service; it takes restart, or ceph orch rm")
-        begun = self._client.begin("POST", "/1.0/cluster/restart", {"service": service_name.split(".")[0]})
+        begin = lambda: self._client.begin("POST", "/1.0/cluster/restart", {"service": service_name.split(".")[0]})
+        begun = self._after_reply(begin) if service_name == "mgr" else begin()
         return [f"Restart of {service_name}, one daemon at a time: {begun}"]
+
+    def _after_reply(self, begin: Callable[[], str]) -> str:
+        """Start a job that stops this manager. `ceph` would send an unanswered command again after every restart."""
+        threading.Timer(_reply_seconds, begin).start()
+        return "scheduled, see: microceph jobs list"
 
 
 def _numbers(osds: List[str]) -> List[int]:
