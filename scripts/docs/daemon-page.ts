@@ -56,7 +56,8 @@ export function daemonPage(): string {
         ["`conf/`", "`ceph.conf` and keyrings; written again by the daemon"],
         ["`data/`", "the stores of Ceph's daemons, loop files among them"],
         ["`logs/`", "logs of Ceph's daemons"],
-        ["`run/`, `supervisors/`", "sockets, and what keeps each Ceph daemon running"],
+        ["`manager.socket`", "the routes of the API that `ceph orch` uses"],
+        ["`run/`, `run-gateway/`, `supervisors/`", "sockets, and what keeps each Ceph daemon running"],
       ],
     ),
   ]

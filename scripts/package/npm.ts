@@ -50,7 +50,13 @@ export function npmManifest(checkout: string, version: string): string {
 /** Files that are the same in the package as in the checkout. */
 const files = [
   ...programs,
-  ...["LICENSE", "README.md", "CHANGELOG.md", "packaging/npm/microcephd.service"].map((path) => ({
+  ...[
+    "LICENSE",
+    "README.md",
+    "CHANGELOG.md",
+    "packaging/npm/microcephd.service",
+    "packaging/deb/microceph.sysusers",
+  ].map((path) => ({
     path,
     mode: 0o644,
   })),

@@ -1,6 +1,9 @@
 /** What every package has of the checkout, by its path there: both programs, and what they read at run time. */
 export const programs: readonly { readonly path: string; readonly mode: number }[] = [
-  ...["bin/microceph", "bin/microcephd", "dist/supervise.sh"].map((path) => ({ path, mode: 0o755 })),
+  ...["bin/microceph", "bin/microcephd", "dist/supervise.sh", "dist/drop-privileges.sh"].map((path) => ({
+    path,
+    mode: 0o755,
+  })),
   ...[
     ...["dist/microceph.cjs", "dist/microceph.js", "dist/microceph.cache"],
     ...["dist/microcephd.cjs", "dist/microcephd.js", "dist/microcephd.cache"],

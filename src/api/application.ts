@@ -46,6 +46,8 @@ export interface RoutesDeps extends Served {
   readonly streams: EventStreams;
   readonly successor: Successor;
   readonly log: Logger;
+  /** Throws to refuse a request before anything else sees it. */
+  readonly authorize?: (request: FastifyRequest) => void;
 }
 
 /** Routes that are added in one turn of the event loop: a fresh node listens for others meanwhile. */
@@ -62,6 +64,7 @@ export async function buildRoutes(options: RoutesOptions, deps: RoutesDeps): Pro
     keepAliveTimeout: 5_000,
     forceCloseConnections: true,
   });
+  app.addHook("onRequest", async (request) => deps.authorize?.(request));
   limitConnections(app, options.connections ?? connectionLimits);
   parseEveryBodyAsJson(app);
   answerFaults(app, deps.log);

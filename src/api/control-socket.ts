@@ -33,6 +33,7 @@ export function isSocketAlive(path: string): Promise<boolean> {
 export async function openControlSocket(
   path: string,
   listen: (path: string) => Promise<unknown>,
+  groupName: string = socketGroup,
 ): Promise<() => Promise<void>> {
   if (Buffer.byteLength(path) > longestPath) {
     throw new MicrocephError("PATH_TOO_LONG", `the path is too long for a socket: ${path}`);
@@ -53,7 +54,7 @@ export async function openControlSocket(
   try {
     await listen(temporary);
     await chmod(temporary, 0o660);
-    const group = findGroup(await readFile("/etc/group", "utf8").catch(() => ""), socketGroup);
+    const group = findGroup(await readFile("/etc/group", "utf8").catch(() => ""), groupName);
     if (group !== undefined && process.getuid?.() === 0) await chown(temporary, 0, group).catch(notGiven);
     await rename(temporary, path);
   } catch (error) {

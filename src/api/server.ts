@@ -6,10 +6,12 @@ import { openControlSocket } from "./control-socket.ts";
 import { EventStreams } from "./event-stream.ts";
 import type { ForwardReply, ForwardRequest, Handlers, Served } from "./handlers.ts";
 import { forwardedHeader } from "./handlers.ts";
+import { RestrictedSocket, type RestrictedSocketOptions } from "./restricted-socket.ts";
 
 export interface ApiServerOptions extends RoutesOptions {
   /** `<state>/control.socket` */
   readonly socketPath: string;
+  readonly restricted?: RestrictedSocketOptions;
 }
 
 export interface ApiServerDeps extends Served {
@@ -20,6 +22,7 @@ export interface ApiServerDeps extends Served {
 export class ApiServer {
   readonly #options: ApiServerOptions;
   readonly #deps: ApiServerDeps;
+  readonly #restricted: RestrictedSocket | undefined;
   readonly #streams = new EventStreams();
   readonly #successor = Promise.withResolvers<Handlers>();
   /** Resolves when the request that has reset the node is answered; null while there is none. */
@@ -30,6 +33,7 @@ export class ApiServer {
   constructor(options: ApiServerOptions, deps: ApiServerDeps) {
     this.#options = options;
     this.#deps = deps;
+    this.#restricted = options.restricted && new RestrictedSocket(options.restricted);
   }
 
   /** Throws DAEMON_RUNNING when another daemon answers on the socket, PORT_IN_USE when the path is taken. */
@@ -37,6 +41,7 @@ export class ApiServer {
     const app = await buildRoutes(this.#options, {
       ...this.#deps,
       streams: this.#streams,
+      authorize: (request) => this.#restricted?.authorize(request),
       successor: (answered) => {
         this.#outliving = answered;
         return this.#successor.promise;
@@ -45,11 +50,15 @@ export class ApiServer {
     await app.ready();
     this.#removeSocket = await openControlSocket(this.#options.socketPath, (path) => app.listen({ path }));
     this.#app = app;
+    await this.#restricted
+      ?.open(app.server)
+      .catch((err: unknown) => this.#deps.log.error({ err }, "could not open the restricted API socket"));
   }
 
   /** No new requests; running ones are cut off, as their operations stop too. */
   async stop(): Promise<void> {
     this.#streams.end();
+    await this.#restricted?.close();
     await this.#removeSocket?.();
     const app = this.#app;
     this.#app = undefined;

@@ -6,6 +6,7 @@ import type { CallOptions, CephCommands } from "../ceph/command/commands.ts";
 import { parseAnswer } from "../ceph/command/schemas.ts";
 import { isRefusal, isUnanswered } from "../ceph/command/words.ts";
 import { cephKeyKind, isCephKey, makeCephKey, renderKeyring } from "../ceph/config/keyring.ts";
+import { daemonReadable } from "../ceph/daemons/accounts.ts";
 import { makeKeyLike } from "../ceph/daemons/key-kind.ts";
 import { prepareHostedDaemon } from "../ceph/daemons/keyed-daemon.ts";
 import { waitUntil } from "../ceph/daemons/wait-until.ts";
@@ -91,6 +92,7 @@ export async function renewKey(node: CephNode, daemon: string | OsdId, signal: A
     await writeFileAtomic(
       join(deps.paths.dataDir("osd", daemon), "keyring"),
       renderKeyring([{ entity, key }]),
+      daemonReadable,
     );
   } else await prepareHostedDaemon(deps, daemon, { handle, key, entity });
 }

@@ -5,6 +5,7 @@ import type { Logger } from "pino";
 import { cephPaths } from "../ceph/config/ceph-paths.ts";
 import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../files/atomic-file.ts";
+import { readUntrustedFile } from "../files/untrusted-file.ts";
 import { activateRuntime, packagedRuntime, readManifest, systemRuntime } from "../process/runtime.ts";
 import { type CephInstallation, chooseRuntime, type RuntimeFacts } from "../version/runtime-choice.ts";
 import { cephVersionIn, type ProgramVersions, recentVersions } from "./program-versions.ts";
@@ -108,7 +109,7 @@ export class CephRuntime {
       this.#versionFile,
       ...stores.map((name) => join(monitors, name, "min_mon_release")),
     ]) {
-      const version = (await readFileIfPresent(path))?.trim();
+      const version = (await readUntrustedFile(path))?.trim();
       if (version) return version;
     }
     return "";

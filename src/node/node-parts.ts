@@ -1,6 +1,9 @@
 import { join } from "node:path";
 import type { EventData } from "../api/contract/events.ts";
 import { ApiServer } from "../api/server.ts";
+import { cephPaths } from "../ceph/config/ceph-paths.ts";
+import { daemonUser } from "../ceph/daemons/accounts.ts";
+import { managerRoutes } from "../ceph/orchestrator/manager-routes.ts";
 import { ProcessRunner } from "../ceph/runner/process-runner.ts";
 import { startDetached, startInSystemd } from "../ceph/runner/start-supervisor.ts";
 import { Discovery } from "../discovery/discovery.ts";
@@ -82,8 +85,12 @@ export async function openParts(
   });
   const sights = new PeersInSight(events);
   const health = new HealthWatch({ events, read: () => healthOf(node) });
+  const paths = cephPaths(settings.stateDir);
   const start = settings.runner === "systemd" ? startInSystemd() : startDetached;
-  const runner = new ProcessRunner({ folder: join(settings.stateDir, "supervisors"), start }, { log });
+  const runner = new ProcessRunner(
+    { folder: paths.supervisors, start, dropsPrivileges: !settings.daemonsAsRoot },
+    { log },
+  );
   await runner.open();
 
   const handler: LobbyHandler = onceStarted(hooks.started, (from, request) =>
@@ -167,7 +174,14 @@ export async function openParts(
     },
   });
   const api = new ApiServer(
-    { socketPath: join(settings.stateDir, "control.socket"), version: productVersion },
+    {
+      socketPath: join(settings.stateDir, "control.socket"),
+      version: productVersion,
+      // Also with `--run-as root`, because a manager that was started earlier still uses it.
+      ...(settings.snap === undefined && {
+        restricted: { path: paths.managerSocket, group: daemonUser, routes: managerRoutes },
+      }),
+    },
     { ...served(node, features, hooks.metrics), log },
   );
   return {

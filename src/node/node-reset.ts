@@ -96,12 +96,21 @@ export async function finishReset(stateDir: string): Promise<boolean> {
     await syncDirectory(kept);
   }
   const etcd = join(stateDir, "etcd");
-  const { conf, data, run, supervisors, rebuild } = paths;
+  const { conf, data, run, gatewayRun, supervisors, rebuild } = paths;
   // The folder itself stays, with what the snap says of its version: it is mounted at /etc/ceph and in other snaps.
   const configs = (await readdir(conf).catch(() => []))
     .filter((name) => name !== "metadata.yaml")
     .map((name) => join(conf, name));
-  for (const folder of [etcd, restoredFolder(etcd), ...configs, data, run, supervisors, rebuild]) {
+  for (const folder of [
+    etcd,
+    restoredFolder(etcd),
+    ...configs,
+    data,
+    run,
+    gatewayRun,
+    supervisors,
+    rebuild,
+  ]) {
     await rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 });
   }
   for (const name of ["state.db", "state.db-wal", "state.db-shm", nodeKeyFile]) {

@@ -33,6 +33,8 @@ export interface DaemonSettings {
   readonly logLevel: string;
   /** How what runs Ceph's daemons is started: as processes, or as services of systemd. */
   readonly runner: RunnerKind;
+  /** Whether Ceph's daemons run as root even where they could run as unprivileged users. */
+  readonly daemonsAsRoot: boolean;
   /** The snap that this daemon is the service of; undefined outside of one. */
   readonly snap: string | undefined;
   /** Lobbies to greet by unicast, where no multicast goes. */
@@ -63,6 +65,7 @@ const flags = {
   "cluster-name": { type: "string" },
   "log-level": { type: "string" },
   runner: { type: "string" },
+  "run-as": { type: "string" },
   peer: { type: "string", multiple: true },
   settings: { type: "string" },
   version: { type: "boolean" },
@@ -93,6 +96,8 @@ The MicroCeph Mesh daemon discovers other nodes, joins or creates a cluster, and
   --extra-ceph-config FILE ceph.conf fragment that overrides the generated configuration
   --runner KIND            How Ceph's daemons run: "process", or "systemd" for one systemd service each
                            (default: process; env: MICROCEPH_RUNNER)
+  --run-as USER            User of Ceph's daemons from their next start on: "unprivileged" or "root"
+                           (default: unprivileged; always root in the snap)
   --log-level LEVEL        error, warn, info or debug (default: info; env: MICROCEPH_LOG_LEVEL)
   --settings FILE          Read the environment variables above from FILE; MICROCEPH_OPTIONS in that file
                            can hold further options
@@ -245,6 +250,10 @@ function settingsOf(args: readonly string[], environment: Environment): DaemonSe
       "process",
       "systemd",
     ]),
+    daemonsAsRoot:
+      oneOf(values["run-as"] ?? "unprivileged", "--run-as", ["unprivileged", "root"]) === "root" ||
+      // A confined snap can neither change its user nor give files away.
+      environment.MICROCEPH_PROGRAMS === "inherit",
     // A daemon that is started from the shell of another snap has that one's variables.
     snap: environment.MICROCEPH_PROGRAMS === "inherit" ? environment.SNAP_INSTANCE_NAME : undefined,
     logLevel: oneOf(

@@ -15,6 +15,7 @@ const exceptions: Readonly<Record<string, string>> = {
   "api/contract/services.ts": "the released reply has the field nfs_port",
   "ceph/config/ceph-conf.ts": "it lists options of Ceph that an operator cannot set centrally",
   "ceph/orchestrator/manager-modules.ts": "nfs is the name of one of Ceph's manager modules",
+  "ceph/orchestrator/manager-routes.ts": "it lists the routes that the manager's Python module calls",
   "control/services/virtual-addresses.ts": "a key of the local store keeps its released name",
   "errors/codes.ts": "it lists the error codes of all features",
   "features/list.ts": "it lists all features",

@@ -12,6 +12,10 @@ export interface CephPaths {
   readonly cephKeyring: string;
   readonly data: string;
   readonly run: string;
+  /** The sockets and PID files of unprivileged gateways, which must not be able to write to `run`. */
+  readonly gatewayRun: string;
+  /** The socket on which the manager's module reaches the routes that it may use. */
+  readonly managerSocket: string;
   readonly logs: string;
   readonly crash: string;
   readonly supervisors: string;
@@ -35,6 +39,8 @@ export function cephPaths(state: string): CephPaths {
     cephKeyring: join(conf, "ceph.keyring"),
     data,
     run,
+    gatewayRun: join(state, "run-gateway"),
+    managerSocket: join(state, "manager.socket"),
     logs: join(state, "logs"),
     crash: join(data, "crash"),
     supervisors: join(state, "supervisors"),

@@ -5,7 +5,8 @@ import type { runProgram } from "../../process/run-program.ts";
 import { activeRuntime } from "../../process/runtime.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import type { WriteGuard } from "../disks/device-guard.ts";
-import type { Runner, UnitSpec } from "../runner/runner.ts";
+import type { Account, Runner, UnitSpec } from "../runner/runner.ts";
+import { daemonAccount } from "./accounts.ts";
 import { orDiskFull } from "./disk-full.ts";
 import type { KeyStore } from "./osd-encryption.ts";
 
@@ -63,18 +64,27 @@ export async function ensureCephFolders(paths: CephPaths, services: readonly str
   }
 }
 
+export interface DaemonOptions {
+  readonly args?: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+  /** What this daemon's unprivileged user needs beyond the usual. */
+  readonly needs?: Partial<Pick<Account, "store" | "logs" | "capabilities" | "env">>;
+}
+
 /** Start a daemon, or adopt the running one. Idempotent; a running one is never restarted by this. */
 export async function startDaemon(
   deps: DaemonDeps,
   type: string,
   id: string | number,
-  extra: readonly string[] = [],
-  env: Readonly<Record<string, string>> = {},
+  { args = [], env = {}, needs = {} }: DaemonOptions = {},
 ): Promise<void> {
+  const { paths } = deps;
   const unit = unitName(type, id);
+  const staleFiles = [paths.adminSocket(type, id)];
   // A manager's arguments name the Python modules of one runtime.
   const spec = {
-    ...daemonSpec(deps.paths, type, id, extra, env),
+    ...daemonSpec(paths, type, id, args, env),
+    account: daemonAccount(paths, { home: paths.dataDir(type, id), entity: unit, staleFiles, ...needs }),
     ...(type === "mgr" && { runtime: activeRuntime() }),
   };
   const { action } = await orDiskFull(unit, () => deps.runner.ensure(unit, spec));

@@ -5,6 +5,7 @@ import type { Handle } from "../../ids/ids.ts";
 import { askAdminSocket } from "../command/admin-socket.ts";
 import { keyOf, renderKeyring } from "../config/keyring.ts";
 import { prepareManagerModules } from "../orchestrator/manager-modules.ts";
+import { daemonReadable } from "./accounts.ts";
 import { type DaemonDeps, ensureCephFolders, startDaemon, unitName } from "./deps.ts";
 import { prepareMgrPython } from "./mgr-python.ts";
 
@@ -33,7 +34,7 @@ export async function prepareHostedDaemon(
   await mkdir(home, { recursive: true, mode: 0o700 });
   const keyring = renderKeyring([{ entity: daemon.entity, key: daemon.key }]);
   const path = join(home, "keyring");
-  if ((await readFileIfPresent(path)) !== keyring) await writeFileAtomic(path, keyring);
+  if ((await readFileIfPresent(path)) !== keyring) await writeFileAtomic(path, keyring, daemonReadable);
 }
 
 /** Its key, once it was prepared. */
@@ -59,7 +60,15 @@ export async function hostedKey(
 export async function startKeyedDaemon(deps: DaemonDeps, type: "mgr" | "mds", handle: Handle): Promise<void> {
   if (type !== "mgr") return startDaemon(deps, type, handle);
   const { args, env, common } = await prepareManagerModules(deps.paths, handle);
-  await startDaemon(deps, type, handle, args, { ...(await prepareMgrPython(deps, handle, common)), ...env });
+  await startDaemon(deps, type, handle, {
+    args,
+    env: { ...(await prepareMgrPython(deps, handle, common)), ...env },
+    // The dashboard may listen on a port below 1024.
+    needs: {
+      capabilities: ["net_bind_service"],
+      env: { MICROCEPH_MANAGER_SOCKET: deps.paths.managerSocket },
+    },
+  });
 }
 
 /** Whether it was prepared on this node: what to start at boot. */

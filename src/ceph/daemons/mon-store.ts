@@ -1,5 +1,4 @@
-import { randomUUID } from "node:crypto";
-import { rm } from "node:fs/promises";
+import { mkdtemp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Handle } from "../../ids/ids.ts";
@@ -35,7 +34,8 @@ export async function readMonStore(
       .split("\n")
       .flatMap((line) => (line.startsWith(`${prefix}\t`) ? line.slice(prefix.length + 1) : []));
   };
-  const file = join(deps.paths.run, `monmap-${randomUUID().slice(0, 8)}`);
+  const scratch = await mkdtemp(join(deps.paths.run, "monmap-"));
+  const file = join(scratch, "monmap");
   try {
     const versions = await storeTool("show-versions", "--", "--map-type", "paxos");
     const lastCommitted = numberIn(versions, /^last\s+committed:\s+(\d+)$/m);
@@ -53,7 +53,7 @@ export async function readMonStore(
       isSynchronizing: (await keysOf("mon_sync")).includes("in_sync"),
     };
   } finally {
-    await rm(file, { force: true });
+    await rm(scratch, { recursive: true, force: true });
   }
 }
 

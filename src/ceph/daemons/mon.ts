@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { mkdir, readdir, rename, rm } from "node:fs/promises";
+import { mkdir, mkdtemp, readdir, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../../files/atomic-file.ts";
@@ -182,7 +182,8 @@ export async function injectMonMap(
   const { paths } = deps;
   const { handle, monitors, home = paths.dataDir("mon", handle) } = mon;
   const options = { deadlineMs: mkfsDeadlineMs, ...(mon.signal ? { signal: mon.signal } : {}) };
-  const file = join(paths.run, `monmap-${randomUUID().slice(0, 8)}`);
+  const scratch = await mkdtemp(join(paths.run, "monmap-"));
+  const file = join(scratch, "monmap");
   const own = ["-i", handle, "-c", paths.cephConf, "--mon-data", home];
   try {
     const present = await extractMonMap(deps, own, file, options);
@@ -197,7 +198,7 @@ export async function injectMonMap(
     for (const change of changes) await deps.run("monmaptool", [...change, file], options);
     await runBound(deps, "ceph-mon", [...own, "--inject-monmap", file], options);
   } finally {
-    await rm(file, { force: true });
+    await rm(scratch, { recursive: true, force: true });
   }
 }
 
@@ -209,12 +210,13 @@ export async function readMonMap(
 ): Promise<readonly PlacedMonitor[]> {
   const { paths } = deps;
   const options = { deadlineMs: mkfsDeadlineMs, ...(signal ? { signal } : {}) };
-  const file = join(paths.run, `monmap-${randomUUID().slice(0, 8)}`);
+  const scratch = await mkdtemp(join(paths.run, "monmap-"));
+  const file = join(scratch, "monmap");
   const own = ["-i", handle, "-c", paths.cephConf, "--mon-data", paths.dataDir("mon", handle)];
   try {
     return await extractMonMap(deps, own, file, options);
   } finally {
-    await rm(file, { force: true });
+    await rm(scratch, { recursive: true, force: true });
   }
 }
 
@@ -273,7 +275,12 @@ export async function startMon(
   const where = v2Only
     ? ["--public-addrv", monitorAddressVector(mon.address, true)]
     : ["--public-addr", mon.address];
-  await startDaemon(deps, "mon", mon.handle, where);
+  const store = { rootFiles: [monMarker, "keyring"], sharedFiles: [] };
+  const logs = ["cluster", "audit"].map((channel) => ({
+    path: join(deps.paths.logs, `ceph.${channel}.log`),
+    mode: "600",
+  }));
+  await startDaemon(deps, "mon", mon.handle, { args: where, needs: { store, logs } });
 }
 
 /** What the monitor says of itself; undefined while it does not answer. */

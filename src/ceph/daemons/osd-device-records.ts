@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { z } from "zod";
-import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
+import { writeFileAtomic } from "../../files/atomic-file.ts";
+import { readUntrustedFile } from "../../files/untrusted-file.ts";
 import type { OsdId } from "../../ids/ids.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 
@@ -27,12 +28,14 @@ const deviceRecord = z.object({
 });
 export type DeviceRecord = Readonly<z.infer<typeof deviceRecord>>;
 
-const fileOf = (paths: CephPaths, osd: OsdId): string => join(paths.dataDir("osd", osd), "devices.json");
+export const deviceRecordsFile = "devices.json";
+
+const fileOf = (paths: CephPaths, osd: OsdId): string => join(paths.dataDir("osd", osd), deviceRecordsFile);
 
 /** Empty if there is no readable record. It is then written again. */
 export async function readDeviceRecords(paths: CephPaths, osd: OsdId): Promise<DeviceRecord[]> {
   try {
-    const text = (await readFileIfPresent(fileOf(paths, osd))) ?? "[]";
+    const text = (await readUntrustedFile(fileOf(paths, osd))) ?? "[]";
     return z.array(deviceRecord).max(mostRecords).parse(JSON.parse(text));
   } catch {
     return [];

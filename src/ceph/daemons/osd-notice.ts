@@ -1,7 +1,8 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
+import { writeFileAtomic } from "../../files/atomic-file.ts";
 import { readTail } from "../../files/tail.ts";
+import { readUntrustedFile } from "../../files/untrusted-file.ts";
 import type { OsdId } from "../../ids/ids.ts";
 import type { DaemonDeps } from "./deps.ts";
 import { stopOsd, stoppedMarker } from "./osd.ts";
@@ -15,7 +16,7 @@ const logTailBytes = 256 * 1024;
 
 /** What the node has to report about an OSD beyond the state of its process; null if there is nothing. */
 export async function readNotice({ paths }: Paths, osd: OsdId): Promise<string | null> {
-  return (await readFileIfPresent(join(paths.dataDir("osd", osd), noticeFile))) ?? null;
+  return (await readUntrustedFile(join(paths.dataDir("osd", osd), noticeFile))) ?? null;
 }
 
 /** Stores the notice, or removes it if it is null. @returns whether the notice changed */
@@ -34,7 +35,7 @@ export async function stopFailingOsd(deps: DaemonDeps, osd: OsdId): Promise<void
 
 /** Whether `stopFailingOsd` stopped the OSD, and no operator has stopped or started it since. */
 export async function isStoppedAsFailing({ paths }: Paths, osd: OsdId): Promise<boolean> {
-  return (await readFileIfPresent(join(paths.dataDir("osd", osd), stoppedMarker))) === failingMark;
+  return (await readUntrustedFile(join(paths.dataDir("osd", osd), stoppedMarker))) === failingMark;
 }
 
 /** When the OSD last logged a stuck worker thread (Ceph: HeartbeatMap.cc), in milliseconds since the epoch. */

@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { z } from "zod";
-import { readFileIfPresent } from "../../files/atomic-file.ts";
+import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
+import { exists } from "../../files/exists.ts";
 import type { OsdId } from "../../ids/ids.ts";
 import { type LuksRole, luksRoles, luksUuidOf } from "../disks/luks.ts";
 import type { OwnStore } from "../disks/store-identity.ts";
@@ -36,6 +37,14 @@ export type OsdParts = Readonly<z.infer<typeof partsSchema>>;
 /** Name of the file in the OSD's data directory. */
 export const partsFile = "parts.json";
 
+const none: OsdParts = { v: 1, backingFile: null, wal: null, db: null };
+
+/** Creates the file for an OSD that has none. Otherwise the OSD could create it, and so choose which files root opens. */
+export async function reserveParts(home: string): Promise<void> {
+  const path = join(home, partsFile);
+  if (!(await exists(path))) await writeFileAtomic(path, `${JSON.stringify(none)}\n`);
+}
+
 /** Of an OSD that was made before there was such a file: nothing beside its own device. */
 export function osdParts(deps: Pick<DaemonDeps, "paths">, osd: OsdId): Promise<OsdParts> {
   return partsIn(deps.paths.dataDir("osd", osd));
@@ -43,7 +52,6 @@ export function osdParts(deps: Pick<DaemonDeps, "paths">, osd: OsdId): Promise<O
 
 /** The same by the OSD's data directory. */
 export async function partsIn(home: string): Promise<OsdParts> {
-  const none: OsdParts = { v: 1, backingFile: null, wal: null, db: null };
   const text = await readFileIfPresent(join(home, partsFile));
   if (text === undefined) return none;
   try {

@@ -3,12 +3,15 @@ import { isAbsolute, join, resolve } from "node:path";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
 import { exists } from "../../files/exists.ts";
+import { readUntrustedFile } from "../../files/untrusted-file.ts";
 import { isOsdId, type OsdId, osdId } from "../../ids/ids.ts";
 import { askAdminSocket } from "../command/admin-socket.ts";
+import type { StoreFiles } from "../runner/runner.ts";
 import { slowDown, useBuildTimers } from "./build-pace.ts";
 import { type DaemonDeps, skipBenchmark, startDaemon, unitName } from "./deps.ts";
+import { deviceRecordsFile } from "./osd-device-records.ts";
 import { bringDevices } from "./osd-devices.ts";
-import { partsIn } from "./osd-parts.ts";
+import { partsFile, partsIn, reserveParts } from "./osd-parts.ts";
 import { type WaitOptions, waitUntil } from "./wait-until.ts";
 
 /** Present once an OSD is formatted and may be started; the name is MicroCeph's. */
@@ -17,6 +20,12 @@ export const readyMarker = "ready";
 export const stoppedMarker = "stopped";
 /** Name of a loop OSD's file inside its data directory; the name is MicroCeph's. */
 export const backingFile = "osd-backing.img";
+
+/** This node decides by these files which devices it opens and erases. An OSD opens `fsid` for writing, to lock it. */
+const storeFiles: StoreFiles = {
+  rootFiles: [readyMarker, stoppedMarker, partsFile, deviceRecordsFile, "keyring", "type"],
+  sharedFiles: ["fsid", backingFile],
+};
 
 /** An OSD of this node, as its data directory has it. */
 export interface LocalOsd {
@@ -59,7 +68,7 @@ export async function listLocalOsds(deps: Pick<DaemonDeps, "paths">): Promise<Lo
     const [wal, db, stopped] = await Promise.all([
       auxOf("wal"),
       auxOf("db"),
-      readFileIfPresent(join(home, stoppedMarker)),
+      readUntrustedFile(join(home, stoppedMarker)),
     ]);
     found.push({
       osd: osdId(id),
@@ -85,9 +94,11 @@ export async function startOsd(deps: DaemonDeps, osd: OsdId): Promise<void> {
   const uuid = (await readFile(join(home, "fsid"), "utf8").catch(() => "")).trim();
   // Ceph 20 leaves it out where the device had the label of a formatting that was cut off, and does not start without it.
   if (!(await exists(join(home, "type")))) await writeFileAtomic(join(home, "type"), "bluestore\n");
+  await reserveParts(home);
   await bringDevices(deps, osd, uuid);
   // In a file it would measure a disk that it shares with others, and fill 400 MiB of it for good.
-  await startDaemon(deps, "osd", osd, (await exists(join(home, backingFile))) ? [skipBenchmark] : []);
+  const args = (await exists(join(home, backingFile))) ? [skipBenchmark] : [];
+  await startDaemon(deps, "osd", osd, { args, needs: { store: storeFiles } });
 }
 
 /** Stop an OSD; its data stays. Idempotent. */

@@ -1,4 +1,7 @@
-"""Calls to microcephd's API, on the control socket of the manager's host."""
+"""Calls to microcephd's API on the manager's host.
+
+An unprivileged manager has a socket of its own, which accepts only the routes in manager-routes.ts.
+"""
 
 import http.client
 import json
@@ -40,7 +43,7 @@ class Client:
             path += ("&" if "?" in path else "?") + "target=" + quote(target, safe="")
         prefer = "respond-async" if method == "GET" else "respond-async, wait=9"
         headers = {"Content-Type": "application/json", "Prefer": prefer}
-        connection = _Connection(os.environ["MICROCEPH_CONTROL_SOCKET"])
+        connection = _Connection(os.environ.get("MICROCEPH_MANAGER_SOCKET") or os.environ["MICROCEPH_CONTROL_SOCKET"])
         try:
             connection.request(method, path, None if body is None else json.dumps(body), headers)
             reply = json.loads(connection.getresponse().read())

@@ -1,7 +1,8 @@
 import { type FSWatcher, watch } from "node:fs";
 import { mkdir } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "pino";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { isAlive, type ProcessRecord } from "./processes.ts";
@@ -14,6 +15,8 @@ export interface ProcessRunnerOptions {
   readonly folder: string;
   /** Path of supervise.sh; default: beside this module (a bundle has a copy beside itself). */
   readonly script?: string;
+  /** Whether programs run as the users that their specs name; default false. drop-privileges.sh is beside `script`. */
+  readonly dropsPrivileges?: boolean;
   /** How supervisors are started; default: as processes in sessions of their own. */
   readonly start?: StartSupervisor;
   /** Milliseconds between two looks for supervisors that died; default 5 s. */
@@ -135,6 +138,14 @@ export class ProcessRunner implements Runner {
   async #ensure(folder: UnitFolder, spec: UnitSpec, restartIfChanged: boolean): Promise<EnsureResult> {
     if ((await isAlive(await folder.supervisor())) && !(await folder.forbidden())) {
       const present = await folder.spec();
+      if (present && spec.account && !isDeepStrictEqual(present.account, spec.account)) {
+        // `restart` uses the stored spec. A full disk must not keep a running program from being adopted.
+        await folder
+          .writeSpec({ ...present, account: spec.account })
+          .catch((err: unknown) =>
+            this.#log.warn({ unit: folder.unit, err }, "could not store a unit's user"),
+          );
+      }
       if (present && specHash(present) === specHash(spec)) {
         // Earlier versions did not record the runtime that a spec refers to, and `restart` needs it.
         if (present.runtime === undefined && spec.runtime !== undefined) await folder.write(spec);
@@ -162,16 +173,20 @@ export class ProcessRunner implements Runner {
         },
       );
     }
-    await folder.write(spec);
+    const script = this.#options.script ?? join(import.meta.dirname, "supervise.sh");
+    const account = this.#options.dropsPrivileges ? spec.account : undefined;
+    await folder.write(spec, account && join(dirname(script), "drop-privileges.sh"));
     await folder.allow();
     const { firstMs, mostMs, resetMs } = this.#options.backOff ?? defaultBackOff;
     const stopMs = (spec.stopSeconds ?? defaultStopSeconds) * 1000;
     const times = [stopMs, firstMs, mostMs, resetMs];
-    const script = this.#options.script ?? join(import.meta.dirname, "supervise.sh");
     await (this.#options.start ?? startDetached)({
       unit: folder.unit,
       argv: ["/bin/sh", script, folder.path, specHash(spec), ...times.map(String)],
       stopSeconds: (stopMs + stopMarginMs) / 1000,
+      ...(account && {
+        sandbox: { state: dirname(this.#options.folder), needsDevices: account.store !== null },
+      }),
     });
     const end = performance.now() + startDeadlineMs;
     while (!(await isAlive(await folder.supervisor()))) {

@@ -1,3 +1,34 @@
+/** The files in a writable home directory that stay root's, by name. The daemon cannot replace or delete them. */
+export interface StoreFiles {
+  /** The daemon can only read these. */
+  readonly rootFiles: readonly string[];
+  /** The daemon can also write to these. */
+  readonly sharedFiles: readonly string[];
+}
+
+/** The unprivileged user of a unit and what that user needs. drop-privileges.sh applies it before every start. */
+export interface Account {
+  /** A system user whose primary group has no other members. */
+  readonly user: string;
+  /** The daemon's directory. The daemon can only read it, unless `store` is set. */
+  readonly home: string;
+  /** If set, the daemon writes to `home` and to the block devices that root's links there point to. */
+  readonly store: StoreFiles | null;
+  /** Files outside `home` that the user must be able to read. */
+  readonly reads: readonly string[];
+  /** Directories that are created with this owner (`USER:GROUP`) and octal mode. Only root may write to their parents. */
+  readonly directories: readonly { readonly path: string; readonly owner: string; readonly mode: string }[];
+  /** Files that are given to the user, and created with this octal mode. Only root may write to their directories. */
+  readonly logs: readonly { readonly path: string; readonly mode: string }[];
+  /** Files, such as sockets, that an earlier run as root may have left behind and that the user could not replace. */
+  readonly staleFiles: readonly string[];
+  /** Names as in setpriv(1), such as `net_bind_service`. */
+  readonly capabilities: readonly string[];
+  /** Further arguments and variables, which a program that has to run as root does not get. */
+  readonly args: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+}
+
 /** What a unit runs. Two specs are the same when their canonical JSON is. */
 export interface UnitSpec {
   /** Program (found through PATH of `env`) and its arguments. */
@@ -11,6 +42,11 @@ export interface UnitSpec {
    * its supervisor starts, and keeps it across crashes. A spec with another runtime is still the same.
    */
   readonly runtime?: string;
+  /**
+   * The user that the program runs as; default root. A spec with another account is still the same, so a running
+   * program changes its user only when the unit is next started or restarted.
+   */
+  readonly account?: Account;
   /** Working directory; default `/`. */
   readonly cwd?: string;
   /** Seconds between TERM and KILL when the unit is stopped; default 20. */

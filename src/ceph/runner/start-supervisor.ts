@@ -9,6 +9,14 @@ export interface Supervisor {
   readonly argv: readonly [string, ...string[]];
   /** Seconds that its program may take to stop, and that it has beyond that for itself. */
   readonly stopSeconds: number;
+  /** Set if systemd should confine the supervisor and its program. */
+  readonly sandbox?: Sandbox;
+}
+
+export interface Sandbox {
+  /** The state directory, which stays writable wherever it is. */
+  readonly state: string;
+  readonly needsDevices: boolean;
 }
 
 /** Starts a supervisor so that it outlives the daemon. Resolves once it is on its way. */
@@ -37,37 +45,74 @@ const nameTaken = /already (?:loaded|exists)/;
  * first, so that it starts nothing anew. See systemd-run(1), systemd.service(5), systemd.exec(5).
  */
 export function startInSystemd(run: typeof runProgram = runProgram): StartSupervisor {
-  return async ({ unit, argv, stopSeconds }) => {
-    const properties = [
-      "Type=exec",
-      "KillMode=process",
-      `TimeoutStopSec=${stopSeconds}`,
-      "LimitNOFILE=1048576",
-      "TasksMax=infinity",
-      "After=local-fs.target network.target",
-      "Before=microcephd.service",
-      "Before=microcephd-shutdown.service",
-    ];
-    const args = [
-      ...["--quiet", "--collect", "--slice=microceph.slice", `--unit=${serviceName(unit)}`],
-      `--description=MicroCeph Mesh: ${unit}`,
-      ...properties.map((property) => `--property=${property}`),
-      ...Object.entries(environment).map(([name, value]) => `--setenv=${name}=${value}`),
-      ...["--", ...argv],
-    ];
-    const end = performance.now() + nameTakenMs;
-    for (;;) {
-      try {
-        await run("systemd-run", args, { deadlineMs: systemdMs });
-        return;
-      } catch (error) {
-        const isTaken =
-          isMicrocephError(error, "PROGRAM_FAILED") && nameTaken.test(String(error.data.stderr));
-        if (!isTaken || performance.now() > end) throw error;
-        await delay(100);
-      }
+  return async (supervisor) => {
+    if (supervisor.sandbox === undefined) return startService(run, supervisor, []);
+    try {
+      await startService(run, supervisor, hardening(supervisor.sandbox));
+    } catch (error) {
+      // Some containers refuse systemd the namespaces for these settings. The program still changes its user.
+      if (!isMicrocephError(error, "PROGRAM_FAILED")) throw error;
+      await startService(run, supervisor, []);
     }
   };
+}
+
+/**
+ * The settings of Ceph's own units, as far as they suit a supervisor that starts as root. PrivateTmp is omitted: systemd
+ * deletes that directory when a supervisor is killed, although its program keeps running.
+ */
+function hardening({ state, needsDevices }: Sandbox): string[] {
+  return [
+    "NoNewPrivileges=yes",
+    "LockPersonality=yes",
+    "RestrictRealtime=yes",
+    "ProtectSystem=full",
+    "ProtectHome=read-only",
+    `ReadWritePaths=${JSON.stringify(state)}`,
+    "ProtectControlGroups=yes",
+    "ProtectKernelLogs=yes",
+    "ProtectKernelModules=yes",
+    "ProtectKernelTunables=yes",
+    // Root is exempt from this limit, but the program's user is not.
+    "LimitNPROC=1048576",
+    ...(needsDevices ? [] : ["PrivateDevices=yes"]),
+  ];
+}
+
+async function startService(
+  run: typeof runProgram,
+  { unit, argv, stopSeconds }: Supervisor,
+  extraProperties: readonly string[],
+): Promise<void> {
+  const properties = [
+    "Type=exec",
+    "KillMode=process",
+    `TimeoutStopSec=${stopSeconds}`,
+    "LimitNOFILE=1048576",
+    "TasksMax=infinity",
+    "After=local-fs.target network.target",
+    "Before=microcephd.service",
+    "Before=microcephd-shutdown.service",
+    ...extraProperties,
+  ];
+  const args = [
+    ...["--quiet", "--collect", "--slice=microceph.slice", `--unit=${serviceName(unit)}`],
+    `--description=MicroCeph Mesh: ${unit}`,
+    ...properties.map((property) => `--property=${property}`),
+    ...Object.entries(environment).map(([name, value]) => `--setenv=${name}=${value}`),
+    ...["--", ...argv],
+  ];
+  const end = performance.now() + nameTakenMs;
+  for (;;) {
+    try {
+      await run("systemd-run", args, { deadlineMs: systemdMs });
+      return;
+    } catch (error) {
+      const isTaken = isMicrocephError(error, "PROGRAM_FAILED") && nameTaken.test(String(error.data.stderr));
+      if (!isTaken || performance.now() > end) throw error;
+      await delay(100);
+    }
+  }
 }
 
 /** `osd.3` is an instance of what systemd would call a template: `microceph-osd@3.service`. */

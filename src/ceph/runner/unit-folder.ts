@@ -7,14 +7,16 @@ import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
 import { exists } from "../../files/exists.ts";
 import { programEnvironment } from "../../process/program-environment.ts";
 import { activeRuntime, pathWithRuntime, runtimeOfExecutable } from "../../process/runtime.ts";
+import { accountSchema, accountVariables } from "./account.ts";
 import { type ProcessRecord, parseProcessRecord } from "./processes.ts";
-import type { UnitSpec } from "./runner.ts";
+import type { Account, UnitSpec } from "./runner.ts";
 
 const specSchema = z.object({
   argv: z.tuple([z.string().min(1)], z.string()),
   afterOutage: z.array(z.string()).optional(),
   env: z.record(z.string(), z.string()).optional(),
   runtime: z.string().optional(),
+  account: accountSchema.optional(),
   cwd: z.string().optional(),
   stopSeconds: z.number().optional(),
 });
@@ -63,17 +65,21 @@ export function quoteForShell(text: string): string {
 
 /**
  * The script that becomes the program. It records its own process first, so that no program ever runs
- * unrecorded; `exec` keeps the process number.
+ * unrecorded; `exec` keeps the process number. `launcher` is the path of drop-privileges.sh; without it, the spec's
+ * account is ignored.
  */
-export function renderRunScript(spec: UnitSpec): string {
+export function renderRunScript(spec: UnitSpec, launcher?: string): string {
+  const runtime = spec.runtime ?? activeRuntime();
   const environment = Object.entries(spec.env ?? programEnvironment()).map(([name, value]) => {
     if (!/^[A-Za-z_][A-Za-z0-9_]*$/.test(name)) {
       throw new MicrocephError("USAGE", "not the name of an environment variable", { data: { name } });
     }
-    const runtime = spec.runtime ?? activeRuntime();
     return quoteForShell(`${name}=${name === "PATH" ? pathWithRuntime(value, runtime) : value}`);
   });
-  const words = ["exec", "env", "-i", ...environment, ...spec.argv.map(quoteForShell), '"$@"'];
+  const command = [...environment, ...spec.argv.map(quoteForShell), '"$@"'].join(" ");
+  const path = pathWithRuntime((spec.env ?? programEnvironment()).PATH ?? "", runtime);
+  const program = `"$(PATH=${quoteForShell(path)} command -v ${quoteForShell(spec.argv[0])})"`;
+  const unprivileged = spec.account && launcher ? launchLines(spec.account, launcher, program, command) : "";
   if (spec.argv[0].includes("=")) throw new MicrocephError("USAGE", "a program's name must not hold '='");
   return `#!/bin/sh
 # Written by microcephd; spec.json says the same in JSON.
@@ -86,8 +92,21 @@ printf '%s %s %s %s\\n' $$ "\${20}" "$boot" ${specHash(spec)} >.child.new || exi
 set --
 if [ -e ${ranMarker} ]; then set -- ${(spec.afterOutage ?? []).map(quoteForShell).join(" ")}; else true >${ranMarker}; fi
 mv -f .child.new child || exit 71
+unit_directory=$PWD
 cd ${quoteForShell(spec.cwd ?? "/")} || exit 71
-${words.join(" ")}
+${unprivileged}exec env -i ${command}
+`;
+}
+
+/** `program` and `command` are quoted already. The launcher is missing after a downgrade of the package. */
+function launchLines(account: Account, launcher: string, program: string, command: string): string {
+  const variables = Object.entries(accountVariables(account)).map(
+    ([name, value]) => `${name}=${quoteForShell(value)}`,
+  );
+  return `if [ -r ${quoteForShell(launcher)} ]; then
+  exec env unit_directory="$unit_directory" program=${program} ${variables.join(" ")} \\
+    /bin/sh ${quoteForShell(launcher)} ${command}
+fi
 `;
 }
 
@@ -110,22 +129,33 @@ export class UnitFolder {
   async spec(): Promise<UnitSpec | undefined> {
     const parsed = parseJson(await readFileIfPresent(join(this.path, "spec.json")), specSchema);
     if (!parsed) return undefined;
-    const { argv, afterOutage, env, runtime, cwd, stopSeconds } = parsed;
+    const { argv, afterOutage, env, runtime, account, cwd, stopSeconds } = parsed;
     return {
       argv,
       ...(afterOutage === undefined ? {} : { afterOutage }),
       ...(env === undefined ? {} : { env }),
       ...(runtime === undefined ? {} : { runtime }),
+      ...(account === undefined ? {} : { account }),
       ...(cwd === undefined ? {} : { cwd }),
       ...(stopSeconds === undefined ? {} : { stopSeconds }),
     };
   }
 
   /** Write what the supervisor runs; spec.json is last, so a folder with it is whole. */
-  async write(spec: UnitSpec): Promise<void> {
+  async write(spec: UnitSpec, launcher?: string): Promise<void> {
     await mkdir(this.path, { recursive: true, mode: 0o700 });
-    await writeFileAtomic(join(this.path, "run.sh"), renderRunScript(spec), 0o600);
+    await writeFileAtomic(join(this.path, "run.sh"), renderRunScript(spec, launcher), 0o600);
+    await this.writeSpec(spec);
+  }
+
+  /** Store the spec for the unit's next start. The running supervisor keeps using its script. */
+  async writeSpec(spec: UnitSpec): Promise<void> {
     await writeFileAtomic(join(this.path, "spec.json"), `${JSON.stringify(spec)}\n`, 0o600);
+  }
+
+  /** Why drop-privileges.sh last started the program as root; undefined if it did not. */
+  async rootReason(): Promise<string | undefined> {
+    return (await readFileIfPresent(join(this.path, "root-reason")))?.trim();
   }
 
   /** The runtime from which the supervisor starts the program; undefined if the folder has no script. */

@@ -18,6 +18,7 @@ export function compareNodes(nodes: readonly Examined[], nameOf: (peer: string) 
   return [
     ...nodes.flatMap(littleRoom),
     ...nodes.flatMap(failingDisks),
+    ...nodes.flatMap(rootDaemons),
     ...clocks(nodes),
     ...nodes.flatMap(({ name, seen }) =>
       seen.unreached.map(
@@ -49,6 +50,15 @@ function failingDisks({ name, seen: { failing = [] } }: Examined): Finding[] {
     ...{ code: "DISK_FAILING", severity: "error" },
     text: `SMART reports that disk ${device} on ${name} is failing`,
     remedy: "replace the disk now; if it holds an OSD, run: microceph disk replace OSD PATH",
+  }));
+}
+
+function rootDaemons({ name, seen: { as_root = [] } }: Examined): Finding[] {
+  return [...Map.groupBy(as_root, ({ reason }) => reason)].map(([reason, units]) => ({
+    code: "DAEMONS_RUN_AS_ROOT",
+    severity: "info",
+    text: `these daemons on ${name} run as root, because ${reason ?? "they have not been restarted since the upgrade"}: ${units.map(({ unit }) => unit).join(", ")}`,
+    remedy: `${reason === null ? "" : "correct that, and then "}restart them when it suits you, with \`ceph orch restart SERVICE\` or at the next reboot`,
   }));
 }
 

@@ -35,6 +35,12 @@ export const nodeExamination = z.object({
     .array(z.string())
     .describe("PeerIds of members on the same subnet from which no mDNS packets arrive"),
   failing: z.array(z.string()).optional().describe("disks that SMART reports as failing"),
+  as_root: z
+    .array(
+      z.object({ unit: z.string(), reason: text.nullable().describe("null if a restart changes its user") }),
+    )
+    .optional()
+    .describe("daemons that run as root although they should run unprivileged"),
 });
 export type NodeExamination = Shape<typeof nodeExamination>;
 

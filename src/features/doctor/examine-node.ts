@@ -1,6 +1,8 @@
 import { readFile, statfs } from "node:fs/promises";
+import { cephPaths } from "../../ceph/config/ceph-paths.ts";
 import { answersAt } from "../../ceph/daemons/listens.ts";
 import { hostOf } from "../../ceph/plan/moves.ts";
+import { unitsRunningAsRoot } from "../../ceph/runner/root-units.ts";
 import { osdPlaces } from "../../control/services/failed-hosts.ts";
 import { subnetContains, subnetOf } from "../../mesh/membership/cidr.ts";
 import { addressIn } from "../../node/interface-facts.ts";
@@ -28,7 +30,8 @@ export async function examineNode(daemon: NodeContext, signal: AbortSignal): Pro
     Promise.all(disks.map((device) => smart.read(device))),
   ]);
   const room = { path, freeBytes: bavail * bsize, totalBytes: blocks * bsize };
-  return { room, ...seen, failing: disks.filter((_, at) => reports[at]?.isFailing) };
+  const asRoot = daemon.settings.daemonsAsRoot ? [] : await unitsRunningAsRoot(cephPaths(path).supervisors);
+  return { room, ...seen, failing: disks.filter((_, at) => reports[at]?.isFailing), as_root: asRoot };
 }
 
 type Seen = Pick<NodeExamination, "mtu" | "unreached" | "truncated" | "unheard">;

@@ -2,6 +2,7 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
 import type { CephPaths } from "../../ceph/config/ceph-paths.ts";
+import { cephfsAsRoot, daemonReadable, gatewayAccount } from "../../ceph/daemons/accounts.ts";
 import { type DaemonDeps, daemonEnvironment, unitName } from "../../ceph/daemons/deps.ts";
 import { orDiskFull } from "../../ceph/daemons/disk-full.ts";
 import { readKept } from "../../ceph/daemons/kept-settings.ts";
@@ -99,7 +100,7 @@ export async function configureNfs(
   if (recovery === "rados_cluster" && (rejoin || !isKnown))
     await joinGrace(deps, clientsOf(deps, handle, kept));
   if (before === text) return false;
-  await writeFileAtomic(config, text);
+  await writeFileAtomic(config, text, daemonReadable);
   return true;
 }
 
@@ -130,6 +131,13 @@ function spec(paths: CephPaths, handle: Handle, { settings, rank }: KeptNfs): Un
       // What it is told is part of what it runs with: it takes these only at its start.
       MICROCEPH_NFS: `${bind ?? "*"} ${port} ${minVersion}`,
     },
+    account: gatewayAccount(paths, {
+      home: paths.dataDir("nfs", handle),
+      // For PR_SET_IO_FLUSHER, which prevents a deadlock when this host mounts its own gateway and runs out of memory.
+      capabilities: ["sys_resource"],
+      args: ["-p", join(paths.gatewayRun, "ganesha.pid")],
+      env: cephfsAsRoot,
+    }),
     cwd: "/",
     stopSeconds,
   };

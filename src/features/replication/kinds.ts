@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { checkSocketLengths } from "../../ceph/config/ceph-paths.ts";
+import { cephfsAsRoot, daemonAccount } from "../../ceph/daemons/accounts.ts";
 import { daemonEnvironment, unitName } from "../../ceph/daemons/deps.ts";
 import { orDiskFull } from "../../ceph/daemons/disk-full.ts";
 import { entityOf } from "../../ceph/daemons/keyed-daemon.ts";
@@ -99,6 +100,12 @@ function mirrorSpec({ paths, handle }: Pick<LocalNode, "paths" | "handle">, type
     // The daemons connect again for each pool or file system, and then find these files only through the environment
     // (PoolReplayer::init_rados; connect in cephfs_mirror/Utils.cc).
     env: { ...daemonEnvironment(), CEPH_CONF: paths.cephConf, ...key },
+    account: daemonAccount(paths, {
+      home: paths.dataDir(type, handle),
+      entity: entityOf(type, handle),
+      staleFiles: [paths.adminSocket(type, handle)],
+      env: cephfsAsRoot,
+    }),
     cwd: "/",
     stopSeconds: 20,
   };

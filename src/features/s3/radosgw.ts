@@ -2,6 +2,7 @@ import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { z } from "zod";
 import type { CephPaths } from "../../ceph/config/ceph-paths.ts";
+import { gatewayAccount } from "../../ceph/daemons/accounts.ts";
 import { type DaemonDeps, daemonEnvironment, unitName } from "../../ceph/daemons/deps.ts";
 import { orDiskFull } from "../../ceph/daemons/disk-full.ts";
 import { readKept } from "../../ceph/daemons/kept-settings.ts";
@@ -101,6 +102,11 @@ function rgwSpec(paths: CephPaths, handle: Handle, { port, tls, address }: KeptG
       `--rgw-frontends=${frontend.join(" ")}`,
     ],
     env: daemonEnvironment(),
+    account: gatewayAccount(paths, {
+      home: paths.dataDir("rgw", handle),
+      entity: entityOf("rgw", handle),
+      args: ["--pid-file=", `--admin-socket=${paths.gatewayRun}/$cluster-$name.$pid.asok`],
+    }),
     cwd: "/",
     stopSeconds,
   };

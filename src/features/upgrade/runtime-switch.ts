@@ -87,7 +87,8 @@ export async function outdatedUnits(
 /** Undefined if the process has ended or has not started its daemon yet. */
 async function runtimeOfProcess(pid: number | null): Promise<string | undefined> {
   const executable = pid === null ? null : await readlink(`/proc/${pid}/exe`).catch(() => null);
-  // For a moment after its start, a daemon's process still runs the shell or env(1).
-  if (executable === null || /\/(?:(?:ba|da)?sh|env|coreutils)$/.test(executable)) return undefined;
+  // For a moment after its start, a daemon's process still runs the shell or a tool that prepares the start.
+  if (executable === null || /\/(?:(?:ba|da)?sh|env|coreutils|setpriv|unshare)$/.test(executable))
+    return undefined;
   return runtimeOfExecutable(executable);
 }

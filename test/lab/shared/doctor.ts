@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
 import type { Examination } from "../../../src/features/doctor/contract.ts";
+import { rootTest } from "../support/lab-suite.ts";
 import type { SharedCluster } from "../support/shared-cluster.ts";
 
 export function gate(shared: SharedCluster): void {
@@ -14,5 +15,12 @@ export function gate(shared: SharedCluster): void {
     // A larger MTU does not disturb Ceph, because TCP uses the smaller segment size of the two ends.
     await setMtu("9000");
     expect(await findings().finally(() => setMtu("1500"))).toEqual([expect.stringContaining("n2 9000")]);
+  });
+
+  rootTest("finds no daemon that runs as root", "other users", async () => {
+    const { findings } = await shared.json<Examination>("n1", "doctor");
+    expect(findings.filter(({ code }) => code === "DAEMONS_RUN_AS_ROOT")).toEqual([]);
+    const users = await shared.lab.run("n2", ["ps", "-o", "user:20=", "-C", "ceph-mon,ceph-osd"]);
+    expect(new Set(users.trim().split(/\s+/))).toEqual(new Set(["microceph-daemon"]));
   });
 }

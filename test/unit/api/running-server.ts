@@ -19,7 +19,7 @@ export interface RunningServer extends AsyncDisposable {
 export const silent = pino({ level: "silent" });
 
 export async function runServer(
-  options: Pick<ApiServerOptions, "deadlineMs" | "connections"> = {},
+  options: Pick<ApiServerOptions, "deadlineMs" | "connections" | "restricted"> = {},
 ): Promise<RunningServer> {
   const stateDir = await mkdtemp(join(tmpdir(), "mc-api-"));
   const socketPath = join(stateDir, "control.socket");

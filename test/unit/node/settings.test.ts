@@ -24,6 +24,7 @@ describe("settings of microcephd", () => {
       clusterName: "microceph",
       logLevel: "info",
       runner: "process",
+      daemonsAsRoot: false,
       peers: [],
     });
   });

@@ -129,11 +129,16 @@ describe("what is bundled", () => {
   });
 });
 
-it("npm's service has the settings of Debian's, except for the program's path, manual pages, AppArmor and the shutdown unit", async () => {
+it("npm's service has the settings of Debian's, except for the program's path, its users, manual pages, AppArmor and the shutdown unit", async () => {
   const settings = async (way: string): Promise<string[]> =>
     (await readFile(join(root, "packaging", way, "microcephd.service"), "utf8"))
       .replace(/^ExecStart=\S+/m, "")
       .split("\n")
-      .filter((line) => !/^(?:#|Documentation=|AppArmorProfile=|Wants=microcephd-shutdown)/.test(line));
+      .filter(
+        (line) =>
+          !/^(?:#|Documentation=|ExecStartPre=-systemd-sysusers |AppArmorProfile=|Wants=microcephd-shutdown)/.test(
+            line,
+          ),
+      );
   expect(await settings("npm")).toEqual(await settings("deb"));
 });

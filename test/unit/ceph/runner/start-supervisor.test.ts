@@ -45,6 +45,17 @@ describe("supervisors as services of systemd", () => {
     expect(call.slice(call.indexOf("--"))).toEqual(["--", ...supervisor.argv]);
   });
 
+  it("are sandboxed if their program is unprivileged, unless systemd cannot set the sandbox up", async () => {
+    const { run, calls } = systemd("Job for microceph-osd@3.service failed.");
+    await startInSystemd(run)({ ...supervisor, sandbox: { state: "/home/my state", needsDevices: true } });
+    const [sandboxed, plain] = calls;
+    expect(sandboxed).toContain("--property=ProtectSystem=full");
+    expect(sandboxed).toContain('--property=ReadWritePaths="/home/my state"');
+    expect(sandboxed).not.toContain("--property=PrivateDevices=yes");
+    expect(plain).toContain("--unit=microceph-osd@3.service");
+    expect(plain).not.toContain("--property=ProtectSystem=full");
+  });
+
   it("wait until the service before has let go of its name", async () => {
     const taken = "Failed to start: Unit microceph-osd@3.service was already loaded or has a fragment file.";
     const { run, calls } = systemd(taken, taken);

@@ -1,0 +1,59 @@
+import { join } from "node:path";
+import type { CephPaths } from "../config/ceph-paths.ts";
+import type { Account } from "../runner/runner.ts";
+
+/** The user of the daemons that make up the cluster. packaging/deb/microceph.sysusers creates both users. */
+export const daemonUser = "microceph-daemon";
+/** The user of the gateways, which serve clients that have no Ceph key. */
+export const gatewayUser = "microceph-gateway";
+
+/** For a file that root writes into a daemon's directory, and that the running daemon may read again. */
+export const daemonReadable = 0o640;
+
+/** libcephfs acts as the user of its process, but a daemon that serves or copies files must reach all of them. */
+export const cephfsAsRoot = { CEPH_ARGS: "--client-mount-uid=0 --client-mount-gid=0" } as const;
+
+interface Daemon extends Partial<Omit<Account, "user" | "home">> {
+  readonly home: string;
+  /** Ceph's name of the daemon, such as `osd.3`. It names the daemon's log; omit it if the daemon has none. */
+  readonly entity?: string;
+}
+
+/** The account of a daemon whose admin socket is in `paths.run`. */
+export function daemonAccount(paths: CephPaths, { args = [], ...daemon }: Daemon): Account {
+  // Sticky, because microcephd keeps temporary directories there.
+  const run = { path: paths.run, owner: `root:${daemonUser}`, mode: "1775" };
+  // No PID file: the daemon would not start if only root's reserved blocks are free. A stale file of another user would
+  // also stop Ceph's tools and earlier versions, which run as root (fs.protected_regular).
+  return account(paths, daemonUser, run, { ...daemon, args: ["--pid-file=", ...args] });
+}
+
+/** The account of a gateway. Its sockets and PID files belong in `paths.gatewayRun`, the only directory that it owns. */
+export function gatewayAccount(paths: CephPaths, { capabilities = [], ...gateway }: Daemon): Account {
+  const run = { path: paths.gatewayRun, owner: `${gatewayUser}:${gatewayUser}`, mode: "750" };
+  return account(paths, gatewayUser, run, {
+    ...gateway,
+    capabilities: ["net_bind_service", ...capabilities],
+  });
+}
+
+function account(
+  paths: CephPaths,
+  user: string,
+  run: Account["directories"][number],
+  { entity, logs = [], ...daemon }: Daemon,
+): Account {
+  const ownLog = entity === undefined ? [] : [{ path: join(paths.logs, `ceph-${entity}.log`), mode: "644" }];
+  return {
+    user,
+    store: null,
+    reads: [paths.cephConf],
+    directories: [run, { path: paths.crash, owner: `${daemonUser}:${gatewayUser}`, mode: "1770" }],
+    logs: [...ownLog, ...logs],
+    staleFiles: [],
+    capabilities: [],
+    args: [],
+    env: {},
+    ...daemon,
+  };
+}

@@ -1,0 +1,156 @@
+#!/bin/sh
+# Gives an unprivileged user access to a daemon's files, and then executes the daemon as that user:
+#   drop-privileges.sh NAME=VALUE... PROGRAM ARGUMENT...
+# A unit's run.sh executes this script as root before every start. The environment holds the fields of `Account`
+# (runner.ts), with one item of a list per line, and also `unit_directory` and `program` (the path of PROGRAM).
+#
+# If the daemon cannot run as that user, it runs as root, and the file `root-reason` in the unit's directory says why.
+# That decision must never depend on anything that the user controls. Otherwise a compromised daemon could have
+# itself restarted as root.
+# shellcheck disable=SC2086,SC2154
+set -uf
+IFS='
+'
+# Access is tested with a user ID that Debian reserves, because the daemon's user could kill or trace its own test.
+test_uid=65533
+
+# Sets `reason` and fails.
+refuse() {
+  reason=$1
+  return 1
+}
+
+# Runs a command with the daemon's group and capabilities.
+as_test_user() {
+  setpriv --reuid=$test_uid $privileges "$@"
+}
+
+check_user() {
+  [ "$(id -u)" = 0 ] || refuse "microcephd does not run as root" || return
+  uid=$(id -u "$user" 2>/dev/null) && gid=$(id -g "$user") || refuse "the user $user does not exist" || return
+  granted=
+  for capability in $capabilities; do
+    # In a container, root itself may lack the capability.
+    if setpriv --inh-caps="+$capability" true 2>/dev/null; then granted=$granted,+$capability; fi
+  done
+  privileges="--regid=$gid$IFS--clear-groups$IFS--no-new-privs"
+  if [ -n "$granted" ]; then privileges="$privileges$IFS--inh-caps=${granted#,}$IFS--ambient-caps=${granted#,}"; fi
+  as_test_user true || refuse "this system does not let a process change its user"
+}
+
+check_paths() {
+  real_home=$(cd -P "$home" && pwd) || refuse "$home is missing" || return
+  # shellcheck disable=SC2016
+  denied=$(as_test_user sh -c 'for path; do [ -r "$path" ] || { echo "$path"; break; }; done' sh \
+    "${home%/*}/." "${real_home%/*}/." $program $reads)
+  [ -z "$denied" ] || refuse "the user $user cannot read ${denied%/.}"
+}
+
+# Sets `devices` to the block devices that links in the home directory point to. The daemon can create links there
+# too, so only those that it does not own count.
+find_devices() {
+  devices=
+  [ -n "$writable" ] || return 0
+  untrusted=$uid
+  # Only an administrator can have given the directory itself to the user, and `chown -R` includes the links.
+  if [ "$(stat -c %u "$real_home")" = "$uid" ]; then untrusted=$test_uid; fi
+  links=$(find "$real_home" -mindepth 1 -maxdepth 1 -type l ! -uid "$untrusted")
+  for link in $links; do
+    target=$(readlink -e "$link") || continue
+    if [ -b "$target" ]; then
+      case "$IFS$devices$IFS" in *"$IFS$target$IFS"*) ;; *) devices=$devices$IFS$target ;; esac
+    elif [ "${target%/*}" != "$real_home" ]; then
+      refuse "$link points outside the daemon's directory" || return
+    fi
+  done
+}
+
+# Covers each device's node with one that the user can open, in this process's own mount namespace. The host's nodes stay
+# unchanged, so udev has nothing to reset, and the user's access ends with the process.
+cover_devices() {
+  nodes=$unit_directory/devices
+  mkdir -p "$nodes" && mount -n -t tmpfs -o mode=700,size=64k,dev,nosuid,noexec devices "$nodes" ||
+    refuse "this system does not allow a private mount for the daemon's disks" || return
+  for device in $devices; do
+    numbers=$(stat -c '0x%t:0x%T' "$device")
+    node=$nodes/$numbers
+    mknod -m 660 "$node" b "${numbers%:*}" "${numbers#*:}" && chgrp "$gid" "$node" &&
+      mount -n --bind "$node" "$device" || refuse "this system does not allow a private device node for $device" || return
+  done
+}
+
+# The daemon may read everything in its home directory, and change nothing. Files that microcephd writes later inherit
+# the group.
+share_home() {
+  chown -RhP "0:$gid" "$real_home"
+  chmod -R g+rX,g-w "$real_home"
+  chmod 2750 "$real_home"
+}
+
+# The daemon owns everything in its home directory except `root_files`, `shared_files` and links. It cannot replace
+# those, because the directory stays root's and is sticky. The directory opens last, so an interrupted first run is
+# repeated in full.
+hand_over_home() {
+  set -- -type l -o -name '.*'
+  for name in $root_files $shared_files; do set -- "$@" -o -path "./$name"; done
+  if [ "$(stat -c %u:%g:%a .)" = "0:$gid:3770" ]; then
+    # Root's tools may have left files behind. A file with a second name could be a hard link that the user created.
+    find . -mindepth 1 \( "$@" \) -prune -o \( -type d -o -links 1 \) ! -uid "$uid" \
+      -execdir chown -h "$uid:$gid" {} +
+  else
+    find . -mindepth 1 \( "$@" \) -prune ! -uid "$untrusted" -execdir chown -h 0 {} + || return
+    find . -mindepth 1 \( "$@" \) -prune -o -execdir chown -h "$uid:$gid" {} + || return
+  fi
+  for name in $root_files; do share_file "$name" 640; done
+  for name in $shared_files; do share_file "$name" 660; done
+  chown "0:$gid" . && chmod 3770 .
+}
+
+share_file() {
+  if [ "$(stat -c %u "$1" 2>/dev/null)" = 0 ] && ! [ -h "$1" ]; then chgrp "$gid" "$1" && chmod "$2" "$1"; fi
+}
+
+# Only root can write to the directories that contain these paths, except for stale files, which are only unlinked.
+prepare_outputs() {
+  for entry in $directories; do
+    mode=${entry%% *} entry=${entry#* }
+    owner=${entry%% *} path=${entry#* }
+    # A full disk is no reason to run as root.
+    mkdir -p "$path" || continue
+    chown "$owner" "$path" && chmod "$mode" "$path" || refuse "the owner of $path cannot be changed" || return
+  done
+  for entry in $logs; do
+    path=${entry#* }
+    [ -e "$path" ] || install -m "${entry%% *}" /dev/null "$path"
+    chown -h "$uid:$gid" "$path"
+  done
+  rm -f -- $stale_files
+  return 0
+}
+
+prepare_home() {
+  if [ -n "$writable" ]; then (cd "$real_home" && hand_over_home); else share_home; fi &&
+    [ "$(stat -c %g "$real_home")" = "$gid" ] || refuse "the owner of $home cannot be changed"
+}
+
+main() {
+  if check_user && check_paths && find_devices; then
+    if [ -n "$devices" ] && [ -z "${has_private_mounts-}" ]; then
+      # As a slave, the namespace follows the host's unmounts and keeps no file system busy.
+      if unshare --mount --propagation slave true; then
+        has_private_mounts=1 exec unshare --mount --propagation slave /bin/sh "$0" "$@"
+      fi
+      reason="this system does not allow a mount namespace for the daemon's disks"
+    elif { [ -z "$devices" ] || cover_devices; } && prepare_outputs && prepare_home; then
+      rm -f "$unit_directory/root-reason"
+      exec setpriv --reuid="$uid" $privileges env -i $extra_env "$@" $extra_args
+    fi
+  fi
+  echo "$reason" >"$unit_directory/root-reason"
+  echo "The daemon runs as root, because $reason." >&2
+  exec env -i "$@"
+}
+
+# The shell reads the whole script before it runs any of it, so an upgrade can replace this file at any time.
+main "$@"
+exit
