@@ -71,14 +71,18 @@ export class BlocklistWatch {
     );
     if (due.size > 0) {
       const sessions = await readSessions(ceph, monitors, call);
+      const restarts: Promise<void>[] = [];
       for (const { type, entity } of own) {
         const blocked = (sessions.get(entity) ?? [])
           .flatMap((address) => due.get(address) ?? [])
           .filter(({ since }) => needsRestart(type) || now() - since >= selfRecoveryMs);
         for (const entry of blocked) entry.checks = Infinity;
-        if (blocked.length > 0) await restart(type, signal);
+        if (blocked.length > 0) restarts.push(restart(type, signal));
       }
       for (const entry of due.values()) entry.checks += 1;
+      // A restart waits until its daemon serves, which must not delay the other daemons.
+      await Promise.allSettled(restarts);
+      await Promise.all(restarts);
     }
     return [...this.#watched.values()].every(({ checks }) => checks >= schedule.length);
   }

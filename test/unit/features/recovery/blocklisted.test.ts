@@ -11,6 +11,7 @@ const session = (entity: string, host: string, nonce: number): object => ({
   entity_name: entity,
   addrs: { addrvec: [{ type: "any", addr: `${host}:0`, nonce }] },
 });
+let failing: string;
 const ceph = {
   run: async ([command]: readonly string[]) =>
     command === "osd"
@@ -26,7 +27,7 @@ const ceph = {
 const check = (): Promise<boolean> => watch.check(ceph, ["n1"], new AbortController().signal);
 
 beforeEach(() => {
-  [now, listed, restarted] = [0, [], []];
+  [now, listed, restarted, failing] = [0, [], [], ""];
   watch = new BlocklistWatch({
     needsRestart: (type) => type === "nfs" || type === "rgw",
     services: async () => [
@@ -34,7 +35,10 @@ beforeEach(() => {
       { type: "rbd-mirror", entity: "client.rbd-mirror.n1" },
     ],
     hasAddress: (address) => ["192.0.2.1", "2001:db8::1"].includes(address),
-    restart: async (service) => void restarted.push(service),
+    restart: async (service) => {
+      restarted.push(service);
+      if (service === failing) throw new Error("does not start");
+    },
     now: () => now,
   });
 });
@@ -51,6 +55,16 @@ it("gives a mirror daemon time to recover by itself", async () => {
   now += 45_000;
   await check();
   expect(restarted).toEqual(["rbd-mirror"]);
+});
+
+it("restarts the other daemons although one restart fails", async () => {
+  listed = ["[2001:db8::1]:0/13"];
+  await check();
+  now += 45_000;
+  listed.push("192.0.2.1:0/11");
+  failing = "nfs";
+  await expect(check()).rejects.toThrow("does not start");
+  expect(restarted).toEqual(["nfs", "rbd-mirror"]);
 });
 
 it.each([
