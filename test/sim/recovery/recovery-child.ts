@@ -1,8 +1,10 @@
 // A voter that lost the others: it recovers, or goes on with that, until it is over; then it says what came of it.
 // recovery-child.ts FOLDER; the folder has its etcd's data, and `cluster.json`. It may be killed at any moment.
+
 import { readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { KindRegistry } from "../../../src/control/services/registry.ts";
 import { MicrocephError } from "../../../src/errors/microceph-error.ts";
 import { recoverJob } from "../../../src/features/recovery/recovery.ts";
 import { handle } from "../../../src/ids/ids.ts";
@@ -56,7 +58,15 @@ const runtime = {
     cluster: { id: testCluster, name: "c", publicKey },
     founded: null,
   },
-  deps: { decisions: [], store, log: quiet, events, now: Date.now, steadyNow: () => performance.now() },
+  deps: {
+    cephNode: { kinds: new KindRegistry([]) },
+    decisions: [],
+    store,
+    log: quiet,
+    events,
+    now: Date.now,
+    steadyNow: () => performance.now(),
+  },
   mesh: { offerTunnel: () => () => undefined, openTunnel: gone, request: gone, connected: () => [] },
   presence: { stateOf: (peer: string) => (peer === self ? "alive" : "failed"), view: () => new Map() },
   document: { view: () => ({ labels: {}, nodes: {}, settings: {}, services: {}, removals: {} }) },

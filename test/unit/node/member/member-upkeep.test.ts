@@ -1,10 +1,14 @@
 import { pino } from "pino";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { cephPaths } from "../../../../src/ceph/config/ceph-paths.ts";
 import { features } from "../../../../src/features/features.ts";
+import { exportKey } from "../../../../src/features/nfs/stored-exports.ts";
 import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
 import { MemberUpkeep } from "../../../../src/node/member/member-upkeep.ts";
+import { registeredKinds } from "../../control/registered.ts";
+import { daemonEntry } from "../../control/services/daemon-entry.ts";
 
 const voter: PeerId = peerId(`12D3KooW${"b".repeat(44)}`);
 const access = {
@@ -42,32 +46,57 @@ const bootstrapped = {
 };
 
 function runtime(): ClusterRuntime {
-  const cephNode = {
-    gateway: { drop: async (by: { revision: number }) => dropped("rgw", by.revision) },
-    mgr: { drop: async (by: { revision: number }) => dropped("mgr", by.revision) },
-    mds: { drop: async (by: { revision: number }) => dropped("mds", by.revision) },
-    mirror: { drop: async (by: { revision: number }) => dropped("rbd-mirror", by.revision) },
-    followClientOptions: async (options: Record<string, string>) => {
-      clients.push(options);
-      return true;
-    },
+  const added: Record<string, object> = {
     ingress: {
       get isHere() {
         return hasIngress;
       },
-      drop: async (by: { revision: number }) => dropped("ingress", by.revision),
-      follow: async (front: { backends: readonly { handle: string }[]; certificate: string | null }) => {
-        followed.push([...front.backends.map(({ handle }) => handle), front.certificate ?? []].flat().join());
+      updateBackends: async (front: {
+        backends: readonly { handle: string }[];
+        certificate: string | null;
+      }) => {
+        followed.push(
+          [...front.backends.map(({ handle }) => handle), front.certificate?.slice(0, 3) ?? []].flat().join(),
+        );
         if (unreachable) throw new Error("no ingress");
       },
     },
     nfs: {
       isHere: true,
-      drop: async () => false,
-      follow: async (exports: readonly { pseudo: string }[]) => {
+      updateExports: async (exports: readonly { pseudo: string }[]) => {
         exported.push(exports.map(({ pseudo }) => pseudo).join());
         return true;
       },
+    },
+  };
+  const daemonOf = ({ type }: { type: string }) =>
+    Object.assign(added[type] ?? {}, {
+      remove: async (by: { revision: number }) => dropped(type, by.revision),
+    });
+  const tls = () =>
+    certificate === null ? {} : { tls: { port: 443, certificate: certificate.padEnd(64, "0") } };
+  const gateways = () =>
+    backends.map(({ handle }, index) =>
+      daemonEntry(100 + index, { type: "rgw", handle, port: 80, ...tls() }),
+    );
+  const home = {
+    id: 7,
+    pseudo: "/home",
+    fs: "home",
+    path: "/",
+    readOnly: false,
+    squash: "none",
+    clients: [],
+  };
+  const cephNode = {
+    kinds: registeredKinds,
+    daemons: {
+      of: daemonOf,
+      all: () => registeredKinds.daemons.map((kind) => ({ kind, daemon: daemonOf(kind) })),
+    },
+    followClientOptions: async (options: Record<string, string>) => {
+      clients.push(options);
+      return true;
     },
     get access() {
       return configured.at(-1) ?? null;
@@ -90,7 +119,7 @@ function runtime(): ClusterRuntime {
       return false;
     },
     osds: async () => [],
-    deps: { runner: { list: async () => units }, memory: new Map() },
+    deps: { paths: cephPaths("/nonexistent"), runner: { list: async () => units }, memory: new Map() },
   };
   return {
     get upkeep() {
@@ -108,19 +137,22 @@ function runtime(): ClusterRuntime {
     },
     self: "self",
     presence: { unreached: () => [...unreached], stateOf: () => undefined },
-    journal: { entries: () => entries },
+    journal: {
+      entries: () => [...entries, ...gateways()],
+      members: () => new Map(backends.map(({ handle }) => [handle, { handle }])),
+    },
     document: {
       flushFacts: () => undefined,
       setFacts: (said: { addresses: string[] }) => void facts.push(said),
       view: () => ({
         nodes: facts.length === 0 ? {} : { self: facts.at(-1) },
+        services: { rgw: { targets: [], count: 0, port: 80, ...tls() }, [exportKey(home.pseudo)]: home },
         settings: { "client-config._all.rbd_cache": "true", "client-config.n2.rbd_cache": "false" },
       }),
     },
     voters: () => [voter],
     publicNetwork: () => "10.0.0.0/24",
-    front: () => ({ backends, certificate }),
-    exports: () => [{ pseudo: "/home" }],
+    publicAddress: () => "10.0.0.2",
     cephView: { refresh: () => undefined, answers: cephAnswers },
     deps: {
       cephNode,
@@ -406,7 +438,7 @@ describe("what a member sees to", () => {
     off("mds", "n1", 7);
     upkeep.journalChanged();
     await settle();
-    expect(drops).toEqual(["rgw 5", "mds 7"]);
+    expect(drops).toEqual(["mds 7", "rgw 5"]);
   });
 
   it("tells clients on its host what the document says, from its start on", async () => {

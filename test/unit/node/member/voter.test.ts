@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { kinds } from "../../../../src/control/decisions.ts";
+import { KindRegistry } from "../../../../src/control/services/registry.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { entryId, handle } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
@@ -61,6 +62,7 @@ function runtime(): ClusterRuntime {
       founded: null,
     },
     deps: {
+      cephNode: { kinds: new KindRegistry([]) },
       decisions: [],
       store,
       log: quiet,
