@@ -45,12 +45,12 @@ import type { DaemonSettings } from "./settings.ts";
 import { SnapRefresh } from "./snap-refresh.ts";
 import type { StaticPeers } from "./static-peers.ts";
 
-/** Milliseconds that a `ceph` waits to be needed: it takes fifteen megabytes of memory. */
+/** How long a prestarted `ceph` process waits to be used. It takes 15 MB of memory. */
 const cephAheadMs = 60_000;
 
 /**
- * The composition root: makes the parts, hands them what they need, and wires their events. The order of the
- * start is the order of need: what Ceph needs comes from the local disk before anything of the network.
+ * The composition root, which creates the parts, gives them their dependencies and connects their events. Whatever Ceph
+ * needs is started first, from the local disk, before anything that uses the network.
  */
 export class Daemon implements NodeContext {
   readonly kinds = kindsOf(features);
@@ -60,7 +60,7 @@ export class Daemon implements NodeContext {
   readonly refresh: SnapRefresh | null;
   readonly disks: NodeDisks;
   readonly cephRuntime: CephRuntime;
-  /** What touches a disk of this node does so one at a time for each disk. */
+  /** Serialises the operations on each of this node's disks. */
   readonly diskTurns = new Exclusive();
   readonly log: Logger;
   readonly #onReset: () => Promise<Daemon>;
@@ -77,7 +77,7 @@ export class Daemon implements NodeContext {
   #starting: Promise<void> | null = null;
   #stopping: Promise<void> | null = null;
 
-  /** `onReset`: this daemon is to be stopped, and another one started in its place. */
+  /** `onReset` stops this daemon, and starts another one in its place. */
   constructor(
     settings: DaemonSettings,
     deps: { readonly log: Logger; readonly onReset: () => Promise<Daemon> },
@@ -139,7 +139,7 @@ export class Daemon implements NodeContext {
     return Date.now();
   }
 
-  /** Milliseconds on a clock that nobody sets; as large as the time of day when the daemon started. */
+  /** Milliseconds of a monotonic clock that starts at the Unix time of the daemon's start. */
   steadyNow(): number {
     return performance.timeOrigin + performance.now();
   }
@@ -189,7 +189,7 @@ export class Daemon implements NodeContext {
     const { settings } = this;
     const log = this.log;
     this.#lock = InstanceLock.take(settings.stateDir);
-    // From here on this process alone writes below it.
+    // From here on, only this process writes to the state directory.
     const left = await removeTemporaries(settings.stateDir).catch(() => 0);
     if (left > 0) log.info({ files: left }, "removed temporary files left by an interrupted run");
     if (await finishReset(settings.stateDir)) log.info("this node was reset and is now a fresh node");
@@ -281,7 +281,7 @@ export class Daemon implements NodeContext {
     };
   }
 
-  /** Stops everything; asked again, by a second signal, it is the same stop. */
+  /** Stops everything. A second call, for example after another signal, returns the same promise. */
   stop(): Promise<void> {
     this.#stopping ??= this.#stop();
     return this.#stopping;
@@ -316,7 +316,7 @@ export class Daemon implements NodeContext {
     this.#lock?.release();
   }
 
-  /** Resolves when the transitions that have begun are made. */
+  /** Resolves when the membership transitions that have begun are complete. */
   async settled(): Promise<void> {
     await this.#life.settled();
   }
@@ -350,7 +350,7 @@ export class Daemon implements NodeContext {
     return diskOwnersOf(this.settings.stateDir, this.cluster);
   }
 
-  /** OSDs whose disks got other names while this node runs. */
+  /** Finds the OSDs' disks again, because they can get new device names while this node runs. */
   #followDisks(): void {
     const node = this.#parts?.cephNode;
     if (!node) return;
@@ -359,16 +359,16 @@ export class Daemon implements NodeContext {
     );
   }
 
-  /** The handle that this node founds a cluster with, instead of one after its name. */
+  /** Sets the handle with which this node creates a cluster, instead of one derived from its name. */
   keepHandle(handle: Handle): void {
     keepHandle(this.store, handle);
   }
 
-  /** Make a node of no use to any cluster a fresh one, with another key. Throws RESET_REFUSED. */
+  /** Turns a node that no cluster needs into a fresh node with a new key. Throws RESET_REFUSED. */
   async reset(options: { readonly keepDisks: boolean }): Promise<void> {
     await checkReset(this, options);
     await this.#life.reset();
-    // The answer to who asked for it goes out first.
+    // The reply to the request is sent before the restart.
     setImmediate(() => this.#restart());
   }
 

@@ -10,35 +10,38 @@ import type { Decisions } from "./member/member-context.ts";
 import type { Upkeep } from "./member/upkeep-task.ts";
 import type { NodeContext, ResidentKind } from "./node-context.ts";
 
-/** One capability, as `microcephd` has it. */
+/** The daemon's side of one capability. */
 export interface Feature<Endpoints> extends AnyFeature {
   readonly endpoints: Endpoints & AnyFeature["endpoints"];
   readonly handlers: HandlersOf<Endpoints>;
 }
 
 export interface AnyFeature {
-  /** What its routes take and answer. */
+  /** The request and reply schemas of the feature's routes. */
   readonly endpoints: Readonly<Record<string, Endpoint>>;
   readonly handlers: object;
   readonly guards?: Guards;
   /** The kinds of daemons that the feature runs. */
   readonly services?: readonly ServiceKind[];
-  /** Jobs that it begins, and takes up again after a crash. */
+  /** The jobs that the feature starts, and that resume after a crash. */
   readonly jobs?: readonly JobKind<never>[];
-  /** What it keeps running on any node. */
+  /** A component that runs on every node for as long as the daemon does. */
   readonly resident?: ResidentKind;
-  /** What it sees to on a member. */
+  /** The feature's reconcilers, which run on every member. */
   readonly upkeep?: Upkeep;
-  /** What it decides while this member holds the lease. */
+  /** The feature's planners and executors, which run on the leader. */
   readonly decisions?: Decisions;
-  /** What a person should know of, each with a stable code. */
+  /** The feature's health conditions, each with a stable code. */
   readonly conditions?: (node: NodeContext, mesh: MeshStatus) => readonly Condition[];
 }
 
-/** What answers one route, typed by its contract. */
+/** The handler of one route, typed by the route's contract. */
 export type Handler<Name extends keyof Endpoints> = HandlersOf<Endpoints>[Name];
 
-/** What a feature checks before the routes of others are answered. Each throws a coded refusal, or changes nothing. */
+/**
+ * The checks that a feature runs before other features' handlers. A guard changes nothing, and throws a coded error to
+ * refuse.
+ */
 export type Guards = {
   readonly [Name in keyof Endpoints]?: (input: InputOf<Endpoints[Name]>, call: Call) => void | Promise<void>;
 };

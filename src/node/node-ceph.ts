@@ -18,8 +18,8 @@ import { addressIn, reachableAddresses } from "./interface-facts.ts";
 import type { MemberContext } from "./member/member-context.ts";
 import type { DaemonSettings } from "./settings.ts";
 
-/** Milliseconds that the monitors have to say which OSDs there are, before a disk is erased. */
-const osdMapMs = 60_000;
+/** The time that the monitors get to list the OSDs before a disk is erased. */
+const osdMapTimeoutMs = 60_000;
 
 interface CephNodeParts {
   readonly settings: DaemonSettings;
@@ -31,7 +31,7 @@ interface CephNodeParts {
   readonly log: Logger;
 }
 
-/** This node's part of Ceph. Throws PATH_TOO_LONG. */
+/** Creates this node's part of Ceph. Throws PATH_TOO_LONG. */
 export function makeCephNode(handle: Handle, parts: CephNodeParts): CephNode {
   const { settings, kinds, runner, store, ahead, interfaces, log } = parts;
   const paths = cephPaths(settings.stateDir);
@@ -49,7 +49,7 @@ export function makeCephNode(handle: Handle, parts: CephNodeParts): CephNode {
       ...systemDeps,
       owners: () => diskOwners({ paths }),
       registered: async () => {
-        const dump = await node.commands?.osdDump({ deadlineMs: osdMapMs });
+        const dump = await node.commands?.osdDump({ deadlineMs: osdMapTimeoutMs });
         return dump?.osds.filter(({ destroyed }) => !destroyed) ?? [];
       },
     }),
@@ -65,7 +65,7 @@ export function makeCephNode(handle: Handle, parts: CephNodeParts): CephNode {
   return node;
 }
 
-/** Which OSDs have, or may have, a disk of this node: its own, and those that other members have on record. */
+/** The OSDs that own, or may own, a disk of this node: its own OSDs, and those that other members have published. */
 export async function diskOwnersOf(stateDir: string, member: MemberContext | null): Promise<DeviceOwner[]> {
   const here = await diskOwners({ paths: cephPaths(stateDir) });
   if (member === null) return here;

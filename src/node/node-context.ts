@@ -21,15 +21,20 @@ import type { DaemonSettings } from "./settings.ts";
 import type { SnapRefresh } from "./snap-refresh.ts";
 import type { StaticPeers } from "./static-peers.ts";
 
-/** A part of a feature that lives as long as the daemon, on a member or not. */
+/** A part of a feature that runs for as long as the daemon does, whether or not the node is a member. */
 export interface Resident {
-  /** Bring about the desired state: at the start, and when the document or the membership changed. Never throws. */
+  /**
+   * Reconciles the desired state. It runs at the start, and when the document or the membership changes. It never
+   * throws.
+   */
   follow(): Promise<void>;
   stop(): Promise<void>;
 }
 export type ResidentKind<One extends Resident = Resident> = new (node: NodeContext) => One;
 
-/** What handlers and jobs have of this node. The composition root makes it, and is named by none of them. */
+/**
+ * What handlers and jobs may use of this node. The composition root implements it, and none of them imports that class.
+ */
 export interface NodeContext {
   /** The kinds of daemons that the features have registered. */
   readonly kinds: KindRegistry;
@@ -43,34 +48,37 @@ export interface NodeContext {
   readonly duplicates: DuplicateGuard;
   readonly staticPeers: StaticPeers;
   readonly disks: NodeDisks;
-  /** What touches a disk of this node does so one at a time for each disk. */
+  /** Serialises the operations on each of this node's disks. */
   readonly diskTurns: Exclusive;
-  /** Of Ceph and etcd; empty until they have said it. */
+  /** The versions of Ceph and etcd. Each is empty until its binary has reported it. */
   readonly versions: ProgramVersions;
   readonly cephRuntime: CephRuntime;
-  /** How long the event loop was held up. */
+  /** Measures how long the event loop was blocked. */
   readonly loop: LoopWatch;
   /** Null outside of a snap. */
   readonly refresh: SnapRefresh | null;
-  /** What runs on a member; null on any other node. */
+  /** Null unless this node is a member of a cluster. */
   readonly cluster: MemberContext | null;
-  /** The one of its kind that a feature has registered. */
+  /** The instance of a resident that a feature has registered. */
   resident<One extends Resident>(kind: ResidentKind<One>): One;
-  /** What a person should know of, each with a stable code. */
+  /** The health conditions of all features, each with a stable code. */
   conditions(mesh: MeshStatus): Condition[];
-  /** PeerIds that are announced by mDNS on this node's links. */
+  /** The PeerIds that mDNS announces on this node's links. */
   heard(): ReadonlySet<string>;
   now(): number;
-  /** Milliseconds on a clock that nobody sets. */
+  /** Milliseconds of a monotonic clock. */
   steadyNow(): number;
-  /** Empty block devices, as they are now. */
+  /** The block devices that are empty now. */
   availableDisks(): Promise<readonly AvailableDisk[]>;
-  /** Which OSDs have, or may have, a disk of this node. */
+  /** The OSDs that own, or may own, a disk of this node. */
   diskOwners(): Promise<DeviceOwner[]>;
-  /** The handle that this node founds a cluster with, instead of one after its name. */
+  /** Sets the handle with which this node creates a cluster, instead of one derived from its name. */
   keepHandle(handle: Handle): void;
-  /** Make it a fresh node with another key. Throws RESET_REFUSED. */
+  /** Turns this node into a fresh node with a new key. Throws RESET_REFUSED. */
   reset(options: { readonly keepDisks: boolean }): Promise<void>;
-  /** Once the transitions that have begun are over: a node that became a member has its cluster then. */
+  /**
+   * Resolves when the membership transitions that have begun are complete. A node that became a member then has its
+   * `cluster`.
+   */
   settled(): Promise<void>;
 }

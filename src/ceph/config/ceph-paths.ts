@@ -2,13 +2,13 @@ import { Buffer } from "node:buffer";
 import { join } from "node:path";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 
-/** Where everything of one node's Ceph lives, below the node's state directory. */
+/** The paths of one node's Ceph files, below the node's state directory. */
 export interface CephPaths {
   readonly state: string;
   readonly conf: string;
   readonly cephConf: string;
   readonly adminKeyring: string;
-  /** The same key under the name that MicroCeph's integrations look for. */
+  /** A copy of the admin keyring under the name that MicroCeph's integrations expect. */
   readonly cephKeyring: string;
   readonly data: string;
   readonly run: string;
@@ -19,11 +19,11 @@ export interface CephPaths {
   readonly logs: string;
   readonly crash: string;
   readonly supervisors: string;
-  /** Where a monitor's store is put together of what OSDs know; it has their keys. */
+  /** The directory in which a monitor's store is rebuilt from the OSDs. It contains the OSDs' keys. */
   readonly rebuild: string;
-  /** Data directory of a daemon, `<state>/data/osd/ceph-3`. */
+  /** The data directory of a daemon, such as `<state>/data/osd/ceph-3`. */
   dataDir(type: string, id: string | number): string;
-  /** Admin socket of a daemon, `<state>/run/ceph-osd.3.asok`. */
+  /** The admin socket of a daemon, such as `<state>/run/ceph-osd.3.asok`. */
   adminSocket(type: string, id: string | number): string;
 }
 
@@ -50,12 +50,12 @@ export function cephPaths(state: string): CephPaths {
   };
 }
 
-/** Longest path of a Unix socket: sun_path holds 108 bytes with the closing NUL (unix(7)). */
+/** The longest path of a Unix socket. `sun_path` holds 108 bytes, including the terminating NUL (unix(7)). */
 export const socketPathLimit = 107;
 
 /**
- * Throws PATH_TOO_LONG when a socket of this node would not fit. The longest are those of the clients,
- * `ceph-client.admin.<pid>.<address>.asok`, and of a daemon with a long handle.
+ * Throws PATH_TOO_LONG if one of this node's socket paths would be too long. The longest paths are those of clients,
+ * whose names include the pid, and those of daemons with a long handle.
  */
 export function checkSocketPaths(paths: CephPaths, handle: string): void {
   checkSocketLengths([

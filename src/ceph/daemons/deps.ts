@@ -15,28 +15,30 @@ export interface DaemonDeps {
   readonly paths: CephPaths;
   readonly runner: Runner;
   readonly log: Logger;
-  /** Runs a program to its end; `runProgram` outside tests. */
+  /** Runs a program until it exits. Outside tests, this is `runProgram`. */
   readonly run: typeof runProgram;
   /** The monitors' key store; null while this node knows no cluster. */
   readonly keys: () => KeyStore | null;
-  /** Asked before each write to a block device. */
+  /** Checks each write to a block device before it happens. */
   readonly guard: WriteGuard;
 }
 
-/** Name of a daemon's unit: `mon.n1`, `osd.3`. */
+/** The name of a daemon's unit, such as `mon.n1` or `osd.3`. */
 export function unitName(type: string, id: string | number): string {
   return `${type}.${id}`;
 }
 
 export function daemonEnvironment(): Readonly<Record<string, string>> {
-  // As Ceph's own units set it in /etc/default/ceph.
+  // Ceph's own units set the same value in /etc/default/ceph.
   return { ...programEnvironment(), TCMALLOC_MAX_TOTAL_THREAD_CACHE_BYTES: "134217728" };
 }
 
-/** An OSD does not measure its disk for mClock; as a default, so that an operator's setting wins. */
+/**
+ * Makes an OSD skip its disk benchmark for mClock. It only changes the default, so an operator's setting still applies.
+ */
 export const skipBenchmark = "--default-osd-mclock-skip-benchmark=true";
 
-/** What runs a daemon in the foreground; the same arguments always give the same spec. */
+/** The unit that runs a daemon in the foreground. The same arguments always give the same spec. */
 export function daemonSpec(
   paths: CephPaths,
   type: string,
@@ -54,7 +56,9 @@ export function daemonSpec(
   };
 }
 
-/** Make the node's folders for Ceph; existing ones are left as they are. In this thread: most often all exist. */
+/**
+ * Creates the node's missing directories for Ceph. The calls are synchronous, because usually all directories exist.
+ */
 export async function ensureCephFolders(paths: CephPaths, services: readonly string[] = []): Promise<void> {
   for (const path of [paths.conf, paths.data, paths.run, paths.logs, paths.crash, paths.supervisors]) {
     mkdirSync(path, { recursive: true, mode: 0o755 });
@@ -71,7 +75,7 @@ export interface DaemonOptions {
   readonly needs?: Partial<Pick<Account, "store" | "logs" | "capabilities" | "env">>;
 }
 
-/** Start a daemon, or adopt the running one. Idempotent; a running one is never restarted by this. */
+/** Starts a daemon, or adopts the running one, which is never restarted. Idempotent. */
 export async function startDaemon(
   deps: DaemonDeps,
   type: string,

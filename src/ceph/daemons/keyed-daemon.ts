@@ -9,12 +9,15 @@ import { daemonReadable } from "./accounts.ts";
 import { type DaemonDeps, ensureCephFolders, startDaemon, unitName } from "./deps.ts";
 import { prepareMgrPython } from "./mgr-python.ts";
 
-/** Name under which a daemon proves to the monitors who it is; some are clients to them. */
+/**
+ * The Ceph user with which a daemon authenticates. Daemons other than managers and metadata servers are clients of
+ * Ceph.
+ */
 export function entityOf(type: string, handle: Handle): string {
   return type === "mgr" || type === "mds" ? `${type}.${handle}` : `client.${type}.${handle}`;
 }
 
-/** Write data directory and keyring. Idempotent; a key that changed is replaced. */
+/** Writes a daemon's data directory and keyring, and replaces a key that has changed. Idempotent. */
 export function prepareKeyedDaemon(
   deps: DaemonDeps,
   type: string,
@@ -23,7 +26,7 @@ export function prepareKeyedDaemon(
   return prepareHostedDaemon(deps, type, { handle, key, entity: entityOf(type, handle) });
 }
 
-/** As `prepareKeyedDaemon`, under a name of its own. */
+/** Like `prepareKeyedDaemon`, for a daemon whose Ceph user is not named after the host. */
 export async function prepareHostedDaemon(
   deps: DaemonDeps,
   type: string,
@@ -37,7 +40,7 @@ export async function prepareHostedDaemon(
   if ((await readFileIfPresent(path)) !== keyring) await writeFileAtomic(path, keyring, daemonReadable);
 }
 
-/** Its key, once it was prepared. */
+/** The key in a daemon's keyring; undefined if the daemon has not been prepared. */
 export async function keptKey(
   deps: Pick<DaemonDeps, "paths">,
   type: string,
@@ -46,7 +49,7 @@ export async function keptKey(
   return hostedKey(deps, type, { handle, entity: entityOf(type, handle) });
 }
 
-/** As `keptKey`, of one under a name of its own. */
+/** Like `keptKey`, for a daemon whose Ceph user is not named after the host. */
 export async function hostedKey(
   deps: Pick<DaemonDeps, "paths">,
   type: string,
@@ -71,7 +74,7 @@ export async function startKeyedDaemon(deps: DaemonDeps, type: "mgr" | "mds", ha
   });
 }
 
-/** Whether it was prepared on this node: what to start at boot. */
+/** Whether the daemon has been prepared on this node, and so has to start at boot. */
 export async function hasKeyedDaemon(
   deps: Pick<DaemonDeps, "paths">,
   type: string,
@@ -80,13 +83,13 @@ export async function hasKeyedDaemon(
   return (await readFileIfPresent(join(deps.paths.dataDir(type, handle), "keyring"))) !== undefined;
 }
 
-/** Stop it and remove its data directory. Idempotent; its key in the monitors stays. */
+/** Stops the daemon and deletes its data directory, but not its key in the monitors. Idempotent. */
 export async function removeKeyedDaemon(deps: DaemonDeps, type: string, handle: Handle): Promise<void> {
   await deps.runner.stop(unitName(type, handle), { removeAlso: true });
   await rm(deps.paths.dataDir(type, handle), { recursive: true, force: true });
 }
 
-/** Whether its process answers on its admin socket. */
+/** Whether the daemon answers on its admin socket. */
 export async function answersOnSocket(
   deps: Pick<DaemonDeps, "paths">,
   type: string,

@@ -42,7 +42,7 @@ export async function sendStore(stream: Duplex, store: string, note: Json): Prom
 }
 
 /** Sends a keepalive, which shows the receiver that this side is still working. */
-export async function sayAlive(stream: Duplex): Promise<void> {
+export async function sendKeepalive(stream: Duplex): Promise<void> {
   await write(stream, "\n");
 }
 

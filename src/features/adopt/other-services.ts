@@ -9,7 +9,7 @@ const serviceMap = z.object({
  * The gateways and mirror daemons in the answer of `ceph service dump` that this cluster did not place, such as `rgw on
  * n1`.
  */
-export function servicesOfOthers(
+export function foreignServices(
   answer: unknown,
   types: readonly string[],
   placed: readonly { readonly type: string; readonly handle: string }[],

@@ -17,18 +17,18 @@ import { commandsOf } from "../../node/runtime-of.ts";
 import { enableOrchestrator } from "../panels/panels.ts";
 import { untilTurn } from "../upgrade/restart-turn.ts";
 import type { TakeOverPlan } from "./contract.ts";
-import { servicesOfOthers } from "./other-services.ts";
+import { foreignServices } from "./other-services.ts";
 import { routes } from "./routes.ts";
 
-const callMs = 20_000;
-const holderMs = 120_000;
+const callTimeoutMs = 20_000;
+const leaderTimeoutMs = 120_000;
 const standbyTypes = ["mgr", "mds"] as const;
 const mgrMap = z.object({ active_name: z.string(), standbys: z.array(z.object({ name: z.string() })) });
 
-/** Who runs what, by Ceph's maps and the members' facts. */
+/** Finds out from Ceph's maps and the members' facts which member runs which daemon, and what prevents a take-over. */
 async function inspect(cluster: MemberContext, signal: AbortSignal) {
   const ceph = commandsOf(cluster);
-  const call = { deadlineMs: callMs, signal };
+  const call = { deadlineMs: callTimeoutMs, signal };
   const { quorum, monMap } = await ceph.quorumStatus(call);
   const [dump, tree, mds] = await Promise.all([ceph.osdDump(call), ceph.osdTree(call), ceph.mdsStat(call)]);
   const mgr = mgrMap.parse(await ceph.run(["mgr", "dump"], call));
@@ -65,11 +65,11 @@ async function inspect(cluster: MemberContext, signal: AbortSignal) {
 export async function planTakeOver(cluster: MemberContext, signal: AbortSignal): Promise<TakeOverPlan> {
   if (!isGuest(cluster.journal.entries())) return { obstacles: [], steps: [] };
   const { members, obstacles, monitors } = await inspect(cluster, signal);
-  const map = await commandsOf(cluster).run(["service", "dump"], { deadlineMs: callMs, signal });
+  const map = await commandsOf(cluster).run(["service", "dump"], { deadlineMs: callTimeoutMs, signal });
   const types = cluster.deps.cephNode.kinds.services.flatMap(({ type, cephx }) =>
     cephx?.inServiceMap ? type : [],
   );
-  const others = servicesOfOthers(map, types, placedDaemons(cluster.journal.entries()));
+  const others = foreignServices(map, types, placedDaemons(cluster.journal.entries()));
   const steps = [
     `the cluster keeps the number of monitors at ${quorumSize(members.length)} (now ${monitors.length}), and replaces lost ones`,
     "the cluster places managers and metadata servers, and sets the capabilities of their keys",
@@ -87,7 +87,7 @@ export async function planTakeOver(cluster: MemberContext, signal: AbortSignal):
   return { obstacles, steps };
 }
 
-/** The job of `cluster take-over`. The holder of the lease does the work, so that its planners see all of it at once. */
+/** The job of `cluster take-over`. The leader does the work, so that its planners see all changes at once. */
 export const takeOverJob = defineJob({
   kind: "cluster.take-over",
   request: z.object({}),
@@ -96,7 +96,7 @@ export const takeOverJob = defineJob({
     const { cluster, daemon, signal } = tools;
     const { journal } = cluster;
     if (!journal.entries().some(({ kind }) => kind === kinds.takeOver) && isGuest(journal.entries())) {
-      // A daemon may be on its way back.
+      // Another job may be restarting a daemon.
       await untilTurn(tools);
       const seen = await inspect(cluster, signal);
       if (seen.obstacles.length > 0) throw new MicrocephError("CEPH_NOT_OURS", seen.obstacles.join("; "));
@@ -104,13 +104,13 @@ export const takeOverJob = defineJob({
       if (holder === null)
         throw new MicrocephError("NO_QUORUM", "the cluster has no leader to approve the take-over");
       if (holder === cluster.self) await decide(seen, tools);
-      else await finishOn(cluster, holder, routes.takeOver.path, { deadlineMs: holderMs, signal });
+      else await finishOn(cluster, holder, routes.takeOver.path, { deadlineMs: leaderTimeoutMs, signal });
     }
     const wait = new DecisionWait(daemon, tools, "the take-over");
     while (isGuest(journal.entries())) await wait.next();
     if (originOf(journal.entries()).adopted === undefined) return {};
-    // The take-over stands without it, and `enable dashboard` tries again.
-    await enableOrchestrator(tools.ceph, { deadlineMs: callMs, signal }).catch((error: unknown) => {
+    // The take-over is valid without the modules, and `enable dashboard` tries again.
+    await enableOrchestrator(tools.ceph, { deadlineMs: callTimeoutMs, signal }).catch((error: unknown) => {
       if (signal.aborted) throw error;
       daemon.log.warn({ error: messageOf(error) }, "could not enable the manager modules microceph and nfs");
     });
@@ -123,17 +123,18 @@ async function decide(
   { cluster, ceph, signal }: CephWork,
 ): Promise<void> {
   const { document } = cluster;
-  // Without its zone, the planner would take a host out of its rack.
+  // Without a zone label, the planner would move a host out of its rack.
   for (const { id, zone } of members) if (zone !== null) document.setLabels(id, { zone });
   for (const type of standbyTypes) {
-    // Ceph hands out an existing key only for the same words, and others write `allow profile` for `profile`.
+    // Ceph returns an existing key only if the capabilities match literally, and other tools write `allow profile` for
+    // `profile`.
     const capabilities = Object.entries(type === "mgr" ? mgrCapabilities : mdsCapabilities).flat();
     for (const { handle } of members) {
       await ceph
-        .run(["auth", "caps", `${type}.${handle}`, ...capabilities], { deadlineMs: callMs, signal })
+        .run(["auth", "caps", `${type}.${handle}`, ...capabilities], { deadlineMs: callTimeoutMs, signal })
         .catch(tolerate("ENOENT"));
     }
-    // Named, so that the planner records those that run and starts no others beside them.
+    // The running daemons are pinned, so that the planner records them and starts no others beside them.
     const targets = members.flatMap(({ id, services }) => (services.includes(type) ? id : []));
     const off = countedSpec(type, document.view().services).off.filter((peer) => !targets.includes(peer));
     document.setService(type, { targets, off });

@@ -16,7 +16,7 @@ import { restartInTurn } from "../upgrade/upgrade.ts";
 import { type ConfigReply, type ConfigRow, configChange, type configReset } from "./contract.ts";
 import { readersOf } from "./option-readers.ts";
 
-const callMs = 30_000;
+const callTimeoutMs = 30_000;
 
 export const configDump = z.array(
   z.object({ section: z.string(), name: z.string(), value: z.string(), mask: z.string().default("") }),
@@ -36,10 +36,13 @@ const helpSchema = z.object({
 type Change = Shape<typeof configChange>;
 type Reset = Shape<typeof configReset>;
 
-/** MicroCeph has it among the options; here it stands in every ceph.conf, and is decided with the public network. */
+/**
+ * MicroCeph treats this as an ordinary option. Here it is written to every ceph.conf, and decided together with the
+ * public network.
+ */
 const clusterNetworkKey = "cluster_network";
 
-/** As they are set, beside Ceph's own options. */
+/** The configured networks, as rows beside Ceph's own options. */
 function networkRows(cluster: MemberContext): ConfigRow[] {
   const { publicNetwork, clusterNetwork } = showNetworks(cluster);
   return Object.entries({ public_network: publicNetwork, [clusterNetworkKey]: clusterNetwork }).flatMap(
@@ -47,16 +50,16 @@ function networkRows(cluster: MemberContext): ConfigRow[] {
   );
 }
 
-/** What is set in the monitors' database, for whom. */
+/** The options that are set in the monitors' database, with their sections. */
 async function rowsOf(cluster: MemberContext, signal: AbortSignal): Promise<ConfigRow[]> {
-  const said = await commandsOf(cluster).run(["config", "dump"], { deadlineMs: callMs, signal });
+  const dump = await commandsOf(cluster).run(["config", "dump"], { deadlineMs: callTimeoutMs, signal });
   const rows = configDump
-    .parse(said)
+    .parse(dump)
     .map((one) => ({ key: one.name, value: one.value, section: configuredFor(one) }));
   return [...rows, ...networkRows(cluster)];
 }
 
-/** Secrets are not shown in a list; who asks for one option by its name sees it. */
+/** Lists the options and hides secret values. Requesting a single option by name shows its value. */
 export async function listConfig(cluster: MemberContext, signal: AbortSignal): Promise<ConfigRow[]> {
   return (await rowsOf(cluster, signal))
     .map((row) => (/(?:password|secret|token)$/.test(row.key) ? { ...row, value: "(hidden)" } : row))
@@ -68,19 +71,25 @@ export const showOption: Handler<"configOption"> = async ({ key }, { cluster, si
   const help = await helpOf(cluster, key, signal);
   const rows = (await rowsOf(cluster, signal)).filter((row) => row.key === key);
   return {
-    ...{ key, type: help.type, description: help.desc, default: help.default, min: help.min, max: help.max },
-    ...{ choices: help.enum_values, runtime: help.can_update_at_runtime },
+    key,
+    type: help.type,
+    description: help.desc,
+    default: help.default,
+    min: help.min,
+    max: help.max,
+    choices: help.enum_values,
+    runtime: help.can_update_at_runtime,
     values: rows.map(({ section, value }) => ({ section, value })),
   };
 };
 
 async function helpOf(cluster: MemberContext, key: string, signal: AbortSignal) {
-  const call = { deadlineMs: callMs, signal };
+  const call = { deadlineMs: callTimeoutMs, signal };
   try {
     return helpSchema.parse(await commandsOf(cluster).run(["config", "help", key], call));
   } catch (error) {
     if (!isRefusal(error, "ENOENT")) throw error;
-    // The charm matches what `ceph config set` would say.
+    // The charm matches the error text that `ceph config set` would print.
     throw new MicrocephError(
       "NOT_FOUND",
       `Ceph has no option ${key} (Error EINVAL: unrecognized config option)`,
@@ -108,56 +117,60 @@ export async function checkConfig(
     );
   }
   await helpOf(cluster, key, signal);
-  if (value === undefined || !ofRecovery.test(key)) return;
+  if (value === undefined || !recoveryOptions.test(key)) return;
   const queue = await helpOf(cluster, "osd_op_queue", signal);
-  if (!isTakenBack(section, await listConfig(cluster, signal), queue.default)) return;
+  if (!isResetByMclock(section, await listConfig(cluster, signal), queue.default)) return;
   throw new MicrocephError(
     "SETTING_REFUSED",
-    `OSDs that use the mClock scheduler would reset ${key}. Set ${overriding} to true first, or set osd_mclock_profile to high_recovery_ops instead.`,
+    `OSDs that use the mClock scheduler would reset ${key}. Set ${overrideOption} to true first, or set osd_mclock_profile to high_recovery_ops instead.`,
     { data: { key } },
   );
 }
 
-/** An OSD that schedules with mClock removes these from the monitors' database (Ceph doc: mclock-config-ref). */
-const ofRecovery = /^osd_(?:max_backfills|recovery_max_active(?:_hdd|_ssd)?)$/;
-const overriding = "osd_mclock_override_recovery_settings";
+/**
+ * An OSD that uses the mClock scheduler removes these options from the monitors' database (Ceph's manual,
+ * mclock-config-ref).
+ */
+const recoveryOptions = /^osd_(?:max_backfills|recovery_max_active(?:_hdd|_ssd)?)$/;
+const overrideOption = "osd_mclock_override_recovery_settings";
 
-/** Whether the OSDs of a section leave no such setting standing. */
-export function isTakenBack(section: string, rows: readonly ConfigRow[], defaultQueue: string): boolean {
+/** Whether the OSDs of a section would remove such an option. */
+export function isResetByMclock(section: string, rows: readonly ConfigRow[], defaultQueue: string): boolean {
   const set = (key: string): string | undefined =>
     [section, "osd", "global"]
       .map((each) => rows.find((row) => row.section === each && row.key === key)?.value)
       .find((each) => each !== undefined);
-  return (set("osd_op_queue") ?? defaultQueue) === "mclock_scheduler" && set(overriding) !== "true";
+  return (set("osd_op_queue") ?? defaultQueue) === "mclock_scheduler" && set(overrideOption) !== "true";
 }
 
-/** Both in one: nothing is set by null. */
+/** The request of both commands. A value of null resets the option. */
 const changeRequest = configChange.extend({ value: configChange.shape.value.nullable().default(null) });
 
 /**
- * The job of `cluster config set` and `reset`: Ceph itself checks the value. Where daemons read it only at their start
- * they are restarted in turn. Throws USAGE for a value that Ceph does not take, UPGRADE_BLOCKED.
+ * The job of `cluster config set` and `reset`. Ceph itself validates the value. Daemons that read the option only at
+ * their start are restarted one at a time. Throws USAGE if Ceph rejects the value, and UPGRADE_BLOCKED.
  */
 export const changeConfigJob = defineJob({
   kind: rollingKinds.config,
   request: changeRequest,
   needs: "member",
-  run: async ({ key, section, skip_restart, value: asked }, tools): Promise<ConfigReply> => {
+  run: async ({ key, section, skip_restart, value: requested }, tools): Promise<ConfigReply> => {
     const { cluster } = tools;
     if (key === clusterNetworkKey) {
-      const changed = await changeNetworks({ clusterNetwork: asked, skip_restart }, tools);
+      const changed = await changeNetworks({ clusterNetwork: requested, skip_restart }, tools);
       const { restarted, pending, clusterNetwork } = changed;
       return { key, section, value: clusterNetwork, restarted, pending };
     }
     await untilCephAnswers(cluster, tools);
     const ceph = commandsOf(cluster);
-    const call = { deadlineMs: callMs, signal: tools.signal };
+    const call = { deadlineMs: callTimeoutMs, signal: tools.signal };
     const { can_update_at_runtime: runtime, type } = await helpOf(cluster, key, tools.signal);
-    const value = asked !== null && type === "size" ? sizeValue(asked) : asked;
+    const value = requested !== null && type === "size" ? sizeValue(requested) : requested;
     const before = await ceph.configGet(section, key, call);
     const isSame = value === null ? before === undefined : before === value;
     if (!isSame) {
-      // Cut off after the change, the next run finds it made, and has to restart all the same.
+      // If the job is interrupted after the change, its next run finds the value unchanged but must still restart the
+      // daemons.
       tools.remember({ begun: true });
       tools.report(10, `${value === null ? "resetting" : "setting"} ${key} for ${section}`);
       if (value === null) await ceph.configRemove(section, key, call);
@@ -182,7 +195,7 @@ export const changeConfigJob = defineJob({
   },
 });
 
-/** A size as Ceph takes it: it knows neither blanks, fractions and small letters, nor `GiB`. */
+/** Converts a size to a form that Ceph accepts. Ceph rejects spaces, fractions, lowercase units and `GiB`. */
 export function sizeValue(value: string): string {
   if (/^[-+]?[0-9]+(?:[KMGTPE][iB]?|B)?$/.test(value)) return value;
   return String(byteSize(value) ?? value);

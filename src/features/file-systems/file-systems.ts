@@ -8,7 +8,7 @@ import type { MemberContext } from "../../node/member/member-context.ts";
 import { daemonLimit } from "../../node/member/voter-control.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { makePools } from "../pools/new-pools.ts";
-import { checkSize, deletePools, unmakePools, usageOf } from "../pools/pools.ts";
+import { checkSize, deleteCreatedPools, deletePools, usageOf } from "../pools/pools.ts";
 import type { FileSystemRow, fileSystemRequest } from "./contract.ts";
 
 const callMs = 30_000;
@@ -111,7 +111,7 @@ export async function createFileSystem(
   }
   const made = await makePools(cluster, [metadata, data], { size, application: "cephfs" }, call);
   await ceph.run(["fs", "new", name, metadata, data], call).catch(async (error: unknown) => {
-    if (isMicrocephError(error)) await unmakePools(ceph, made);
+    if (isMicrocephError(error)) await deleteCreatedPools(ceph, made);
     throw error;
   });
   const row = (await listFileSystems(cluster, signal)).find((one) => one.name === name);

@@ -31,10 +31,12 @@ export interface DepartureDeps extends Pick<HolderContext, "etcd" | "key" | "exp
   readonly removeKernelKeys: (member: DepartingMember, signal: AbortSignal) => Promise<unknown>;
 }
 
-/** An OSD of a member that leaves, and how it is removed. */
-type GoingOsd = Pick<OsdRemoval, "osd" | "mode"> & { readonly uuid: string };
+/** An OSD of a leaving member, and how it is removed. */
+type LeavingOsd = Pick<OsdRemoval, "osd" | "mode"> & { readonly uuid: string };
 
-/** Members that leave are forgotten once they carry nothing more; of those who are gone nothing is kept. */
+/**
+ * Removes a leaving member once it has no data or roles left, and deletes the document's entries about removed members.
+ */
 export function departuresOf(
   member: MemberContext,
   deps: DepartureDeps,
@@ -44,15 +46,15 @@ export function departuresOf(
   const planner: Planner = async (signal) => {
     const view = document.view();
     for (const peer of journal.tombstones().keys()) {
-      if (isSpokenOf(view, peer) && !journal.members().has(peer)) document.forget(peer);
+      if (isInDocument(view, peer) && !journal.members().has(peer)) document.forget(peer);
     }
     withdrawInvitations(member, (author) => journal.tombstones().has(author));
     if (!deps.members().some(({ leaving }) => leaving !== null)) return [];
-    // Seen from here only while decisions are made: whoever declared it dead may have stopped looking.
+    // The leader checks for returned members too, because the member that declared them dead may have stopped watching.
     for (const peer of returnedMembers(member)) callOffRemoval(member, peer);
     const { ready, reasons, osds } = await plan(signal);
     deps.explain("departures", reasons);
-    // In an adopted Ceph, OSDs below a member's name need not be the member's.
+    // In an adopted Ceph, the OSDs below a member's host bucket may not belong to that member.
     for (const { uuid, osd, mode } of isGuest(journal.entries()) ? [] : osds) {
       if (view.removals[uuid] === undefined) document.setRemoval(uuid, { osd, mode });
     }
@@ -67,13 +69,13 @@ export function departuresOf(
 
   const executor: Executor = async (entry, signal) => {
     const { peer, handle, reason } = removeBody.parse(entry.body);
-    // Between the plan and now it may have been called back, or have got a vote or a disk.
+    // Since the plan, the removal may have been cancelled, or the member may have become a voter or got a disk.
     const { ready, reasons } = await plan(signal);
     if (!ready.some((one) => one.peer === peer)) {
       const why = reasons.find((text) => text.startsWith(`${handle} `)) ?? `${handle} remains a member`;
       return { state: "abandoned", reason: why, cancelAcknowledged: false };
     }
-    await forgetDaemons(handle, signal);
+    await removeDaemonKeys(handle, signal);
     const isDead = deps.members().some((one) => one.peer === peer && one.leaving === "dead");
     await deps.removeKernelKeys({ handle, mayDisconnect: isDead }, signal);
     const { generation, revision } = entry.openedNumber;
@@ -86,7 +88,7 @@ export function departuresOf(
     };
   };
 
-  async function plan(signal: AbortSignal): Promise<DeparturePlan & { osds: GoingOsd[] }> {
+  async function plan(signal: AbortSignal): Promise<DeparturePlan & { osds: LeavingOsd[] }> {
     const call = { deadlineMs: deps.callMs(), signal };
     const etcd = await deps.etcd();
     const osds = new Map<string, number[]>();
@@ -110,29 +112,29 @@ export function departuresOf(
       (one) => one.leaving === "moving" || (one.leaving === "dead" && !one.alive),
     );
     const hosts = osdHosts(member);
-    // One that was adopted is below its former host until it has started where it is now.
+    // An adopted OSD stays below its former host in CRUSH until it has started on its new host.
     const isElsewhere = (uuid: string): boolean =>
       members.some((one) => one.leaving === null && one.peer === hosts.get(uuid));
-    const going = leaving.flatMap(({ handle, leaving }) =>
-      (osds.get(handle) ?? []).flatMap((osd): GoingOsd[] => {
+    const leavingOsds = leaving.flatMap(({ handle, leaving }) =>
+      (osds.get(handle) ?? []).flatMap((osd): LeavingOsd[] => {
         const uuid = uuids.get(osd);
         if (uuid === undefined || isElsewhere(uuid)) return [];
-        // The copies of one that is dead are lost already: the others need only serve all.
+        // A dead member's replicas are already lost, so the other OSDs only have to serve all data.
         return [{ osd, uuid, mode: leaving === "dead" ? "fewer-copies" : "drain" }];
       }),
     );
-    return { ...planDepartures({ self, members, etcd, monitors, osds }), osds: going };
+    return { ...planDepartures({ self, members, etcd, monitors, osds }), osds: leavingOsds };
   }
 
-  /** Keys of the daemons that it had; who comes back with one of them is a stranger to Ceph. */
-  async function forgetDaemons(handle: Handle, signal: AbortSignal): Promise<void> {
+  /** Deletes the keys of the member's daemons, so that Ceph rejects those daemons if they come back. */
+  async function removeDaemonKeys(handle: Handle, signal: AbortSignal): Promise<void> {
     const ceph = member.deps.cephNode.commands;
     if (ceph === null) return;
     const call = (): CallOptions => ({ deadlineMs: deps.callMs(), signal });
     const entries = journal.entries();
     const placed = placedDaemons(entries).filter((one) => one.handle === handle);
     const isOurs = (type: string): boolean => !isGuest(entries) || placed.some((one) => one.type === type);
-    // A manager or metadata server that stops to answer is replaced at once, not after its grace time.
+    // Failing the manager and the metadata server makes a standby take over at once, instead of after the grace period.
     for (const type of ["mgr", "mds"].filter(isOurs)) {
       await runConfirmed(ceph, [type, "fail", handle], call()).catch(tolerate("ENOENT", "EINVAL"));
     }
@@ -145,6 +147,6 @@ export function departuresOf(
   return { planner, executor };
 }
 
-function isSpokenOf(view: ClusterDocument, peer: PeerId): boolean {
+function isInDocument(view: ClusterDocument, peer: PeerId): boolean {
   return [view.nodes, view.labels, view.approvals].some((part) => part[peer] !== undefined);
 }

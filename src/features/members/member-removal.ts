@@ -37,12 +37,15 @@ const removalRequest = z.object({
 });
 type RemovalRequest = Shape<typeof removalRequest>;
 
-/** `requested`: whether the request has been said; a run that was cut off before says it again. */
+/**
+ * `wished` is true once the request is in the document. A run that was interrupted before that writes the request
+ * again.
+ */
 const memorySchema = z.object({
   peer: z.custom<PeerId>(isPeerId),
   name: z.string(),
   leaving: z.enum(["moving", "dead"]),
-  /** How its OSDs are to go. */
+  /** How the member's OSDs are removed. */
   osds: z.enum(["drain", "fewer-copies"]).default("drain"),
   warning: z.string().default(""),
   wished: z.boolean(),
@@ -50,17 +53,17 @@ const memorySchema = z.object({
   handle: z.string().default(""),
 });
 
-/** Long enough for the monitors to find each other again after a host died. */
-const callMs = 60_000;
-/** A plan is told at once, with what is known. */
-const planMs = 1_500;
+/** Long enough for the monitors to form a quorum again after a host has failed. */
+const callTimeoutMs = 60_000;
+/** A plan is shown without delay, based on whatever is known by then. */
+const planTimeoutMs = 1_500;
 /** Once Ceph has answered, the prediction may take longer. */
-const predictionMs = 20_000;
+const predictionTimeoutMs = 20_000;
 const lowerHint = "reduce the pools' replica count first, or add disks to other members";
 
 /**
- * What the removal of a member would do, and what the others' disks say against it; changes nothing. Throws what refuses
- * it by what is known here.
+ * Describes what removing a member would do, and whether the other members' disks allow it. Changes nothing. Throws if
+ * this member's own state already rules the removal out.
  */
 export async function planRemoval(
   daemon: NodeContext,
@@ -76,11 +79,11 @@ export async function planRemoval(
   const { osds, name, dead, steps } = plan;
   if (osds.length === 0) return plan;
   try {
-    await commandsOf(cluster).mgrStat({ deadlineMs: planMs, signal });
+    await commandsOf(cluster).mgrStat({ deadlineMs: planTimeoutMs, signal });
     // The manager may have died with the member, and the removal must not wait for its successor.
-    const call = { deadlineMs: dead ? planMs : predictionMs, signal };
+    const call = { deadlineMs: dead ? planTimeoutMs : predictionTimeoutMs, signal };
     const { forecast, refusal } = await planSpare(cluster, { osds, name, how: lowerHint }, request, call);
-    // The disks of a dead member are lost already, so nothing refuses their removal.
+    // A dead member's disks are already lost, so their removal is never refused.
     return { ...plan, outlook: outlookOf(forecast), refused: dead ? null : shownRefusal(refusal) };
   } catch (error) {
     if (dead && isMicrocephError(error)) return plan;
@@ -90,7 +93,7 @@ export async function planRemoval(
   }
 }
 
-/** From what is known here. Throws what refuses it. */
+/** The plan as far as this member's own state shows it. Throws if that state rules the removal out. */
 function outline(cluster: MemberContext, request: RemovalRequest): RemovalPlan {
   const { id, handle, name } = memberNamed(cluster, request.node, request.dead || request.force);
   const { journal, document } = cluster;
@@ -99,7 +102,7 @@ function outline(cluster: MemberContext, request: RemovalRequest): RemovalPlan {
   if (staying.length === 0) {
     throw new MicrocephError(
       "LAST_MEMBER",
-      // The charm matches MicroCeph's words.
+      // The charm matches MicroCeph's wording.
       `Cannot leave a cluster with 1 members: ${name} is the last member, so no other member can take its data`,
     );
   }
@@ -145,12 +148,12 @@ function outline(cluster: MemberContext, request: RemovalRequest): RemovalPlan {
         ]
       : []),
   ].filter((step) => step !== false);
-  const away = namedMembers(cluster).filter((one) => staying.includes(one.id) && !one.alive);
-  const left = tolerance(staying.length, votes, away.map((one) => one.name).sort());
+  const offline = namedMembers(cluster).filter((one) => staying.includes(one.id) && !one.alive);
+  const left = tolerance(staying.length, votes, offline.map((one) => one.name).sort());
   return { name, handle, dead, osds, steps, left };
 }
 
-/** What becomes of its gateways. `ceph orch host rm` matches "the last ". */
+/** What happens to the member's gateways. `ceph orch host rm` matches the prefix "the last ". */
 function gatewaySteps(cluster: MemberContext, peer: PeerId): string[] {
   return cluster.deps.cephNode.kinds.services.flatMap((kind) => {
     if (kind.listensAt === undefined) return [];
@@ -164,44 +167,55 @@ function gatewaySteps(cluster: MemberContext, peer: PeerId): string[] {
   });
 }
 
-/** The job of `cluster remove` and `cluster leave`: the request goes into the document; here it is waited for. */
+/**
+ * The job of `cluster remove` and `cluster leave`. It writes the request to the document, and waits for the leader to
+ * complete it.
+ */
 export const removeMemberJob = defineJob({
   kind: "cluster.remove",
   request: removalRequest,
-  // One that leaves is none in the end.
+  // A node that leaves is no longer a member when the job ends.
   needs: "node",
   cancellable: true,
-  run: async (asked, tools): Promise<RemovalReply> => {
+  run: async (request, tools): Promise<RemovalReply> => {
     const { daemon } = tools;
     let target = memorySchema.safeParse(tools.memory).data;
     if (target === undefined) {
       const cluster = runtimeOf(daemon);
-      const { dead, osds } = outline(cluster, asked);
-      const { id, name, handle } = memberNamed(cluster, asked.node, asked.dead || asked.force);
-      // Of one that is dead the copies are lost already: what is asked of the others is only that they serve all.
+      const { dead, osds } = outline(cluster, request);
+      const { id, name, handle } = memberNamed(cluster, request.node, request.dead || request.force);
+      // A dead member's replicas are already lost, so the other OSDs only have to serve all data.
       let mode: "drain" | "fewer-copies" = dead ? "fewer-copies" : "drain";
       let warning: string | undefined;
-      if (osds.length > 0 && (!dead || asked.confirmDowngrade)) {
+      if (osds.length > 0 && (!dead || request.confirmDowngrade)) {
         tools.report(1, "checking that its disks can be removed safely");
-        const call = { deadlineMs: callMs, signal: tools.signal };
+        const call = { deadlineMs: callTimeoutMs, signal: tools.signal };
         const leavers = { osds, name, how: lowerHint };
-        if (dead) ({ mode, warning } = await giveWayToLost(cluster, leavers, asked, call));
-        else ({ mode } = await checkSpare(cluster, leavers, asked, call));
+        if (dead) ({ mode, warning } = await giveWayToLost(cluster, leavers, request, call));
+        else ({ mode } = await checkSpare(cluster, leavers, request, call));
       }
       target = {
-        ...{ peer: id, name, leaving: dead ? "dead" : "moving", osds: mode, wished: false },
-        ...{ revoke: asked.revoke, handle, warning: warning ?? "" },
+        peer: id,
+        name,
+        leaving: dead ? "dead" : "moving",
+        osds: mode,
+        wished: false,
+        revoke: request.revoke,
+        handle,
+        warning: warning ?? "",
       };
       tools.remember({ ...target });
     }
     const { peer, name, handle, leaving } = target;
-    // Who is shown out for cause must not take it back; who leaves by its own operator's word may.
+    // A member that is revoked by another must not be able to cancel that, so the removal needs a decision. A member
+    // that leaves at its own operator's request may cancel.
     let isBinding = !target.revoke || peer === runtimeOf(daemon).self;
     if (!target.wished) {
       const cluster = runtimeOf(daemon);
-      // Before it is said that it leaves: what is requested of its disks then would be less.
+      // The OSD removals are written before the member is marked as leaving, because the leader would otherwise choose
+      // their mode.
       for (const { uuid, osd } of osdsOf(cluster, peer)) {
-        // What a member says of itself must not stop its removal.
+        // Invalid facts that a member has published must not prevent its removal.
         if (!osdUuid.safeParse(uuid).success) continue;
         cluster.document.setRemoval(uuid, { osd, mode: target.osds });
       }
@@ -239,7 +253,7 @@ export const removeMemberJob = defineJob({
       }
       await wait.next();
     }
-    const mayDisconnect = asked.disconnect_clients === true;
+    const mayDisconnect = request.disconnect_clients === true;
     const reply = (warnings: readonly string[]): RemovalReply => {
       const warning = [target.warning, ...warnings].filter((text) => text !== "").join(" ");
       return { name, id: peer, ...(warning && { warning }) };
@@ -254,21 +268,24 @@ export const removeMemberJob = defineJob({
   },
 });
 
-/** Whether it is decided now; while nobody can decide it, the request alone holds. */
-async function bind(cluster: MemberContext, asked: Judgement, signal: AbortSignal): Promise<boolean> {
+/**
+ * Records the removal as a decision. Returns false if no decision is possible now; until then, only the request
+ * applies.
+ */
+async function bind(cluster: MemberContext, judgement: Judgement, signal: AbortSignal): Promise<boolean> {
   try {
-    return await judge(cluster, asked, signal);
+    return await judge(cluster, judgement, signal);
   } catch (error) {
     signal.throwIfAborted();
     cluster.deps.log.info(
-      { ...asked, error: messageOf(error) },
+      { ...judgement, error: messageOf(error) },
       "could not commit the removal of a member yet",
     );
     return false;
   }
 }
 
-/** Take the request back that a member leaves; what has moved stays where it is. */
+/** Cancels the removal of a member. Data and roles that have already moved are not moved back. */
 export async function cancelRemoval(
   cluster: MemberContext,
   node: string,
@@ -283,18 +300,18 @@ export async function cancelRemoval(
   return { name, id };
 }
 
-/** Of a node that was installed anew its former self is meant by `--dead` and `--force`. */
+/** Finds a member by name. If a node was reinstalled, `--dead` and `--force` refer to its former identity. */
 function memberNamed(cluster: MemberContext, text: string, isFormer = false): NamedMember {
   try {
     return resolveNode(text, namedMembers(cluster), isFormer ? "dead" : "alive");
   } catch (error) {
     if (!isMicrocephError(error, "NOT_FOUND")) throw error;
-    // By these words the charm knows that a unit is gone already.
+    // The charm recognises by this wording that a unit has already been removed.
     throw new MicrocephError("NOT_FOUND", `cluster member not found: ${error.message}`, { data: error.data });
   }
 }
 
-/** How far it is, from the journal's copy and the members' own words. */
+/** The progress of a removal, from this member's copy of the journal and the members' published facts. */
 async function progressOf(
   cluster: MemberContext,
   { peer, name, leaving }: Pick<z.infer<typeof memorySchema>, "peer" | "name" | "leaving">,
@@ -323,16 +340,16 @@ async function progressOf(
   return [90, "removing it from the member list"];
 }
 
-/** What the cluster survives afterwards, honestly. */
-function tolerance(members: number, votes: number, away: readonly string[]): string {
-  const dies = Math.floor((votes - 1) / 2);
+/** Describes how many failures the cluster survives after the removal. */
+function tolerance(members: number, votes: number, offline: readonly string[]): string {
+  const tolerated = Math.floor((votes - 1) / 2);
   const survives =
-    dies === 0
+    tolerated === 0
       ? "only as long as the node with the single voter and monitor keeps running"
-      : dies === 1
+      : tolerated === 1
         ? "the loss of one node"
-        : `the loss of ${dies} nodes`;
+        : `the loss of ${tolerated} nodes`;
   const lost =
-    away.length === 0 ? "" : `; ${away.join(", ")} ${away.length === 1 ? "is" : "are"} offline now`;
+    offline.length === 0 ? "" : `; ${offline.join(", ")} ${offline.length === 1 ? "is" : "are"} offline now`;
   return `${members} ${members === 1 ? "member" : "members"} with ${votes} ${votes === 1 ? "vote" : "votes"} will survive ${survives}${lost}`;
 }

@@ -39,7 +39,7 @@ export type NfsRecovery = "rados_ng" | "rados_cluster";
 /** The pool in which the gateways record which clients may reclaim locks. Each NFS cluster has its own namespace. */
 export const nfsPool = ".nfs";
 /** The object in that pool that records whether the gateway with this rank is in its grace period (`rados_cluster`). */
-export const graceOf = (rank: number): string => `grace_node${rank}`;
+export const graceObjectOf = (rank: number): string => `grace_node${rank}`;
 
 const squashModes = { none: "No_Root_Squash", root: "Root_Squash", all: "All_Squash" } as const;
 const versions = [0, 1, 2];
@@ -95,7 +95,7 @@ export function ganeshaConfig(
     `\tnodeid = "${nfsName(identity)}";`,
     `\tpool = "${nfsPool}";`,
     `\tnamespace = "${settings.cluster}";`,
-    ...(own.recovery === "rados_cluster" ? [`\tgrace_oid = "${graceOf(own.rank)}";`] : []),
+    ...(own.recovery === "rados_cluster" ? [`\tgrace_oid = "${graceObjectOf(own.rank)}";`] : []),
     "}",
     // With Kerberos active, ganesha resolves the host name twice before it serves, and each lookup can take ten
     // seconds.

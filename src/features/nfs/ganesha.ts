@@ -14,7 +14,7 @@ import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
 import type { Handle } from "../../ids/ids.ts";
 import {
   ganeshaConfig,
-  graceOf,
+  graceObjectOf,
   type NfsExport,
   type NfsSettings,
   nfsExport,
@@ -23,101 +23,104 @@ import {
 import { joinGrace, type NfsClients, nfsRecovery, waitClaimed } from "./grace.ts";
 import { nfsRank, nfsUser } from "./names.ts";
 
-const programMs = 20_000;
-/** Seconds that it may take to write out what clients have sent. */
+const programTimeoutMs = 20_000;
+/** The time that a stopping gateway gets to flush the data that its clients have written. */
 const stopSeconds = 30;
 
-/** What starts at boot from local disk alone: settings, and the exports as they were known last. */
-const keptSchema = z.object({
+/** What the gateway needs to start at boot from the local disk alone: its settings, and the last known exports. */
+const storedSchema = z.object({
   settings: nfsSettings,
-  /** What was placed before gateways had one has no key for it, and waits to be placed again. */
+  /** A gateway that was deployed before ranks existed has no key for this rank, and waits to be deployed again. */
   rank: nfsRank.default(0),
   exports: z.array(nfsExport).max(10_000),
 });
-export type KeptNfs = z.infer<typeof keptSchema>;
+export type KeptNfs = z.infer<typeof storedSchema>;
 
-/** Throws MISSING_PROGRAM: it is a package of its own. */
+/** Throws MISSING_PROGRAM if ganesha is not installed. It is not part of Ceph's packages. */
 export async function checkNfsProgram(deps: Pick<DaemonDeps, "run">): Promise<void> {
-  await deps.run("ganesha.nfsd", ["-v"], { deadlineMs: programMs });
+  await deps.run("ganesha.nfsd", ["-v"], { deadlineMs: programTimeoutMs });
 }
 
-/** What the NFS gateway of this node was told; null when it has none. Throws STATE_CORRUPT. */
+/** The stored settings and exports of this node's NFS gateway; null if the node has none. Throws STATE_CORRUPT. */
 export async function keptNfs(deps: Pick<DaemonDeps, "paths">, handle: Handle): Promise<KeptNfs | null> {
-  return readKept(files(deps.paths, handle).kept, keptSchema);
+  return readKept(files(deps.paths, handle).stored, storedSchema);
 }
 
-/** Write data directory, keyring and what it is told. Idempotent. */
+/** Writes the gateway's data directory, keyring, settings and exports. Idempotent. */
 export async function prepareNfs(
   deps: DaemonDeps,
   gateway: { readonly handle: Handle; readonly key: string; readonly told: KeptNfs },
 ): Promise<void> {
-  const { handle, key, told } = gateway;
-  await prepareHostedDaemon(deps, "nfs", { handle, key, entity: entityOf(told) });
-  await keepNfs(deps, handle, told);
+  const { handle, key, told: stored } = gateway;
+  await prepareHostedDaemon(deps, "nfs", { handle, key, entity: entityOf(stored) });
+  await storeNfs(deps, handle, stored);
 }
 
-async function keepNfs(deps: Pick<DaemonDeps, "paths">, handle: Handle, told: KeptNfs): Promise<void> {
-  const { kept } = files(deps.paths, handle);
-  const text = `${JSON.stringify(told)}\n`;
-  if ((await readFileIfPresent(kept)) !== text) await writeFileAtomic(kept, text);
+async function storeNfs(deps: Pick<DaemonDeps, "paths">, handle: Handle, stored: KeptNfs): Promise<void> {
+  const { stored: storedPath } = files(deps.paths, handle);
+  const text = `${JSON.stringify(stored)}\n`;
+  if ((await readFileIfPresent(storedPath)) !== text) await writeFileAtomic(storedPath, text);
 }
 
 /**
- * Start it, or adopt the running one. Other settings restart it; other exports are taken over by the running one, and
- * clients of those that stay notice nothing. Idempotent.
+ * Starts the gateway, or adopts the running one. Changed settings restart the gateway. Changed exports only reload it,
+ * which does not disturb the clients of the other exports. Idempotent.
  */
 export async function startNfs(deps: DaemonDeps, handle: Handle): Promise<void> {
-  const kept = await keptNfs(deps, handle);
-  if (kept === null) return;
-  const isNews = await configureNfs(deps, handle, kept);
+  const stored = await keptNfs(deps, handle);
+  if (stored === null) return;
+  const hasChanged = await configureNfs(deps, handle, stored);
   const unit = unitName("nfs", handle);
   const { action } = await orDiskFull(unit, () =>
-    deps.runner.ensure(unit, spec(deps.paths, handle, kept), { restartIfChanged: true }),
+    deps.runner.ensure(unit, spec(deps.paths, handle, stored), { restartIfChanged: true }),
   );
-  if (isNews && action === "unchanged") await reloadNfs(deps, handle);
+  if (hasChanged && action === "unchanged") await reloadNfs(deps, handle);
 }
 
-/** Have the gateway read its exports again (ganesha.nfsd(8)); clients of those that it has notice nothing. */
+/** Makes the gateway read its exports again (ganesha.nfsd(8)). Clients of unchanged exports are not disturbed. */
 export async function reloadNfs({ runner }: Pick<DaemonDeps, "runner">, handle: Handle): Promise<void> {
   const pid = (await runner.status(unitName("nfs", handle)))?.pid;
   if (pid != null) process.kill(pid, "SIGHUP");
 }
 
-/** Write the configuration that the installed ganesha is to start with. @returns whether that was news */
+/** Writes the configuration file for the installed version of ganesha. @returns whether the file has changed */
 export async function configureNfs(
   deps: Pick<DaemonDeps, "paths" | "run" | "runner">,
   handle: Handle,
-  kept: KeptNfs,
+  stored: KeptNfs,
   { rejoin = false }: { readonly rejoin?: boolean } = {},
 ): Promise<boolean> {
-  const { settings, rank, exports } = kept;
+  const { settings, rank, exports } = stored;
   const { config } = files(deps.paths, handle);
   const recovery = await nfsRecovery(deps);
   const text = ganeshaConfig(settings, exports, { rank, conf: deps.paths.cephConf, recovery });
   const before = await readFileIfPresent(config);
-  // One that runs with it has joined: other exports need no monitor.
-  const isKnown = before?.includes(`"${graceOf(rank)}"`) === true && (await runsNfs(deps, handle));
-  if (recovery === "rados_cluster" && (rejoin || !isKnown))
-    await joinGrace(deps, clientsOf(deps, handle, kept));
+  // A gateway that runs with this grace object has already joined it, so a change of exports needs no monitor.
+  const hasJoined = before?.includes(`"${graceObjectOf(rank)}"`) === true && (await runsNfs(deps, handle));
+  if (recovery === "rados_cluster" && (rejoin || !hasJoined))
+    await joinGrace(deps, clientsOf(deps, handle, stored));
   if (before === text) return false;
   await writeFileAtomic(config, text, daemonReadable);
   return true;
 }
 
-/** The exports are these now. @returns whether that was news to this node's gateway */
+/** Applies the current exports to this node's gateway. @returns whether the exports have changed */
 export async function followExports(
   deps: DaemonDeps,
   handle: Handle,
   exports: readonly NfsExport[],
 ): Promise<boolean> {
-  const kept = await keptNfs(deps, handle);
-  if (kept === null || JSON.stringify(kept.exports) === JSON.stringify(exports)) return false;
-  await keepNfs(deps, handle, { ...kept, exports: [...exports] });
+  const stored = await keptNfs(deps, handle);
+  if (stored === null || JSON.stringify(stored.exports) === JSON.stringify(exports)) return false;
+  await storeNfs(deps, handle, { ...stored, exports: [...exports] });
   await startNfs(deps, handle);
   return true;
 }
 
-/** `ganesha.nfsd` in the foreground (ganesha.nfsd(8)). Ceph's libraries find file and key by the environment alone. */
+/**
+ * Runs `ganesha.nfsd` in the foreground (ganesha.nfsd(8)). Ceph's libraries find ceph.conf and the keyring only through
+ * the environment.
+ */
 function spec(paths: CephPaths, handle: Handle, { settings, rank }: KeptNfs): UnitSpec {
   const { config, keyring, pid } = files(paths, handle);
   const { port, bind, minVersion } = settings;
@@ -128,7 +131,7 @@ function spec(paths: CephPaths, handle: Handle, { settings, rank }: KeptNfs): Un
       ...daemonEnvironment(),
       CEPH_CONF: paths.cephConf,
       CEPH_KEYRING: keyring,
-      // What it is told is part of what it runs with: it takes these only at its start.
+      // ganesha reads these settings only at its start. They are part of the environment so that a change restarts it.
       MICROCEPH_NFS: `${bind ?? "*"} ${port} ${minVersion}`,
     },
     account: gatewayAccount(paths, {
@@ -143,7 +146,7 @@ function spec(paths: CephPaths, handle: Handle, { settings, rank }: KeptNfs): Un
   };
 }
 
-/** Wait until its port takes connections. Throws DEADLINE_EXCEEDED. */
+/** Waits until the gateway's port accepts connections. Throws DEADLINE_EXCEEDED. */
 export async function waitNfsServing(
   { port, bind }: NfsSettings,
   handle: Handle,
@@ -156,59 +159,63 @@ export async function waitNfsServing(
   );
 }
 
-/** Wait until it serves everybody as before it was stopped, `since` when it did not run. Throws DEADLINE_EXCEEDED. */
+/**
+ * Waits until the clients have reclaimed their locks after a restart. `since` is a time before the gateway's current
+ * run. Throws DEADLINE_EXCEEDED.
+ */
 export async function waitNfsClaimed(
   deps: Pick<DaemonDeps, "paths" | "run">,
   handle: Handle,
   since: number,
   wait: WaitOptions,
 ): Promise<void> {
-  const kept = await keptNfs(deps, handle);
-  if (kept === null) return;
-  await waitClaimed(deps, clientsOf(deps, handle, kept), since, wait);
+  const stored = await keptNfs(deps, handle);
+  if (stored === null) return;
+  await waitClaimed(deps, clientsOf(deps, handle, stored), since, wait);
 }
 
-function clientsOf({ paths }: Pick<DaemonDeps, "paths">, handle: Handle, kept: KeptNfs): NfsClients {
+function clientsOf({ paths }: Pick<DaemonDeps, "paths">, handle: Handle, stored: KeptNfs): NfsClients {
   const { config, keyring } = files(paths, handle);
-  const identity = ["-c", paths.cephConf, "-n", entityOf(kept), "--keyring", keyring];
-  return { config, identity, cluster: kept.settings.cluster, rank: kept.rank };
+  const identity = ["-c", paths.cephConf, "-n", entityOf(stored), "--keyring", keyring];
+  return { config, identity, cluster: stored.settings.cluster, rank: stored.rank };
 }
 
-/** Whether the program of this node's gateway runs. */
+/** Whether the process of this node's gateway is running. */
 export async function runsNfs(deps: Pick<DaemonDeps, "runner">, handle: Handle): Promise<boolean> {
   return (await deps.runner.status(unitName("nfs", handle)))?.pid != null;
 }
 
-/** Stop it and remove its data directory. Idempotent; its key in the monitors stays. */
+/** Stops the gateway and deletes its data directory, but not its key in the monitors. Idempotent. */
 export async function removeNfs(deps: DaemonDeps, handle: Handle): Promise<void> {
-  // Without it, it does not start at boot, whatever of it is left after a crash.
-  await rm(files(deps.paths, handle).kept, { force: true });
+  // The settings are deleted first. Without them the gateway does not start at boot, whatever else a crash leaves
+  // behind.
+  await rm(files(deps.paths, handle).stored, { force: true });
   await removeKeyedDaemon(deps, "nfs", handle);
 }
 
-/** Name and key of the NFS gateway of this node; undefined when it has none. */
+/** The Ceph user and the key of this node's NFS gateway; undefined if the node has none. */
 export async function nfsKey(
   deps: Pick<DaemonDeps, "paths">,
   handle: Handle,
 ): Promise<{ readonly entity: string; readonly key: string } | undefined> {
-  const kept = await keptNfs(deps, handle);
-  if (kept === null) return undefined;
-  const entity = entityOf(kept);
+  const stored = await keptNfs(deps, handle);
+  if (stored === null) return undefined;
+  const entity = entityOf(stored);
   const key = await hostedKey(deps, "nfs", { handle, entity });
   return key === undefined ? undefined : { entity, key };
 }
 
-/** Its name to the monitors. */
+/** The gateway's Ceph user. */
 function entityOf({ settings, rank }: Pick<KeptNfs, "settings" | "rank">): string {
   return `client.${nfsUser({ cluster: settings.cluster, rank })}`;
 }
 
 function files(paths: CephPaths, handle: Handle) {
-  const folder = paths.dataDir("nfs", handle);
+  const directory = paths.dataDir("nfs", handle);
   return {
-    kept: join(folder, "told.json"),
-    config: join(folder, "ganesha.conf"),
-    keyring: join(folder, "keyring"),
+    stored: join(directory, "told.json"),
+    config: join(directory, "ganesha.conf"),
+    keyring: join(directory, "keyring"),
     pid: join(paths.run, "ganesha.pid"),
   };
 }

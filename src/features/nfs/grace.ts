@@ -1,7 +1,7 @@
 import type { DaemonDeps } from "../../ceph/daemons/deps.ts";
 import { type WaitOptions, waitUntil } from "../../ceph/daemons/wait-until.ts";
 import { readFileIfPresent } from "../../files/atomic-file.ts";
-import { graceOf, type NfsRecovery, nfsPool } from "./ganesha-config.ts";
+import { graceObjectOf, type NfsRecovery, nfsPool } from "./ganesha-config.ts";
 import { nfsVersion } from "./ganesha-program.ts";
 
 const programTimeoutMs = 20_000;
@@ -50,7 +50,7 @@ export async function joinGrace(
   { identity, cluster, rank }: Omit<NfsClients, "config">,
 ): Promise<void> {
   const rados = radosOf(deps, { identity, cluster });
-  const [graceObject, member, recoveryObject] = [graceOf(rank), `node${rank}`, `node${rank}_recov`];
+  const [graceObject, member, recoveryObject] = [graceObjectOf(rank), `node${rank}`, `node${rank}_recov`];
   await rados(["touch", graceObject]);
   if ((await rados(["listomapkeys", graceObject])).includes(member)) return;
   await rados(["touch", recoveryObject]);
@@ -82,7 +82,7 @@ export async function waitClaimed(
     (await readFileIfPresent(config))?.includes("RecoveryBackend = rados_cluster;") === true;
   const isOver = async (): Promise<boolean> =>
     isClustered
-      ? !needsGrace(await rados(["listomapvals", graceOf(rank)]))
+      ? !needsGrace(await rados(["listomapvals", graceObjectOf(rank)]))
       : (await rados(["listomapkeys", recoveryObject])).trim() === "" ||
         writtenAt(await rados(["stat2", recoveryObject])) >= since;
   await waitUntil(

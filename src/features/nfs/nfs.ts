@@ -36,29 +36,29 @@ import {
 
 const defaultMinVersion = 1;
 
-/** Configure NFS gateways. Throws NOT_FOUND, AMBIGUOUS_NODE, NAME_TAKEN, USAGE. @returns what the job waits for */
+/** Writes the desired state of the NFS gateways. Throws NOT_FOUND, AMBIGUOUS_NODE, NAME_TAKEN, USAGE. */
 export function configureNfsGateways(
   daemon: NodeContext,
-  asked: Shape<typeof enableNfsRequest>,
+  request: Shape<typeof enableNfsRequest>,
 ): FollowedService {
   const cluster = runtimeOf(daemon);
   const before = specOf(cluster, nfsKind);
-  const { cluster_id: id } = asked;
-  const present = clustersById(before);
-  const ids = [...present.keys()];
-  // Both move gateways and clients between hosts, which would mix the clusters.
-  if (asked.count !== undefined || (before?.count ?? 0) > 0)
+  const { cluster_id: id } = request;
+  const existing = clustersById(before);
+  const ids = [...existing.keys()];
+  // Both a count and the virtual IP move gateways and clients between hosts, which would mix the NFS clusters.
+  if (request.count !== undefined || (before?.count ?? 0) > 0)
     refuseOthers(ids, id, " when --count places the gateways");
   const virtualIp = virtualIpOf(cluster);
   if (isBehindVirtualIp(virtualIp)) refuseOthers(ids, id, " behind the virtual IP");
-  const hosts = hostsMeant(cluster, asked.targets);
+  const hosts = requestedHosts(cluster, request.targets);
   refuseTakenHosts(cluster, hosts, id);
-  const targets = targetsOf(cluster, asked, before ?? { targets: [], count: 0 });
-  const count = asked.count ?? before?.count ?? 0;
+  const targets = targetsOf(cluster, request, before ?? { targets: [], count: 0 });
+  const count = request.count ?? before?.count ?? 0;
   const members = namedMembers(cluster);
   const binds = nfsBinds(
-    asked.bind_address,
-    asked.targets.length === 0 && ids.every((one) => one === id) ? [] : hosts,
+    request.bind_address,
+    request.targets.length === 0 && ids.every((one) => one === id) ? [] : hosts,
     before,
     {
       members: members.map(({ id, name }) => ({ id, name, addresses: cluster.addressesOf(id) })),
@@ -66,31 +66,31 @@ export function configureNfsGateways(
       only: targets.length === 1 && count <= 1 ? targets[0] : undefined,
     },
   );
-  const port = asked.bind_port ?? present.get(id)?.port ?? defaultNfsPort;
+  const port = request.bind_port ?? existing.get(id)?.port ?? defaultNfsPort;
   refuseVirtualPort(port, virtualIp?.ports ?? []);
-  const minVersion = asked.v4_min_version ?? present.get(id)?.minVersion ?? defaultMinVersion;
+  const minVersion = request.v4_min_version ?? existing.get(id)?.minVersion ?? defaultMinVersion;
   return putSpec(cluster, nfsKind, {
     ...withCluster(before, { cluster: id, port, minVersion }, targets),
     ...binds,
     targets,
     count,
-    ...zoneOf(asked.zone, before?.zone),
+    ...zoneOf(request.zone, before?.zone),
   });
 }
 
-/** Throws NOT_FOUND, NAME_TAKEN. @returns what the job waits for */
+/** Disables NFS gateways on some members or on all. Throws NOT_FOUND, NAME_TAKEN. */
 export function disableNfsGateways(
   daemon: NodeContext,
-  asked: Shape<typeof disableNfsRequest>,
+  request: Shape<typeof disableNfsRequest>,
 ): FollowedService {
   const cluster = runtimeOf(daemon);
   const before = specOf(cluster, nfsKind);
-  const { cluster_id: id } = asked;
-  if (id === undefined) return disablePlaced(daemon, nfsKind, asked);
+  const { cluster_id: id } = request;
+  if (id === undefined) return disablePlaced(daemon, nfsKind, request);
   const ids = [...clustersById(before).keys()];
   if (ids.length <= 1) {
     refuseOthers(ids, id, "");
-    return disablePlaced(daemon, nfsKind, asked);
+    return disablePlaced(daemon, nfsKind, request);
   }
   const own = [...clustersOf(before)].flatMap(([peer, one]) => (one.cluster === id ? [peer] : []));
   if (own.length === 0) {
@@ -99,25 +99,25 @@ export function disableNfsGateways(
       `there is no NFS cluster ${id}; the NFS clusters are ${ids.join(" and ")}`,
     );
   }
-  if (asked.all) return disablePlaced(daemon, nfsKind, { all: false, targets: own });
-  const wrong = hostsMeant(cluster, asked.targets).filter((peer) => !own.includes(peer));
+  if (request.all) return disablePlaced(daemon, nfsKind, { all: false, targets: own });
+  const wrong = requestedHosts(cluster, request.targets).filter((peer) => !own.includes(peer));
   if (wrong.length > 0) {
     throw new MicrocephError(
       "NOT_FOUND",
       `the NFS cluster ${id} has no gateway on ${namesOf(cluster, wrong).join(", ")}; its gateways are on ${namesOf(cluster, own).join(", ")}`,
     );
   }
-  return disablePlaced(daemon, nfsKind, asked);
+  return disablePlaced(daemon, nfsKind, request);
 }
 
-/** Those that are named; without a name, this node. */
-function hostsMeant(cluster: MemberContext, named: readonly string[]): PeerId[] {
+/** The members that a request names, or this node if it names none. */
+function requestedHosts(cluster: MemberContext, named: readonly string[]): PeerId[] {
   return named.length === 0
     ? [cluster.self]
     : named.map((node) => resolveNode(node, namedMembers(cluster)).id);
 }
 
-/** As in MicroCeph, a host has the gateway of one NFS cluster. Throws NAME_TAKEN. */
+/** As in MicroCeph, a host can run the gateway of only one NFS cluster. Throws NAME_TAKEN. */
 function refuseTakenHosts(cluster: MemberContext, hosts: readonly PeerId[], id: string): void {
   for (const [peer, one] of clustersOf(specOf(cluster, nfsKind))) {
     if (hosts.includes(peer)) {
@@ -130,8 +130,8 @@ function refuseTakenHosts(cluster: MemberContext, hosts: readonly PeerId[], id: 
   }
 }
 
-function refuseOthers(present: readonly string[], asked: string, where: string): void {
-  const other = present.find((id) => id !== asked);
+function refuseOthers(existing: readonly string[], requestedId: string, where: string): void {
+  const other = existing.find((id) => id !== requestedId);
   if (other === undefined) return;
   throw new MicrocephError(
     "NAME_TAKEN",
@@ -140,22 +140,22 @@ function refuseOthers(present: readonly string[], asked: string, where: string):
   );
 }
 
-/** Exports of all NFS gateways, in the order of their paths. */
+/** The exports, sorted by their pseudo paths. All NFS gateways serve the same exports. */
 export function listExports(cluster: MemberContext): NfsExportRow[] {
   return exportsOf(cluster.document.view().services).map(rowOf);
 }
 
 /**
- * Show a folder of a file system to NFS clients; asked again with the same words it changes nothing. Throws NOT_FOUND,
+ * Exports a directory of a file system to NFS clients. Repeating the same request changes nothing. Throws NOT_FOUND,
  * NAME_TAKEN, NFS_CLIENTS_HIDDEN.
  */
 export async function createExport(
   cluster: MemberContext,
-  asked: Shape<typeof nfsExportRequest>,
+  request: Shape<typeof nfsExportRequest>,
   signal: AbortSignal,
 ): Promise<NfsExportRow> {
-  const { pseudo_path: pseudo, fs, path, read_only: readOnly, squash } = asked;
-  const clients = asked.clients.includes("*") ? [] : asked.clients;
+  const { pseudo_path: pseudo, fs, path, read_only: readOnly, squash } = request;
+  const clients = request.clients.includes("*") ? [] : request.clients;
   if (isBehindVirtualIp(virtualIpOf(cluster))) refuseHiddenClients([{ pseudo, clients }]);
   const known = (await listFileSystems(cluster, signal)).find(({ name }) => name === fs);
   if (known === undefined) {
@@ -164,12 +164,12 @@ export async function createExport(
       data: { name: fs },
     });
   }
-  const there = exportsOf(cluster.document.view().services);
-  const same = there.find((one) => one.pseudo === pseudo);
-  const id = same?.id ?? exportId(pseudo, new Set(there.map((one) => one.id)));
-  const made: NfsExport = { id, pseudo, fs, path, readOnly, squash, clients: [...clients] };
-  const isUpdate = asked.update === true && same?.fs === fs && same.path === path;
-  if (same !== undefined && !isUpdate && JSON.stringify(rowOf(same)) !== JSON.stringify(rowOf(made))) {
+  const existing = exportsOf(cluster.document.view().services);
+  const same = existing.find((one) => one.pseudo === pseudo);
+  const id = same?.id ?? exportId(pseudo, new Set(existing.map((one) => one.id)));
+  const created: NfsExport = { id, pseudo, fs, path, readOnly, squash, clients: [...clients] };
+  const isUpdate = request.update === true && same?.fs === fs && same.path === path;
+  if (same !== undefined && !isUpdate && JSON.stringify(rowOf(same)) !== JSON.stringify(rowOf(created))) {
     throw new MicrocephError(
       "NAME_TAKEN",
       `the export ${pseudo} already exists, for directory ${same.path} of file system ${same.fs}`,
@@ -179,19 +179,19 @@ export async function createExport(
       },
     );
   }
-  if (same === undefined) await checkFolder(commandsOf(cluster), known, path, signal);
-  cluster.document.setService(exportKey(pseudo), made as unknown as Json);
-  return rowOf(made);
+  if (same === undefined) await checkDirectory(commandsOf(cluster), known, path, signal);
+  cluster.document.setService(exportKey(pseudo), created as unknown as Json);
+  return rowOf(created);
 }
 
-const answer = z.object({ return_code: z.int() });
-const lookMs = 10_000;
+const replySchema = z.object({ return_code: z.int() });
+const checkTimeoutMs = 10_000;
 
 /**
- * Gateways leave out what is not there. Asked is the metadata server, which looks a path up before it writes down
- * what it knows of it; one that does not answer says nothing against it. Throws NOT_FOUND.
+ * Throws NOT_FOUND if the directory does not exist, because the gateways would skip its export. The check uses
+ * `flush_path`, for which the metadata server first resolves the path. The check passes if the server does not answer.
  */
-async function checkFolder(
+async function checkDirectory(
   ceph: CephCommands,
   { name, active }: FileSystemRow,
   path: string,
@@ -199,10 +199,10 @@ async function checkFolder(
 ): Promise<void> {
   const [server] = active;
   if (path === "/" || server === undefined) return;
-  const words = ["tell", `mds.${server}`, "flush_path", path];
-  const isMissing = await ceph.run(words, { deadlineMs: lookMs, signal }).then(
-    (said) => answer.safeParse(said).data?.return_code === -constants.errno.ENOENT,
-    // Ceph 20 fails the command instead; so does every release when it is the server that is gone.
+  const args = ["tell", `mds.${server}`, "flush_path", path];
+  const isMissing = await ceph.run(args, { deadlineMs: checkTimeoutMs, signal }).then(
+    (reply) => replySchema.safeParse(reply).data?.return_code === -constants.errno.ENOENT,
+    // Ceph 20 fails the command instead. Every release also fails with ENOENT if the metadata server itself is gone.
     (error: unknown) => isRefusal(error, "ENOENT") && !error.message.includes("command descriptions"),
   );
   if (!isMissing) return;
@@ -212,7 +212,7 @@ async function checkFolder(
   });
 }
 
-/** Throws NOT_FOUND. @returns what it was */
+/** Throws NOT_FOUND. @returns the removed export */
 export function removeExport(cluster: MemberContext, pseudo: string): NfsExportRow {
   const one = exportsOf(cluster.document.view().services).find((each) => each.pseudo === pseudo);
   if (one === undefined)
@@ -223,16 +223,16 @@ export function removeExport(cluster: MemberContext, pseudo: string): NfsExportR
   return rowOf(one);
 }
 
-/** What clients ask for in vain, although it was exported. */
+/** A warning for each export that is configured but that no gateway serves. */
 export function exportConditions(state: Pick<ClusterState, "services" | "virtualIp">): Condition[] {
-  const shown = shownExports(state);
+  const served = shownExports(state);
   const reasons = [
-    ...hiddenExports(shown).map(({ pseudo, behind }) => ({
+    ...hiddenExports(served).map(({ pseudo, behind }) => ({
       pseudo,
       why: `it has the same export ID as ${behind}, which was created at the same time; remove it and create it again with \`microceph nfs export\``,
     })),
     ...exportsOf(state.services)
-      .filter(({ pseudo }) => !shown.some((one) => one.pseudo === pseudo))
+      .filter(({ pseudo }) => !served.some((one) => one.pseudo === pseudo))
       .map(({ pseudo }) => ({
         pseudo,
         why: "it is restricted to certain clients, but gateways cannot identify clients behind the virtual IP; create it again for all clients (microceph nfs export), or remove NFS from the ingress (microceph enable ingress --service)",
@@ -243,11 +243,11 @@ export function exportConditions(state: Pick<ClusterState, "services" | "virtual
   );
 }
 
-/** Throws FILE_SYSTEM_EXPORTED: what clients have mounted is not taken from under them. */
+/** Throws FILE_SYSTEM_EXPORTED, so that a file system is not removed while NFS clients may have it mounted. */
 export function refuseExported(cluster: MemberContext, fs: string): void {
-  const shown = listExports(cluster).filter((one) => one.fs === fs);
-  if (shown.length === 0) return;
-  const paths = shown.map((one) => one.pseudo_path);
+  const exported = listExports(cluster).filter((one) => one.fs === fs);
+  if (exported.length === 0) return;
+  const paths = exported.map((one) => one.pseudo_path);
   throw new MicrocephError("FILE_SYSTEM_EXPORTED", `${fs} is exported by NFS as ${paths.join(", ")}`, {
     data: { name: fs, paths },
   });

@@ -7,17 +7,19 @@ import { replaceLostPool } from "./lost-pool.ts";
 import { missingExports } from "./missing-exports.ts";
 import { shownExports } from "./stored-exports.ts";
 
-/** Milliseconds between two tries to mount an export, at first and in the end: its folder may be gone for good. */
-const pauseMs = { first: 5_000, last: 120_000 };
+/**
+ * The first and the longest delay between attempts to mount an export. Its directory may have been deleted permanently.
+ */
+const retryDelayMs = { first: 5_000, last: 120_000 };
 
 export const nfsUpkeep: Upkeep = (member) => [
-  followExports(member),
+  applyExports(member),
   mountMissing(member),
   replaceLostPool(member),
 ];
 
-/** The NFS gateway of this node, if it has one, shows what is exported now. */
-function followExports(member: MemberContext): UpkeepTask {
+/** Applies the current exports to this node's NFS gateway, if there is one. */
+function applyExports(member: MemberContext): UpkeepTask {
   return {
     follows: ["document"],
     trouble: "could not update the exports of the NFS gateway yet",
@@ -31,23 +33,23 @@ function followExports(member: MemberContext): UpkeepTask {
   };
 }
 
-/** It tries again what it could not mount, and the others learn what it lacks meanwhile. */
+/** Retries the exports that the gateway could not mount, and publishes them to the other members in the meantime. */
 function mountMissing(member: MemberContext): UpkeepTask {
   const { cephNode, log, steadyNow } = member.deps;
   const gateway = cephNode.daemons.of(nfsKind);
-  let next = { at: 0, pause: pauseMs.first };
+  let next = { at: 0, pause: retryDelayMs.first };
   return {
     follows: ["journal"],
     trouble: "could not check whether the NFS gateway serves all exports",
     run: async () => {
       if (!gateway.isHere) return;
       const missing = await missingExports(cephNode.deps, member.handle);
-      const told = member.document.view().nodes[member.self]?.missingExports ?? [];
-      // Before the next try: while that runs, the log names nothing.
-      if (missing[0] !== told[0]) await member.upkeep.settleFacts();
-      if (missing.length === 0) next = { at: 0, pause: pauseMs.first };
+      const published = member.document.view().nodes[member.self]?.missingExports ?? [];
+      // The facts are published before the retry, because the log lists no missing export while a retry runs.
+      if (missing[0] !== published[0]) await member.upkeep.settleFacts();
+      if (missing.length === 0) next = { at: 0, pause: retryDelayMs.first };
       else if (steadyNow() >= next.at) {
-        next = { at: steadyNow() + next.pause, pause: Math.min(2 * next.pause, pauseMs.last) };
+        next = { at: steadyNow() + next.pause, pause: Math.min(2 * next.pause, retryDelayMs.last) };
         log.warn({ missing }, "the NFS gateway could not mount these exports; retrying");
         await reloadNfs(cephNode.deps, member.handle);
       }

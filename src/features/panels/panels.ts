@@ -24,23 +24,22 @@ import type { PanelReport } from "./contract.ts";
 type Panel = "dashboard" | "prometheus";
 type ManagerModule = Panel | "microceph" | "nfs";
 
-const callMs = 30_000;
-/** Milliseconds that managers have to load a module and to listen. */
-const servingMs = 90_000;
+const callTimeoutMs = 30_000;
+/** The time that a manager gets to load a module and to listen. */
+const listenTimeoutMs = 90_000;
 const user = "admin";
-/** Milliseconds that a manager has to start and to say what modules it has. */
-const managerMs = 90_000;
-/** Milliseconds that a manager has to start anew. */
-const restartMs = 120_000;
-/** Milliseconds until the monitors know what a manager that was started anew can do. */
-const loadingMs = 30_000;
+/** The time that a manager gets to start and to report its modules. */
+const managerTimeoutMs = 90_000;
+const restartTimeoutMs = 120_000;
+/** The time that the monitors get to learn the modules of a restarted manager. */
+const loadTimeoutMs = 30_000;
 const modulesSchema = z.object({
   enabled_modules: z.array(z.string()).default([]),
 });
 
-/** Where it is, and whether it is enabled: by Ceph's own word. */
+/** Where a module serves, and whether Ceph reports it as enabled. */
 export async function panelReport(panel: Panel, { ceph, cluster, signal }: Call): Promise<PanelReport> {
-  const call = { deadlineMs: callMs, signal };
+  const call = { deadlineMs: callTimeoutMs, signal };
   const enabled = await isEnabled(ceph, panel, call);
   const port = panelPorts(cluster.document.view().services)[panel] ?? null;
   const address = await activeAddress(cluster, call);
@@ -59,36 +58,36 @@ async function isEnabled(ceph: CephCommands, panel: ManagerModule, call: CallOpt
 }
 
 /**
- * Ceph's dashboard, with TLS and a user. Run again it completes. Throws MISSING_PROGRAM where managers do not have it,
- * USAGE, DEADLINE_EXCEEDED.
+ * Enables Ceph's dashboard, with TLS and a user. An interrupted call completes when it is repeated. Throws
+ * MISSING_PROGRAM if a manager's host lacks the module, USAGE, DEADLINE_EXCEEDED.
  */
-export const enableDashboard: Handler<"enableDashboard"> = async (asked, request) => {
+export const enableDashboard: Handler<"enableDashboard"> = async (input, request) => {
   const { ceph, daemon, signal } = request;
-  const call = { deadlineMs: callMs, signal };
-  const given = givenPair(asked);
+  const call = { deadlineMs: callTimeoutMs, signal };
+  const given = givenPair(input);
   const pair = given === null ? null : parseCertificate(given, daemon.now());
   await enableOrchestrator(ceph, call);
-  const port = await enable("dashboard", asked.ssl_port, request);
-  const hasOne = (await ceph.secret("mgr/dashboard/crt", call)) !== undefined;
+  const port = await enable("dashboard", input.ssl_port, request);
+  const hasCertificate = (await ceph.secret("mgr/dashboard/crt", call)) !== undefined;
   if (pair !== null) {
     await whileLoading(
       () => ceph.runWithInput(["dashboard", "set-ssl-certificate"], pair.certificate, call),
       signal,
     );
     await ceph.runWithInput(["dashboard", "set-ssl-certificate-key"], pair.key, call);
-  } else if (!hasOne) {
+  } else if (!hasCertificate) {
     await whileLoading(() => ceph.run(["dashboard", "create-self-signed-cert"], call), signal);
   }
-  if (pair !== null && hasOne) await reload(ceph, "dashboard", call);
-  const password = await whileLoading(() => ensureUser(ceph, asked.new_password, call), signal);
-  await serving(port, request);
+  if (pair !== null && hasCertificate) await reload(ceph, "dashboard", call);
+  const password = await whileLoading(() => ensureUser(ceph, input.new_password, call), signal);
+  await waitUntilServing(port, request);
   const report = await panelReport("dashboard", request);
   return { ...report, user, password };
 };
 
 /**
- * What the dashboard's pages ask. Clusters have it from the start, but for those of an older version, whose managers know
- * it once they were restarted.
+ * Enables the modules that the dashboard's pages query. New clusters have them from the start. In a cluster of an
+ * earlier version, the managers know them only after a restart.
  */
 export async function enableOrchestrator(ceph: CephCommands, call: CallOptions): Promise<void> {
   for (const name of ["microceph", "nfs"] as const) {
@@ -97,16 +96,19 @@ export async function enableOrchestrator(ceph: CephCommands, call: CallOptions):
   }
 }
 
-/** The figures of the manager that is active, for Prometheus. Throws as `enableDashboard`. */
-export const enablePrometheus: Handler<"enablePrometheus"> = async (asked, request) => {
-  const port = await enable("prometheus", asked.port, request);
-  await serving(port, request);
+/** Enables the active manager's Prometheus exporter. Throws the same errors as `enableDashboard`. */
+export const enablePrometheus: Handler<"enablePrometheus"> = async (input, request) => {
+  const port = await enable("prometheus", input.port, request);
+  await waitUntilServing(port, request);
   return panelReport("prometheus", request);
 };
 
-/** Idempotent; users, certificate and settings of the dashboard stay. */
+/** Disables a module. The dashboard's users, certificate and settings are kept. Idempotent. */
 export async function disablePanel(panel: Panel, request: Call): Promise<PanelReport> {
-  await request.ceph.run(["mgr", "module", "disable", panel], { deadlineMs: callMs, signal: request.signal });
+  await request.ceph.run(["mgr", "module", "disable", panel], {
+    deadlineMs: callTimeoutMs,
+    signal: request.signal,
+  });
   request.cluster.document.setService(panel, null);
   return panelReport(panel, request);
 }
@@ -119,15 +121,16 @@ const managersSchema = z.object({
 });
 
 /**
- * Handles of the managers that do not know a module: it was installed after they had started. Until a manager has said
- * what modules it has, the monitors refuse their settings as unknown. Throws DEADLINE_EXCEEDED without a manager.
+ * The handles of the managers that do not know a module, because it was installed after they started. This waits until
+ * a manager has reported its modules, because until then the monitors reject their settings as unknown. Throws
+ * DEADLINE_EXCEEDED if there is no manager.
  */
 export async function managersWithout(
   ceph: Pick<CephCommands, "mgrStat" | "run">,
   panel: ManagerModule,
   call: CallOptions,
 ): Promise<string[]> {
-  const look = async (): Promise<string[] | undefined> => {
+  const check = async (): Promise<string[] | undefined> => {
     if (!(await ceph.mgrStat(call)).available) return undefined;
     const { active_name, standbys, ...active } = managersSchema.parse(await ceph.run(["mgr", "dump"], call));
     if (active.available_modules.length === 0) return undefined;
@@ -135,20 +138,20 @@ export async function managersWithout(
       .filter(({ available_modules }) => !available_modules.some(({ name }) => name === panel))
       .map(({ name }) => name);
   };
-  return waitUntil("a manager to report its modules", look, {
+  return waitUntil("a manager to report its modules", check, {
     ...call,
-    deadlineMs: managerMs,
+    deadlineMs: managerTimeoutMs,
     intervalMs: 500,
   });
 }
 
 /**
- * Have every manager know a module. Throws MISSING_PROGRAM where it is not installed, before anything is changed,
- * DEADLINE_EXCEEDED where a manager does not load it.
+ * Restarts the managers that do not know a module. Throws MISSING_PROGRAM, before anything is changed, if the module is
+ * not installed, and DEADLINE_EXCEEDED if a manager does not load it.
  */
-async function haveModule(cluster: MemberContext, panel: Panel, signal: AbortSignal): Promise<void> {
+async function ensureModuleKnown(cluster: MemberContext, panel: Panel, signal: AbortSignal): Promise<void> {
   const ceph = commandsOf(cluster);
-  const call = { deadlineMs: callMs, signal };
+  const call = { deadlineMs: callTimeoutMs, signal };
   const without = await managersWithout(ceph, panel, call);
   if (without.length === 0) return;
   const members = namedMembers(cluster).filter(({ handle }) => without.includes(handle));
@@ -157,12 +160,12 @@ async function haveModule(cluster: MemberContext, panel: Panel, signal: AbortSig
     const member = members.find((one) => one.handle === handle);
     if (member === undefined) continue;
     await failOver(ceph, "mgr", handle, call);
-    await finishOn(cluster, member.id, "/1.0/services/mgr/restart", { deadlineMs: restartMs, signal });
+    await finishOn(cluster, member.id, "/1.0/services/mgr/restart", { deadlineMs: restartTimeoutMs, signal });
   }
-  const look = async (): Promise<true | undefined> =>
+  const check = async (): Promise<true | undefined> =>
     (await managersWithout(ceph, panel, call)).length === 0 ? true : undefined;
-  await waitUntil(`the managers to load their module ${panel}`, look, {
-    deadlineMs: loadingMs,
+  await waitUntil(`the managers to load their module ${panel}`, check, {
+    deadlineMs: loadTimeoutMs,
     intervalMs: 500,
     signal,
   });
@@ -170,13 +173,13 @@ async function haveModule(cluster: MemberContext, panel: Panel, signal: AbortSig
 
 async function enable(
   panel: Panel,
-  asked: number | undefined,
+  requestedPort: number | undefined,
   { ceph, cluster, signal }: Call,
 ): Promise<number> {
-  const call = { deadlineMs: callMs, signal };
+  const call = { deadlineMs: callTimeoutMs, signal };
   const { services } = cluster.document.view();
   const before = panelPorts(services)[panel];
-  const port = asked ?? before ?? (panel === "dashboard" ? 8443 : 9283);
+  const port = requestedPort ?? before ?? (panel === "dashboard" ? 8443 : 9283);
   const others = [
     ...cluster.deps.cephNode.kinds.services.flatMap((kind) => {
       const spec = desiredSpec(kind, services);
@@ -191,52 +194,56 @@ async function enable(
       `port ${taken} is used by another service: choose a different port for the ${panel} service`,
     );
   }
-  await haveModule(cluster, panel, signal);
-  const was = await isEnabled(ceph, panel, call);
+  await ensureModuleKnown(cluster, panel, signal);
+  const wasEnabled = await isEnabled(ceph, panel, call);
   const option = panel === "dashboard" ? "ssl_server_port" : "server_port";
   await ceph.configSet("mgr", `mgr/${panel}/${option}`, String(port), call);
-  if (!was) await ceph.run(["mgr", "module", "enable", panel], call);
+  if (!wasEnabled) await ceph.run(["mgr", "module", "enable", panel], call);
   else if (before !== port) await reload(ceph, panel, call);
-  // Told last: an ingress passes it on from now on.
+  // The document is written last, because the ingress forwards to the module from then on.
   cluster.document.setService(panel, { port });
   cluster.wake(panel);
   return port;
 }
 
-/** A module reads certificate and port only when it is loaded. */
+/** Reloads a module, because it reads its certificate and port only when it is loaded. */
 async function reload(ceph: CephCommands, panel: Panel, call: CallOptions): Promise<void> {
   await ceph.run(["mgr", "module", "disable", panel], call);
   await ceph.run(["mgr", "module", "enable", panel], call);
 }
 
-/** The password of the user, when one was made. */
-async function ensureUser(ceph: CephCommands, another: boolean, call: CallOptions): Promise<string | null> {
+/** Creates the user or replaces its password. Returns the new password, or null if nothing was changed. */
+async function ensureUser(
+  ceph: CephCommands,
+  wantsNewPassword: boolean,
+  call: CallOptions,
+): Promise<string | null> {
   const known = await ceph
     .run(["dashboard", "ac-user-show", user], call)
     .then(() => true, tolerate("ENOENT"));
-  if (known && !another) return null;
-  // What the dashboard asks of a password besides its length: letters of both kinds, digits, a sign.
+  if (known && !wantsNewPassword) return null;
+  // Besides a minimum length, the dashboard requires upper and lower case letters, a digit and a special character.
   const password = `${randomBytes(18).toString("base64url")}-aA1`;
-  const words = known
+  const args = known
     ? ["dashboard", "ac-user-set-password", user]
     : ["dashboard", "ac-user-create", user, "administrator"];
-  await ceph.runWithInput(words, password, call);
+  await ceph.runWithInput(args, password, call);
   return password;
 }
 
-/** Where the active manager is; null while there is none. */
+/** The address of the active manager; null while there is none. */
 async function activeAddress(cluster: MemberContext, call: CallOptions): Promise<string | null> {
   const { active } = await managers(commandsOf(cluster), call);
   const host = namedMembers(cluster).find(({ handle }) => handle === active);
   return host === undefined ? null : cluster.publicAddress(host.id);
 }
 
-/** Wait until the active manager listens there. */
-async function serving(port: number, { cluster, signal }: Call): Promise<void> {
-  const look = async (): Promise<true | undefined> => {
-    const host = await activeAddress(cluster, { deadlineMs: callMs, signal });
+/** Waits until the active manager listens on the port. */
+async function waitUntilServing(port: number, { cluster, signal }: Call): Promise<void> {
+  const check = async (): Promise<true | undefined> => {
+    const host = await activeAddress(cluster, { deadlineMs: callTimeoutMs, signal });
     return host !== null && (await listens({ host, port })) ? true : undefined;
   };
-  const wait = { deadlineMs: servingMs, intervalMs: 500, signal };
-  await waitUntil(`the active manager to listen on port ${port}`, look, wait);
+  const wait = { deadlineMs: listenTimeoutMs, intervalMs: 500, signal };
+  await waitUntil(`the active manager to listen on port ${port}`, check, wait);
 }

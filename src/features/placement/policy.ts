@@ -20,7 +20,7 @@ import { identityOf } from "../nfs/placement.ts";
 import { type PlacementPolicy, type PlacementStatus, placementPolicy } from "./contract.ts";
 import { controlDaemons, planControl } from "./control-plan.ts";
 
-/** Where the document keeps the policy. */
+/** The name under which the document stores the policy. */
 export const policyService = "placement";
 
 function policyOf({ document }: MemberContext): PlacementPolicy | undefined {
@@ -42,7 +42,9 @@ function controlMembers(cluster: MemberContext, policy: PlacementPolicy | undefi
     }));
 }
 
-/** Store the policy, and the specs that follow from it. Throws PLACEMENT_REFUSED before anything is written. */
+/**
+ * Stores the policy and the desired state that follows from it. Throws PLACEMENT_REFUSED before anything is written.
+ */
 export function applyPolicy(cluster: MemberContext, policy: PlacementPolicy): FollowedCounted[] {
   const { document, journal } = cluster;
   const members = controlMembers(cluster, policy);
@@ -80,7 +82,7 @@ export const placementJob = defineJob({
   },
 });
 
-/** Throws PLACEMENT_REFUSED where a policy does not let this member take new disks. */
+/** Throws PLACEMENT_REFUSED if a policy does not allow this member to add disks. */
 export function requireStorageRole(cluster: MemberContext): void {
   const policy = policyOf(cluster);
   if (policy === undefined) return;

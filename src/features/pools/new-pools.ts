@@ -18,7 +18,7 @@ import { commandsOf } from "../../node/runtime-of.ts";
 import type { PoolPlan, PoolRow, poolRequest } from "./contract.ts";
 import { readWithAnyUsage } from "./pool-forecast.ts";
 import { layoutContextOf, resizePool } from "./pool-target.ts";
-import { checkSize, listPools, unmakePools } from "./pools.ts";
+import { checkSize, deleteCreatedPools, listPools } from "./pools.ts";
 
 const callMs = 30_000;
 /** The leader changes the layout about five seconds after the last disk was added. Without a leader it never does. */
@@ -129,7 +129,7 @@ export async function makePools(
       await ceph.enableApplication(name, application, call);
     }
   } catch (error) {
-    if (isMicrocephError(error)) await unmakePools(ceph, missing);
+    if (isMicrocephError(error)) await deleteCreatedPools(ceph, missing);
     throw error;
   }
   return missing;

@@ -10,12 +10,12 @@ import { commandsOf } from "../../node/runtime-of.ts";
 import type { PoolRow } from "./contract.ts";
 import { oncePermitted } from "./pool-target.ts";
 
-const callMs = 30_000;
+const callTimeoutMs = 30_000;
 
-/** Pools as Ceph has them now, in the order of their names. */
+/** Ceph's current pools, sorted by name. */
 export async function listPools(cluster: MemberContext, signal: AbortSignal): Promise<PoolRow[]> {
   const ceph = commandsOf(cluster);
-  const call = { deadlineMs: callMs, signal };
+  const call = { deadlineMs: callTimeoutMs, signal };
   const [pools, rules, usage] = await Promise.all([
     ceph.pools(call),
     ceph.crushRules(call),
@@ -24,13 +24,19 @@ export async function listPools(cluster: MemberContext, signal: AbortSignal): Pr
   const ruleNames = new Map(rules.map(({ id, name }) => [id, name]));
   return pools
     .map(({ name, size, crushRule, minSize, pgNum, erasure, applications }) => ({
-      ...{ pool: name, size, crush_rule: ruleNames.get(crushRule) ?? String(crushRule), min_size: minSize },
-      ...{ pg_num: pgNum, erasure, applications, bytes: usage?.get(name) ?? null },
+      pool: name,
+      size,
+      crush_rule: ruleNames.get(crushRule) ?? String(crushRule),
+      min_size: minSize,
+      pg_num: pgNum,
+      erasure,
+      applications,
+      bytes: usage?.get(name) ?? null,
     }))
     .sort((a, b) => (a.pool < b.pool ? -1 : 1));
 }
 
-/** Only a manager can tell. */
+/** The bytes that each pool stores; null without a manager, which alone reports them. */
 export async function usageOf(
   ceph: CephCommands,
   call: CallOptions,
@@ -48,23 +54,26 @@ export function checkSize(size: number | undefined, confirmed: boolean, what: st
   );
 }
 
-/** Take back what was made just now; what cannot be, as when Ceph stops answering, is used by the next try. */
-export async function unmakePools(ceph: CephCommands, names: readonly string[]): Promise<void> {
-  const signal = AbortSignal.timeout(callMs);
+/**
+ * Deletes pools that were just created. If that fails, for example because Ceph stops answering, the next attempt
+ * reuses them.
+ */
+export async function deleteCreatedPools(ceph: CephCommands, names: readonly string[]): Promise<void> {
+  const signal = AbortSignal.timeout(callTimeoutMs);
   const undo = async (): Promise<void> => {
-    const made = (await ceph.pools({ deadlineMs: callMs, signal })).filter(({ name }) =>
+    const created = (await ceph.pools({ deadlineMs: callTimeoutMs, signal })).filter(({ name }) =>
       names.includes(name),
     );
-    if (made.length === 0) return;
-    const doomed = made.map(({ name, id }) => ({ pool: name, id }));
+    if (created.length === 0) return;
+    const doomed = created.map(({ name, id }) => ({ pool: name, id }));
     await deletePools(ceph, doomed, { memory: null, remember: () => undefined, signal });
   };
   await undo().catch(() => undefined);
 }
 
 /**
- * Throws NOT_FOUND, POOL_NEEDED, DATA_LOSS_UNCONFIRMED: what keeps a pool from being removed. @returns its number, by
- * which the one that is meant is known
+ * Checks that a pool may be removed. Throws NOT_FOUND, POOL_NEEDED, DATA_LOSS_UNCONFIRMED.
+ * @returns the pool's ID, which distinguishes it from a later pool with the same name
  */
 export async function checkPoolRemoval(
   cluster: MemberContext,
@@ -73,11 +82,12 @@ export async function checkPoolRemoval(
   signal: AbortSignal,
 ): Promise<number> {
   const ceph = commandsOf(cluster);
-  const call = { deadlineMs: callMs, signal };
+  const call = { deadlineMs: callTimeoutMs, signal };
   const pool = (await ceph.pools(call)).find((one) => one.name === name);
   if (pool === undefined) throw noPool(name);
   const { fileSystems } = await ceph.mdsStat(call);
-  // By the names that ours and Ceph's own command give them; a pool may have been added by hand.
+  // Our command and Ceph's both name a file system's pools in this way. A pool with another name may have been added by
+  // hand.
   const own = fileSystems.filter((fileSystem) => name.startsWith(`cephfs.${fileSystem}.`));
   const service = cluster.deps.cephNode.kinds.services.find(
     (kind) =>
@@ -106,7 +116,7 @@ export const noPool = (pool: string): MicrocephError =>
     data: { pool },
   });
 
-const deletion = "mon_allow_pool_delete";
+const allowDeleteOption = "mon_allow_pool_delete";
 
 /** The job of `pool remove`. */
 export const removePoolJob = defineJob({
@@ -121,28 +131,29 @@ export const removePoolJob = defineJob({
 });
 
 /**
- * Remove pools as part of a job. Ceph's own lock against it is opened for the moment, and what was said about it
- * before is remembered first: cut off, it is put back by the next run.
+ * Deletes pools as part of a job. Ceph's protection against that is disabled temporarily. Its previous setting is
+ * stored first, so that the next run restores it after an interruption.
  */
 export async function deletePools(
   ceph: CephCommands,
   doomed: readonly { readonly pool: string; readonly id: number }[],
   tools: Pick<JobTools, "memory" | "remember" | "signal">,
 ): Promise<void> {
-  const call = { deadlineMs: callMs, signal: tools.signal };
-  const kept = tools.memory as { before: string | null } | null;
-  const before = kept === null ? ((await ceph.configGet("mon", deletion, call)) ?? null) : kept.before;
-  if (kept === null) tools.remember({ before });
+  const call = { deadlineMs: callTimeoutMs, signal: tools.signal };
+  const stored = tools.memory as { before: string | null } | null;
+  const before =
+    stored === null ? ((await ceph.configGet("mon", allowDeleteOption, call)) ?? null) : stored.before;
+  if (stored === null) tools.remember({ before });
   try {
     for (const { pool, id } of doomed) {
-      // Another one of this name may have been made since this was asked for.
+      // Another pool with this name may have been created since the request.
       if (!(await ceph.pools(call)).some((one) => one.name === pool && one.id === id)) continue;
-      await ceph.configSet("mon", deletion, "true", call);
-      const words = ["osd", "pool", "delete", pool, pool, "--yes-i-really-really-mean-it"];
-      await oncePermitted(() => ceph.run(words, call), call);
+      await ceph.configSet("mon", allowDeleteOption, "true", call);
+      const args = ["osd", "pool", "delete", pool, pool, "--yes-i-really-really-mean-it"];
+      await oncePermitted(() => ceph.run(args, call), call);
     }
   } finally {
-    if (before === null) await ceph.configRemove("mon", deletion, call);
-    else await ceph.configSet("mon", deletion, before, call);
+    if (before === null) await ceph.configRemove("mon", allowDeleteOption, call);
+    else await ceph.configSet("mon", allowDeleteOption, before, call);
   }
 }

@@ -16,20 +16,22 @@ import { hostPort } from "../../ids/host-port.ts";
 import type { Handle } from "../../ids/ids.ts";
 import { type GatewayConfig, gatewayConfig, portsOf } from "./spec.ts";
 
-/** `address`: the one at which it listens, where the common one has the same port; undefined: at all. */
-const keptSettings = gatewayConfig.extend({ address: ipAddress.optional() });
-export type KeptGateway = z.infer<typeof keptSettings>;
+/**
+ * `address` is set if the virtual IP uses the same port. The gateway then listens on that address instead of on all.
+ */
+const storedSettings = gatewayConfig.extend({ address: ipAddress.optional() });
+export type KeptGateway = z.infer<typeof storedSettings>;
 
-/** Where it listens besides; its node looks there whether it serves. */
+/** The gateway also listens on this address, where its node checks whether it serves. */
 export const loopback = "127.0.0.1";
 
 /**
- * Seconds that it may take to end. It hangs up on its clients at once; that of Ceph 20.2 then waits for a thread that
- * looks only every 30 seconds whether it is to end, and serves nobody meanwhile.
+ * The time that a stopping gateway gets to exit. It closes its client connections at once. In Ceph 20.2 it then waits,
+ * without serving, for a thread that checks for the shutdown only every 30 seconds.
  */
 const stopSeconds = 5;
 
-/** Write data directory, keyring and settings of this node's gateway. Idempotent. */
+/** Writes the data directory, the keyring and the settings of this node's gateway. Idempotent. */
 export async function prepareRgw(
   deps: DaemonDeps,
   gateway: {
@@ -49,7 +51,7 @@ export async function prepareRgw(
   await keepRgwSettings(deps, handle, settings);
 }
 
-/** What it is told from its next start on. Idempotent. */
+/** Stores the settings that the gateway uses from its next start. Idempotent. */
 export async function keepRgwSettings(
   deps: Pick<DaemonDeps, "paths">,
   handle: Handle,
@@ -60,15 +62,15 @@ export async function keepRgwSettings(
   if ((await readFileIfPresent(path)) !== text) await writeFileAtomic(path, text);
 }
 
-/** What the gateway of this node was told; null when it has none. */
+/** The stored settings of this node's gateway; null if the node has none. */
 export async function rgwSettings(
   deps: Pick<DaemonDeps, "paths">,
   handle: Handle,
 ): Promise<KeptGateway | null> {
-  return readKept(settingsPath(deps.paths, handle), keptSettings);
+  return readKept(settingsPath(deps.paths, handle), storedSettings);
 }
 
-/** Start it, or adopt the running one; one that runs with other settings is restarted. Idempotent. */
+/** Starts the gateway, or adopts the running one. A gateway that runs with other settings is restarted. Idempotent. */
 export async function startRgw(deps: DaemonDeps, handle: Handle): Promise<void> {
   const settings = await rgwSettings(deps, handle);
   if (settings === null) return;
@@ -78,19 +80,19 @@ export async function startRgw(deps: DaemonDeps, handle: Handle): Promise<void> 
   );
 }
 
-/** `radosgw` in the foreground (radosgw(8)). */
+/** Runs `radosgw` in the foreground (radosgw(8)). */
 function rgwSpec(paths: CephPaths, handle: Handle, { port, tls, address }: KeptGateway): UnitSpec {
   const keyring = join(paths.dataDir("rgw", handle), "keyring");
-  const at = (prefix: string, one: number): string[] =>
+  const listenOn = (prefix: string, one: number): string[] =>
     address === undefined
       ? [`${prefix}port=${one}`]
       : [address, loopback].map((host) => `${prefix}endpoint=${hostPort(host, one)}`);
-  const frontend = ["beast", ...(port === null ? [] : at("", port))];
+  const frontend = ["beast", ...(port === null ? [] : listenOn("", port))];
   if (tls !== undefined) {
-    // Named after its digest: another certificate is another command line, so it is restarted with it.
+    // The files are named after the digest, so a new certificate changes the command line and restarts the gateway.
     const files = certificateFiles(paths, handle, tls.certificate);
     frontend.push(
-      ...at("ssl_", tls.port),
+      ...listenOn("ssl_", tls.port),
       `ssl_certificate=${files.certificate}`,
       `ssl_private_key=${files.key}`,
     );
@@ -112,30 +114,33 @@ function rgwSpec(paths: CephPaths, handle: Handle, { port, tls, address }: KeptG
   };
 }
 
-/** Wait until its port takes connections: it does so once it has made, or found, its pools. */
+/**
+ * Waits until the gateway's ports accept connections, which they do once the gateway has created or found its pools.
+ */
 export async function waitRgwServing(deps: DaemonDeps, handle: Handle, wait: WaitOptions): Promise<void> {
   const settings = await rgwSettings(deps, handle);
   if (settings === null) return;
-  for (const at of portsOf(settings)) {
+  for (const port of portsOf(settings)) {
     await waitUntil(
-      `the gateway of ${handle} to listen on port ${at}`,
-      async () => ((await listens({ host: loopback, port: at })) ? true : undefined),
+      `the gateway of ${handle} to listen on port ${port}`,
+      async () => ((await listens({ host: loopback, port: port })) ? true : undefined),
       { intervalMs: 200, ...wait },
     );
   }
 }
 
-/** Certificates that it was started with before, and their keys, go. */
+/** Deletes the certificates of the gateway's earlier runs, and their keys. */
 export async function forgetOtherCertificates(
   deps: Pick<DaemonDeps, "paths">,
   handle: Handle,
   { tls }: GatewayConfig,
 ): Promise<void> {
-  const folder = deps.paths.dataDir("rgw", handle);
-  const kept = tls === undefined ? [] : Object.values(certificateFiles(deps.paths, handle, tls.certificate));
-  for (const name of await readdir(folder)) {
-    const path = join(folder, name);
-    if (/\.(?:crt|key)$/.test(name) && !kept.includes(path)) await rm(path, { force: true });
+  const directory = deps.paths.dataDir("rgw", handle);
+  const current =
+    tls === undefined ? [] : Object.values(certificateFiles(deps.paths, handle, tls.certificate));
+  for (const name of await readdir(directory)) {
+    const path = join(directory, name);
+    if (/\.(?:crt|key)$/.test(name) && !current.includes(path)) await rm(path, { force: true });
   }
 }
 
@@ -148,14 +153,15 @@ function certificateFiles(
   return { certificate: `${base}.crt`, key: `${base}.key` };
 }
 
-/** Whether the program of this node's gateway runs. */
+/** Whether the process of this node's gateway is running. */
 export async function runsRgw(deps: DaemonDeps, handle: Handle): Promise<boolean> {
   return (await deps.runner.status(unitName("rgw", handle)))?.pid != null;
 }
 
-/** Stop it and remove its data directory. Idempotent; its key in the monitors stays. */
+/** Stops the gateway and deletes its data directory, but not its key in the monitors. Idempotent. */
 export async function removeRgw(deps: DaemonDeps, handle: Handle): Promise<void> {
-  // Without settings it does not start at boot, whatever of it is left after a crash.
+  // The settings are deleted first. Without them the gateway does not start at boot, whatever else a crash leaves
+  // behind.
   await rm(settingsPath(deps.paths, handle), { force: true });
   await removeKeyedDaemon(deps, "rgw", handle);
 }

@@ -10,18 +10,21 @@ import { runProgram } from "../../process/run-program.ts";
 import type { S3Bucket, S3User, S3UserRow } from "./contract.ts";
 import { s3Kind } from "./kind.ts";
 
-const callMs = 100_000;
-/** Of one bucket with all that is in it; then what is left is counted, and it goes on where it was. */
-const roundMs = 120_000;
+const callTimeoutMs = 100_000;
+/**
+ * The time for one attempt to remove a bucket with its objects. After it, the remaining objects are counted and the
+ * removal continues.
+ */
+const roundTimeoutMs = 120_000;
 
-const shownUser = z.object({
+const userSchema = z.object({
   user_id: z.string(),
   display_name: z.string().default(""),
   keys: z.array(z.object({ access_key: z.string(), secret_key: z.string() })).default([]),
   swift_keys: z.array(z.object({ user: z.string(), secret_key: z.string() })).default([]),
   subusers: z.array(z.object({ id: z.string() })).default([]),
 });
-const shownBucket = z.object({
+const bucketSchema = z.object({
   bucket: z.string(),
   owner: z.string().default(""),
   usage: z
@@ -32,27 +35,27 @@ const shownBucket = z.object({
     .default({}),
 });
 
-/** Run `radosgw-admin` and read the JSON that it prints. */
-export type AskGateways = (words: readonly string[], deadlineMs: number) => Promise<unknown>;
+/** Runs `radosgw-admin` and parses the JSON that it prints. */
+export type RadosgwAdmin = (args: readonly string[], deadlineMs: number) => Promise<unknown>;
 
-/** Users and buckets of the S3 gateways, by `radosgw-admin` (radosgw-admin(8)). Throws GATEWAY_NEEDED. */
+/** Manages the users and buckets of the S3 gateways through radosgw-admin(8). Throws GATEWAY_NEEDED. */
 export class S3Users {
-  readonly #run: AskGateways;
+  readonly #run: RadosgwAdmin;
   readonly #endpoints: () => string[];
 
-  constructor(run: AskGateways, endpoints: () => string[]) {
+  constructor(run: RadosgwAdmin, endpoints: () => string[]) {
     this.#run = run;
     this.#endpoints = endpoints;
   }
 
-  #ask(words: readonly string[], user = ""): Promise<unknown> {
-    return this.#run(words, callMs).catch((error: unknown) => {
+  #admin(args: readonly string[], user = ""): Promise<unknown> {
+    return this.#run(args, callTimeoutMs).catch((error: unknown) => {
       throw refusal(error, user) ?? error;
     });
   }
 
   async list(): Promise<S3UserRow[]> {
-    const names = z.array(z.string()).parse(await this.#ask(["user", "list"]));
+    const names = z.array(z.string()).parse(await this.#admin(["user", "list"]));
     return names.sort().map((name) => ({ name }));
   }
 
@@ -61,61 +64,67 @@ export class S3Users {
     return this.#user(["user", "info"], name);
   }
 
-  /** With `swift` also a key for Swift: cut off before it, `newSwiftKey` makes that. Throws NAME_TAKEN. */
+  /**
+   * With `swift`, also creates a Swift key. If the call is interrupted before that, `newSwiftKey` creates it. Throws
+   * NAME_TAKEN.
+   */
   async create(name: string, displayName: string, swift: boolean): Promise<S3User> {
-    const made = await this.#user(["user", "create"], name, `--display-name=${displayName}`);
-    return swift ? this.newSwiftKey(name) : made;
+    const created = await this.#user(["user", "create"], name, `--display-name=${displayName}`);
+    return swift ? this.newSwiftKey(name) : created;
   }
 
   /** Throws NOT_FOUND. */
   async addKey(name: string): Promise<S3User> {
-    // `key create` makes a user that is not there no key, but says so in words of its own.
+    // `key create` also fails for an unknown user, but with a message that is not recognised as NOT_FOUND.
     await this.get(name);
     return this.#user(["key", "create"], name, "--key-type=s3", "--gen-access-key", "--gen-secret");
   }
 
-  /** Swift knows a user by a subuser of his, which has one key: the one that was there no longer works. Throws NOT_FOUND. */
+  /**
+   * Swift authenticates a user through a subuser, which has one key. The previous key stops working. Throws NOT_FOUND.
+   */
   async newSwiftKey(name: string): Promise<S3User> {
-    const { subusers } = shownUser.parse(await this.#ask(["user", "info", `--uid=${name}`], name));
+    const { subusers } = userSchema.parse(await this.#admin(["user", "info", `--uid=${name}`], name));
     const swift = `${name}:swift`;
-    const words = subusers.some(({ id }) => id === swift)
+    const args = subusers.some(({ id }) => id === swift)
       ? ["key", "create"]
       : ["subuser", "create", "--access=full"];
-    return this.#user(words, name, `--subuser=${swift}`, "--key-type=swift", "--gen-secret");
+    return this.#user(args, name, `--subuser=${swift}`, "--key-type=swift", "--gen-secret");
   }
 
-  /** Refuse at once what a removal could not do. Throws NOT_FOUND, USER_HAS_BUCKETS. */
+  /** Refuses a removal that would fail, before its job starts. Throws NOT_FOUND, USER_HAS_BUCKETS. */
   async checkRemoval(name: string, purgeData: boolean): Promise<void> {
     await this.get(name);
     if (!purgeData && (await this.#bucketsOf(name)).length > 0) throw hasBuckets(name);
   }
 
   /**
-   * Bucket after bucket, and then the user: cut off anywhere, it goes on where it was. Throws USER_HAS_BUCKETS,
-   * DEADLINE_EXCEEDED when no object went in one round.
+   * Removes the buckets one by one, and then the user. An interrupted removal continues when it is run again. Throws
+   * USER_HAS_BUCKETS, and DEADLINE_EXCEEDED if a round removes no object.
    */
   async remove(name: string, purgeData: boolean, report: JobTools["report"]): Promise<S3UserRow> {
     try {
-      // Another tenant may have a bucket of the same name: whose is which, `user rm` knows.
+      // Another tenant may have a bucket with the same name, so `user rm`, which knows the owners, removes a tenant's
+      // buckets.
       if (purgeData)
         await (name.includes("$") ? this.#purge(name, report) : this.#removeBuckets(name, report));
       report(90, `removing ${name}`);
-      // A bucket may have been made meanwhile.
-      await this.#ask(["user", "rm", `--uid=${name}`, ...(purgeData ? ["--purge-data"] : [])], name);
+      // A bucket may have been created in the meantime.
+      await this.#admin(["user", "rm", `--uid=${name}`, ...(purgeData ? ["--purge-data"] : [])], name);
     } catch (error) {
-      // By the run before this one.
+      // An earlier run of this job has already removed the user.
       if (!isMicrocephError(error, "NOT_FOUND")) throw error;
     }
     return { name };
   }
 
   async #purge(name: string, report: JobTools["report"]): Promise<void> {
-    const left = async (): Promise<number | undefined> => {
+    const remaining = async (): Promise<number | undefined> => {
       const buckets = await this.buckets([`--uid=${name}`]);
       return buckets.length === 0 ? undefined : buckets.reduce((sum, { objects }) => sum + objects, 0);
     };
-    if ((await left()) === undefined) return;
-    await this.#inRounds(["user", "rm", `--uid=${name}`, "--purge-data"], left, (objects) =>
+    if ((await remaining()) === undefined) return;
+    await this.#inRounds(["user", "rm", `--uid=${name}`, "--purge-data"], remaining, (objects) =>
       report(0, `${objects} objects of ${name} are left`),
     );
   }
@@ -123,73 +132,76 @@ export class S3Users {
   async #removeBuckets(name: string, report: JobTools["report"]): Promise<void> {
     const buckets = await this.#bucketsOf(name);
     for (const [done, bucket] of buckets.entries()) {
-      const tell = (text: string): void => report(Math.floor((90 * done) / buckets.length), text);
-      tell(`removing bucket ${bucket} (${done + 1} of ${buckets.length})`);
-      const left = async (): Promise<number | undefined> =>
+      const progress = (text: string): void => report(Math.floor((90 * done) / buckets.length), text);
+      progress(`removing bucket ${bucket} (${done + 1} of ${buckets.length})`);
+      const remaining = async (): Promise<number | undefined> =>
         (await this.buckets([`--uid=${name}`])).find((one) => one.name === bucket)?.objects;
-      await this.#inRounds(["bucket", "rm", `--bucket=${bucket}`, "--purge-objects"], left, (objects) =>
-        tell(`${objects} objects are left in bucket ${bucket}`),
+      await this.#inRounds(["bucket", "rm", `--bucket=${bucket}`, "--purge-objects"], remaining, (objects) =>
+        progress(`${objects} objects are left in bucket ${bucket}`),
       );
     }
   }
 
-  /** As often as fewer objects are `left` after it; undefined: what it removes is gone. */
+  /**
+   * Repeats a removal that times out, as long as each round leaves fewer objects. `remaining` returns undefined once
+   * the removal is complete.
+   */
   async #inRounds(
-    words: readonly string[],
-    left: () => Promise<number | undefined>,
-    tell: (objects: number) => void,
+    args: readonly string[],
+    remaining: () => Promise<number | undefined>,
+    progress: (objects: number) => void,
   ): Promise<void> {
     let before = Number.POSITIVE_INFINITY;
     for (;;) {
       try {
-        await this.#run(words, roundMs);
+        await this.#run(args, roundTimeoutMs);
         return;
       } catch (error) {
-        const objects = await left();
+        const objects = await remaining();
         if (objects === undefined) return;
         if (!isMicrocephError(error, "DEADLINE_EXCEEDED") || objects >= before) throw error;
         before = objects;
-        tell(objects);
+        progress(objects);
       }
     }
   }
 
   async #bucketsOf(name: string): Promise<readonly string[]> {
-    return z.array(z.string()).parse(await this.#ask(["bucket", "list", `--uid=${name}`], name));
+    return z.array(z.string()).parse(await this.#admin(["bucket", "list", `--uid=${name}`], name));
   }
 
-  /** Of all users, or as the words say. */
-  async buckets(words: readonly string[] = []): Promise<S3Bucket[]> {
-    const shown = z.array(shownBucket).parse(await this.#ask(["bucket", "stats", ...words]));
-    return shown
+  /** The buckets of all users, or those that the arguments select. */
+  async buckets(args: readonly string[] = []): Promise<S3Bucket[]> {
+    const stats = z.array(bucketSchema).parse(await this.#admin(["bucket", "stats", ...args]));
+    return stats
       .map(({ bucket, owner, usage }) => {
         const parts = Object.values(usage);
-        const sum = (of: "num_objects" | "size_actual"): number =>
-          parts.reduce((total, part) => total + part[of], 0);
+        const sum = (field: "num_objects" | "size_actual"): number =>
+          parts.reduce((total, part) => total + part[field], 0);
         return { name: bucket, owner, objects: sum("num_objects"), bytes: sum("size_actual") };
       })
       .sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  /** A command that answers with the user. */
+  /** Runs a command that prints the user. */
   async #user(command: readonly string[], name: string, ...flags: string[]): Promise<S3User> {
-    const answer = await this.#ask([...command, `--uid=${name}`, ...flags], name);
-    const { user_id, display_name, keys, swift_keys } = shownUser.parse(answer);
+    const answer = await this.#admin([...command, `--uid=${name}`, ...flags], name);
+    const { user_id, display_name, keys, swift_keys } = userSchema.parse(answer);
     return { name: user_id, display_name, endpoints: this.#endpoints(), keys, swift_keys };
   }
 }
 
-/** Throws GATEWAY_NEEDED at each use where no gateway is placed. */
+/** Each method of the result throws GATEWAY_NEEDED if no gateway is deployed. */
 export function s3UsersOf({ cluster, signal }: Pick<Call, "cluster" | "signal">): S3Users {
-  const run: AskGateways = async (words, deadlineMs) => {
-    // Without one the program would make the pools itself, and wait for OSDs that are not there.
+  const run: RadosgwAdmin = async (args, deadlineMs) => {
+    // Without a gateway, `radosgw-admin` would create the pools itself, and wait for OSDs that may not exist.
     if (placedOn(cluster, s3Kind).every(([, gateway]) => gateway === undefined || gateway.open)) {
       throw new MicrocephError("GATEWAY_NEEDED", "no S3 gateway is running yet");
     }
     const { paths } = cluster.deps.cephNode.deps;
     const { stdout } = await runProgram(
       "radosgw-admin",
-      [...words, "--format=json", ...adminConnection(paths)],
+      [...args, "--format=json", ...adminConnection(paths)],
       { deadlineMs, signal },
     );
     return stdout.trim() === "" ? null : JSON.parse(stdout);
@@ -208,17 +220,17 @@ export const removeS3UserJob = defineJob({
 const hasBuckets = (user: string): MicrocephError =>
   new MicrocephError("USER_HAS_BUCKETS", `the S3 user ${user} has buckets`);
 
-/** What `radosgw-admin` says in words only, as one of our codes. */
+/** Translates the message of a failed `radosgw-admin` into one of our errors; null if the message is not recognised. */
 function refusal(error: unknown, user: string): MicrocephError | null {
   if (!isMicrocephError(error, "PROGRAM_FAILED")) return null;
-  const said = error.message;
-  if (/no user info saved/.test(said))
+  const message = error.message;
+  if (/no user info saved/.test(message))
     return new MicrocephError("NOT_FOUND", `there is no S3 user ${user}`, {
       hint: "Run `microceph s3 user list` to see the users.",
     });
-  if (/user: .+ exists/s.test(said))
+  if (/user: .+ exists/s.test(message))
     return new MicrocephError("NAME_TAKEN", `the S3 user ${user} already exists`);
-  if (/must specify purge data/.test(said)) return hasBuckets(user);
+  if (/must specify purge data/.test(message)) return hasBuckets(user);
   return null;
 }
 

@@ -17,10 +17,10 @@ import { statusConditions } from "./conditions.ts";
 import type { Readiness, Service } from "./contract.ts";
 import { statusEndpoints } from "./contract.ts";
 
-/** Milliseconds between two looks for those who wait until the node is ready; an event wakes them sooner. */
-const readyLookMs = 100;
+/** The time between two checks while a request waits for the node to become ready. An event ends the wait sooner. */
+const readyPollMs = 100;
 
-/** How the cluster is, what it was told, and what it has decided. */
+/** The cluster's status, its settings and its journal. */
 export const feature: Feature<typeof statusEndpoints> = {
   endpoints: statusEndpoints,
   conditions: statusConditions,
@@ -41,7 +41,7 @@ export const feature: Feature<typeof statusEndpoints> = {
         const isReady = now.ready && (now.storage || !storage);
         const left = end - performance.now();
         if (isReady || left <= 0 || now.waitingFor !== first.waitingFor) return now;
-        const event = daemon.events.next(signal, Math.min(left, readyLookMs));
+        const event = daemon.events.next(signal, Math.min(left, readyPollMs));
         await (daemon.cluster ? Promise.race([event, daemon.cluster.cephView.looked()]) : event);
       }
     },

@@ -10,7 +10,7 @@ import { publishedPrograms } from "./member-programs.ts";
 import { mixedReleaseConditions } from "./mixed-releases.ts";
 import { tooOldConditions, versionConditions } from "./version-conditions.ts";
 
-/** Versions that are due, and keys of the older kind. */
+/** The conditions about pending versions, and about keys of the older type. */
 export function upgradeConditions(node: NodeContext): Condition[] {
   const { cluster, refresh, settings } = node;
   const found: Condition[] = [];

@@ -39,7 +39,7 @@ import { rollingOf } from "./rolling-restart.ts";
 import { approveRelease, pendingRelease, refusedApproval } from "./runtime-approval.ts";
 import { serviceVersions } from "./service-map.ts";
 
-const callMs = 30_000;
+const callTimeoutMs = 30_000;
 
 const monMetadata = z.array(z.object({ name: z.string(), ceph_version: z.string().default("") }));
 const osdMetadata = z.array(z.object({ id: z.int(), ceph_version: z.string().default("") }));
@@ -54,20 +54,20 @@ interface Gathered extends RollingFacts {
   readonly names: ReadonlyMap<string, NamedMember>;
 }
 
-/** What an upgrade would restart, and in which order. Throws what Ceph's monitors refuse. */
+/** Lists what an upgrade would restart, in order. Errors from Ceph's monitors are passed on. */
 export const planUpgrade: Handler<"planUpgrade"> = async ({ all }, { cluster, signal }) => {
   const facts = await gather(cluster, signal);
   const ceph = commandsOf(cluster);
-  const { monMap } = await ceph.quorumStatus({ deadlineMs: callMs, signal });
+  const { monMap } = await ceph.quorumStatus({ deadlineMs: callTimeoutMs, signal });
   const steps = planRolling(facts, all);
-  // Once all run what is installed, everybody gets a key of the newer kind.
+  // Once all daemons run the installed version, they get keys of the newer type.
   const behind = withoutNewerKeys(afterRolling(facts));
   const older =
     behind.length === 0 ? await olderKeys(cluster, signal) : { ours: 0, clients: [], warnings: [] };
   const warnings = [...releaseWarnings(facts), ...keysHeldBack(facts, behind), ...older.warnings];
   const refused = (await obstacle(cluster, facts, steps, signal)) ?? refusedApproval(facts.members);
   const interruption = await restartObstacle(cluster.deps.cephNode.placement, steps, {
-    deadlineMs: callMs,
+    deadlineMs: callTimeoutMs,
     signal,
   });
   warnings.push(...[refused, interruption].filter((reason) => reason !== null));
@@ -84,8 +84,10 @@ export const planUpgrade: Handler<"planUpgrade"> = async ({ all }, { cluster, si
   return {
     steps: [...steps, ...outdatedOtherServices(cluster.deps.cephNode.kinds, facts.members)].map(
       ({ type, id, host, running, installed }) => ({
-        ...{ daemon: `${type}.${id}`, node: facts.names.get(host)?.name ?? host },
-        ...{ running: shortVersion(running), installed: shortVersion(installed) },
+        daemon: `${type}.${id}`,
+        node: facts.names.get(host)?.name ?? host,
+        running: shortVersion(running),
+        installed: shortVersion(installed),
       }),
     ),
     nodes: facts.nodes,
@@ -105,9 +107,9 @@ const memorySchema = z.object({
 });
 
 interface InTurn {
-  /** Kinds of daemons; null: all. */
+  /** The types of the daemons to restart; null means all. */
   readonly types: readonly string[] | null;
-  /** Also those that run what is installed. */
+  /** Also restart the daemons that already run the installed version. */
   readonly all: boolean;
   readonly force: boolean;
   /** Members switch to a pending Ceph release first. Only `cluster upgrade run` does that. */
@@ -117,8 +119,8 @@ interface InTurn {
 }
 
 /**
- * Restart one daemon after the other, each only while all data is whole and served without it. Taken up again it goes
- * on with what is left. Throws UPGRADE_BLOCKED.
+ * Restarts daemons one at a time, each only while all data is complete and available without it. After an interruption
+ * it continues with the remaining daemons. Throws UPGRADE_BLOCKED.
  */
 export async function restartInTurn(
   { types, all, force, upgrades = false, prepare }: InTurn,
@@ -132,7 +134,7 @@ export async function restartInTurn(
     const wanted = planRolling(facts, all).filter(({ type }) => types === null || types.includes(type));
     const refused = await obstacle(cluster, facts, wanted, tools.signal);
     if (refused !== null) throw new MicrocephError("UPGRADE_BLOCKED", refused);
-    const call = { deadlineMs: callMs, signal: tools.signal };
+    const call = { deadlineMs: callTimeoutMs, signal: tools.signal };
     const interruption = force ? null : await restartObstacle(cluster.deps.cephNode.placement, wanted, call);
     if (interruption !== null) throw new MicrocephError("UPGRADE_BLOCKED", interruption);
     const release = upgrades ? pendingRelease(facts.members) : null;
@@ -161,22 +163,27 @@ export async function restartInTurn(
   return { restarted: done, warnings };
 }
 
-/** The job of `cluster upgrade run`. Run again it restarts those that do not run what is installed. */
+/**
+ * The job of `cluster upgrade run`. A second run restarts only the daemons that do not run the installed version yet.
+ */
 export const upgradeJob = defineJob({
   kind: rollingKinds.upgrade,
   request: upgradeRequest,
   needs: "ceph",
   cancellable: true,
-  run: async (asked, tools): Promise<UpgradeReply> => {
+  run: async (request, tools): Promise<UpgradeReply> => {
     const report: typeof tools.report = (percent, step) =>
       tools.report(Math.floor((percent * keysFromPercent) / 100), step);
     const restarts = { ...tools, report };
-    const { restarted, warnings } = await restartInTurn({ ...asked, types: null, upgrades: true }, restarts);
+    const { restarted, warnings } = await restartInTurn(
+      { ...request, types: null, upgrades: true },
+      restarts,
+    );
     const facts = await gather(tools.cluster, tools.signal);
     restarted.push(...(await restartOtherServices(facts.members, restarts)));
     const release = await requireRelease(facts, tools);
     const behind = withoutNewerKeys(facts);
-    const keys = behind.length === 0 ? await renewKeys(asked, tools, warnings) : {};
+    const keys = behind.length === 0 ? await renewKeys(request, tools, warnings) : {};
     warnings.push(...keysHeldBack(facts, behind));
     return { restarted, release, renewed: [], older_clients: [], ...keys, warnings };
   },
@@ -191,7 +198,7 @@ export const restartInTurnJob = defineJob({
   run: ({ service }, tools) => restartInTurn({ types: [service], all: true, force: false }, tools),
 });
 
-/** Why these daemons cannot go over to what is installed; null when they can. */
+/** Why these daemons cannot switch to the installed version; null if they can. */
 async function obstacle(
   cluster: MemberContext,
   facts: RollingFacts,
@@ -204,15 +211,18 @@ async function obstacle(
   const isNewer = steps.some(
     ({ type, running, installed }) => type === "mds" && release(running) !== release(installed),
   );
-  return isNewer ? severalRanks(commandsOf(cluster), { deadlineMs: callMs, signal }) : null;
+  return isNewer ? severalRanks(commandsOf(cluster), { deadlineMs: callTimeoutMs, signal }) : null;
 }
 
-/** Once every OSD runs a newer release, older ones can no longer join: Ceph then uses what is new in it. */
+/**
+ * Requires the newer release once every OSD runs it. Older OSDs can then no longer join, and Ceph enables the new
+ * features.
+ */
 async function requireRelease(facts: RollingFacts, { cluster, signal }: MemberWork): Promise<string | null> {
   const release = nextRelease(facts);
   const isDone = planRolling(facts, false).every(({ type }) => type !== "osd");
   if (release === null || !isDone) return null;
-  const call = { deadlineMs: callMs, signal };
+  const call = { deadlineMs: callTimeoutMs, signal };
   await commandsOf(cluster).run(["osd", "require-osd-release", release], call);
   return release;
 }
@@ -223,18 +233,18 @@ async function requireRelease(facts: RollingFacts, { cluster, signal }: MemberWo
  */
 async function gather(cluster: MemberContext, signal: AbortSignal, withPending = true): Promise<Gathered> {
   const ceph = commandsOf(cluster);
-  const call = { deadlineMs: callMs, signal };
+  const call = { deadlineMs: callTimeoutMs, signal };
   const members = namedMembers(cluster);
   const { kinds } = cluster.deps.cephNode;
   const [mons, mgrs, mdss, osds, active, mds, services, dump, nodes] = await Promise.all([
-    ceph.run(["mon", "metadata"], call).then((said) => monMetadata.parse(said)),
-    ceph.run(["mgr", "metadata"], call).then((said) => monMetadata.parse(said)),
-    ceph.run(["mds", "metadata"], call).then((said) => monMetadata.parse(said)),
-    ceph.run(["osd", "metadata"], call).then((said) => osdMetadata.parse(said)),
+    ceph.run(["mon", "metadata"], call).then((answer) => monMetadata.parse(answer)),
+    ceph.run(["mgr", "metadata"], call).then((answer) => monMetadata.parse(answer)),
+    ceph.run(["mds", "metadata"], call).then((answer) => monMetadata.parse(answer)),
+    ceph.run(["osd", "metadata"], call).then((answer) => osdMetadata.parse(answer)),
     managers(ceph, call),
     ceph.mdsStat(call),
     ceph.run(["service", "dump"], call),
-    ceph.run(["osd", "dump"], call).then((said) => osdMap.parse(said)),
+    ceph.run(["osd", "dump"], call).then((answer) => osdMap.parse(answer)),
     programsOfMembers(cluster, signal),
   ]);
   const hostOf = new Map<number, string>(
@@ -253,8 +263,12 @@ async function gather(cluster: MemberContext, signal: AbortSignal, withPending =
     actives: readonly (string | null)[] = [],
   ): RunningDaemon[] =>
     daemons.map(({ name, ceph_version }) => ({
-      ...{ type, id: name, host: name, running: ceph_version },
-      ...{ active: actives.includes(name), down: false },
+      type,
+      id: name,
+      host: name,
+      running: ceph_version,
+      active: actives.includes(name),
+      down: false,
     }));
   const outdated = new Set(nodes.flatMap(({ programs }) => programs?.outdated_units ?? []));
   const buildOf = (programs: InstalledPrograms | null): string =>
@@ -264,7 +278,11 @@ async function gather(cluster: MemberContext, signal: AbortSignal, withPending =
     ...named("mgr", mgrs, [active.active]),
     ...osds.map(
       ({ id, ceph_version }): RunningDaemon => ({
-        ...{ type: "osd", id: String(id), host: hostOf.get(id) ?? "", running: ceph_version, active: false },
+        type: "osd",
+        id: String(id),
+        host: hostOf.get(id) ?? "",
+        running: ceph_version,
+        active: false,
         down: dump.osds.find(({ osd }) => osd === id)?.up !== 1,
       }),
     ),

@@ -18,12 +18,12 @@ import { type Explanation, explanation } from "./contract.ts";
 import { daemonDecisions, isOfOsd, lastDecisions, partOf, told } from "./decisions-about.ts";
 import { shownSubject } from "./shown-subject.ts";
 
-const askMs = 8_000;
-const cephMs = 5_000;
-/** Decisions about one daemon that are told. */
-const latest = 10;
+const leaderTimeoutMs = 8_000;
+const cephTimeoutMs = 5_000;
+/** The number of decisions that are shown about one daemon. */
+const maxDecisions = 10;
 
-/** What is planned, by its name; a member that is called so is asked for by its PeerId. */
+/** The subjects of the planners. A member with such a name has to be requested by its PeerId. */
 const planned = [
   "seats",
   "departures",
@@ -46,8 +46,8 @@ function isPlanned({ deps }: Pick<MemberContext, "deps">, subject: string): bool
 }
 
 /**
- * Why something is as it is: a member, an OSD or another daemon, a pool or a CRUSH rule, by what was decided; or what is
- * planned, which the holder of the lease is asked for. Throws NOT_FOUND, NO_QUORUM without a holder, PEER_UNREACHABLE.
+ * Explains the state of a member, a daemon, a pool or a CRUSH rule from the decisions, or asks the leader for a
+ * planner's reasons. Throws NOT_FOUND, NO_QUORUM if there is no leader, and PEER_UNREACHABLE.
  */
 export async function explain(
   cluster: MemberContext,
@@ -55,7 +55,7 @@ export async function explain(
   subject: string,
   signal: AbortSignal,
 ): Promise<Explanation> {
-  // Before the pools: people ask this while the monitors do not answer.
+  // This comes before the pools, which need Ceph, because people ask about `mon` while the monitors do not answer.
   if (subject === "mon" && memberNamed(cluster, subject) === undefined) {
     return { ...(await plannedReasons(cluster, holder, "seats", signal)), subject };
   }
@@ -89,7 +89,7 @@ function memberReasons(cluster: MemberContext, subject: string): string[] | null
 const diskText = ({ path, state = "unknown", reason }: ConfiguredDisk): string =>
   `on ${path}: ${state}${reason ? ` (${reason})` : ""}`;
 
-/** The number in `osd.3`; null where none is named so. */
+/** The number in a subject such as `osd.3`; null for any other subject. */
 function osdNamed(subject: string): number | null {
   const number = /^osd\.(\d{1,9})$/.exec(subject)?.[1];
   return number === undefined ? null : Number(number);
@@ -105,10 +105,10 @@ function osdReasons(cluster: MemberContext, subject: string): string[] | null {
   }
   const now =
     disk === undefined ? `no member has ${subject}` : `${subject} is on ${disk.location}, ${diskText(disk)}`;
-  return [now, ...decisions.slice(-latest).map(told)];
+  return [now, ...decisions.slice(-maxDecisions).map(told)];
 }
 
-/** `mon.n1`: all that was decided about it, the latest last. */
+/** For a subject such as `mon.n1`: the latest decisions about that daemon, oldest first. */
 function daemonReasons(cluster: MemberContext, subject: string): string[] | null {
   const [, type = "", on = ""] = /^([a-z-]+)\.(.+)$/.exec(subject) ?? [];
   if (!daemonTypes(cluster).includes(type)) return null;
@@ -116,10 +116,10 @@ function daemonReasons(cluster: MemberContext, subject: string): string[] | null
   if (member === undefined) return null;
   const decisions = daemonDecisions(cluster.journal.entries(), member, type);
   if (decisions.length === 0) return [`no ${type} was ever placed on ${member.name}`];
-  return decisions.slice(-latest).map(told);
+  return decisions.slice(-maxDecisions).map(told);
 }
 
-/** `mgr`, `mds`: the last decision about each of them. */
+/** For a subject such as `mgr` or `mds`: the last decision about each daemon of that type. */
 function typeReasons(cluster: MemberContext, type: string): string[] | null {
   if (!daemonTypes(cluster).includes(type)) return null;
   const entries = cluster.journal.entries().filter(({ state }) => state !== "abandoned");
@@ -128,7 +128,7 @@ function typeReasons(cluster: MemberContext, type: string): string[] | null {
   );
 }
 
-/** `; did you mean osd.3?`, or nothing. */
+/** A suffix such as `; did you mean osd.3?`, or an empty string. */
 function suggestion(cluster: MemberContext, subject: string): string {
   const members = namedMembers(cluster).map(({ name }) => name);
   const near = closest(/^\d+$/.test(subject) ? `osd.${subject}` : subject, [
@@ -146,12 +146,12 @@ async function poolReasons(
 ): Promise<string[] | null> {
   const { commands } = deps.cephNode;
   if (commands === null) return null;
-  const call = { deadlineMs: cephMs, signal };
+  const call = { deadlineMs: cephTimeoutMs, signal };
   const [pools, rules] = await Promise.all([commands.pools(call), commands.crushRules(call)]);
   return reasonsOfPool(subject, pools, rules);
 }
 
-/** Of a pool by its name, or of a CRUSH rule; null when there is neither. */
+/** Explains a pool or a CRUSH rule by its name; null if neither exists. */
 export function reasonsOfPool(
   subject: string,
   pools: readonly Pool[],
@@ -188,7 +188,7 @@ async function plannedReasons(
     throw new MicrocephError("NO_QUORUM", "the cluster has no leader, so no plan is available");
   if (holder !== cluster.self) {
     const path = `/1.0/mesh/explain/${encodeURIComponent(subject)}`;
-    return explanation.parse(await readFrom(cluster, holder, path, { deadlineMs: askMs, signal }));
+    return explanation.parse(await readFrom(cluster, holder, path, { deadlineMs: leaderTimeoutMs, signal }));
   }
   const known = cluster.voter.reasons();
   const reasons = known.get(subject);
@@ -202,7 +202,7 @@ async function plannedReasons(
   return { subject, reasons: [...reasons, ...(subject === "seats" ? monitorsNow(cluster) : [])] };
 }
 
-/** A plan counts monitors that are placed, whether they are in quorum or not. */
+/** Adds the monitors' actual state, because a plan counts the placed monitors whether or not they are in quorum. */
 function monitorsNow({ cephView: { health }, handle }: MemberContext): string[] {
   if (health === null) return [];
   if (health.answers === false)
@@ -211,7 +211,7 @@ function monitorsNow({ cephView: { health }, handle }: MemberContext): string[] 
   return inQuorum < total ? [`${inQuorum} of ${total} monitors are in quorum now`] : [];
 }
 
-/** A member by name, handle or PeerId; undefined when none is, or several are, called so. */
+/** A member by name, handle or PeerId; undefined if none or several match. */
 function memberNamed(cluster: MemberContext, text: string): NamedMember | undefined {
   try {
     return resolveNode(text, namedMembers(cluster));
@@ -220,7 +220,7 @@ function memberNamed(cluster: MemberContext, text: string): NamedMember | undefi
   }
 }
 
-/** Decisions about one thing, or all of them. Throws NOT_FOUND. */
+/** The decisions about one subject, or all decisions. Throws NOT_FOUND. */
 export function decisionsOf(cluster: MemberContext, subject: string | undefined): readonly Entry[] {
   const entries = cluster.journal.entries();
   if (subject === undefined) return entries;

@@ -3,7 +3,7 @@ import { type Duplex, duplexPair } from "node:stream";
 import { z } from "zod";
 import { kinds, rebuildBody } from "../../control/decisions.ts";
 import { contributeMaps, type GatherMaps } from "../../control/monitors/rebuild.ts";
-import { receiveStore, sayAlive, sendStore } from "../../control/monitors/store-parcel.ts";
+import { receiveStore, sendKeepalive, sendStore } from "../../control/monitors/store-parcel.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { type EntryId, entryId, osdId, type PeerId } from "../../ids/ids.ts";
 import { confirmSomewhere } from "./confirm.ts";
@@ -83,7 +83,7 @@ async function serve(runtime: MemberContext, from: PeerId, stream: Duplex): Prom
   const gone = new AbortController();
   stream.on("error", () => undefined);
   stream.once("close", () => gone.abort());
-  const beat = setInterval(() => void sayAlive(stream).catch(() => undefined), aliveMs);
+  const beat = setInterval(() => void sendKeepalive(stream).catch(() => undefined), aliveMs);
   try {
     const check = (note: unknown): Promise<void> =>
       mayAsk(runtime, from, asked.parse(note).entry, gone.signal);

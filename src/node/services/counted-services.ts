@@ -20,12 +20,12 @@ import { daemonLimit } from "../member/voter-control.ts";
 import { resolveNode } from "../resolve-node.ts";
 import { namesOf } from "./placed-report.ts";
 
-/** Milliseconds that a job waits; what is wanted stays so, and is followed later. */
-const placingMs = 300_000;
+/** How long a job waits. After that the desired state remains, and the leader goes on with it. */
+const placementTimeoutMs = 300_000;
 const namedBody = monitorOutBody.pick({ handle: true });
-const words = { mon: "monitor", mgr: "manager", mds: "metadata server" } as const;
+const titles = { mon: "monitor", mgr: "manager", mds: "metadata server" } as const;
 
-/** What may be wanted, or not, on members by name, and is placed by number for the rest. */
+/** The daemons that are placed automatically, and that the operator can also enable or disable on named members. */
 export type NamedDaemon = CountedDaemon | "mon";
 
 /** What a job waits for. */
@@ -37,8 +37,8 @@ export const followedCounted = z.object({
 export type FollowedCounted = Shape<typeof followedCounted>;
 
 /**
- * Configure one on those members; without a word of where, here. Throws NOT_FOUND, AMBIGUOUS_NODE, USAGE where it would not
- * start, and TOO_MANY_MONITORS for more monitors by name than there are to be.
+ * Pins a daemon to the named members, or to this node if none is named. Throws NOT_FOUND, AMBIGUOUS_NODE, USAGE if the
+ * daemon could not start there, and TOO_MANY_MONITORS if more monitors would be pinned than the cluster should have.
  */
 export function configureCounted(
   cluster: MemberContext,
@@ -46,18 +46,18 @@ export function configureCounted(
   on: readonly string[],
 ): FollowedCounted {
   const members = named(cluster, on);
-  const unable = type === "mds" ? members.find(({ handle }) => !isMdsName(handle)) : undefined;
-  if (unable !== undefined) {
+  const invalid = type === "mds" ? members.find(({ handle }) => !isMdsName(handle)) : undefined;
+  if (invalid !== undefined) {
     throw new MicrocephError(
       "USAGE",
-      `Ceph does not accept ${unable.handle}, the handle of ${unable.name}, as the name of a metadata server: choose another member`,
+      `Ceph does not accept ${invalid.handle}, the handle of ${invalid.name}, as the name of a metadata server: choose another member`,
     );
   }
   if (type === "mon") requireElectable(cluster, members);
   const peers = members.map(({ id }) => id);
   const { targets, off } = specOf(cluster, type);
   const wanted = new Set([...targets, ...peers]);
-  const monitorCount = goesWithVote(cluster, type) ? monitorsByName(cluster) : Number.POSITIVE_INFINITY;
+  const monitorCount = isTiedToVoter(cluster, type) ? pinnableMonitors(cluster) : Number.POSITIVE_INFINITY;
   if (wanted.size > monitorCount) {
     throw new MicrocephError(
       "TOO_MANY_MONITORS",
@@ -70,8 +70,8 @@ export function configureCounted(
 }
 
 /**
- * Configure none there. Throws NOT_FOUND for a member that has none, DAEMON_NEEDED when nobody else runs one, or could have
- * the monitor.
+ * Disables a daemon on the named members, or on this node if none is named. Throws NOT_FOUND if a member does not have
+ * the daemon, and DAEMON_NEEDED if no other member runs one or could take over the monitor.
  */
 export function disableCounted(
   cluster: MemberContext,
@@ -82,54 +82,56 @@ export function disableCounted(
   const peers = members.map(({ id }) => id);
   const { targets, off } = specOf(cluster, type);
   const running = placedOn(cluster, type);
-  const stranger = members.find(({ id, handle }) => !targets.includes(id) && !running.has(handle));
-  if (stranger !== undefined) {
+  const unconfigured = members.find(({ id, handle }) => !targets.includes(id) && !running.has(handle));
+  if (unconfigured !== undefined) {
     throw new MicrocephError(
       "NOT_FOUND",
-      `${stranger.name} has no ${words[type]}, and none is configured there`,
+      `${unconfigured.name} has no ${titles[type]}, and none is configured there`,
       { hint: "Run `microceph status` to see the services of each member." },
     );
   }
-  const gone = [...off, ...peers];
+  const excluded = [...off, ...peers];
   const names = members.map(({ name }) => name).join(", ");
-  if (goesWithVote(cluster, type)) checkMonitorsWithout(cluster, gone, names);
+  if (isTiedToVoter(cluster, type)) checkMonitorsWithout(cluster, excluded, names);
   else {
     const isLast =
       type === "mon"
         ? (cluster.deps.cephNode.access?.monitors.length ?? 0) <= peers.length
         : !namedMembers(cluster).some(
-            ({ id, handle, alive }) => !gone.includes(id) && alive && running.get(handle)?.open === false,
+            ({ id, handle, alive }) => !excluded.includes(id) && alive && running.get(handle)?.open === false,
           );
     if (isLast)
-      throw needed(type, `disabling the ${words[type]} on ${names} would leave the cluster without one`);
+      throw needed(type, `disabling the ${titles[type]} on ${names} would leave the cluster without one`);
   }
-  put(cluster, type, without(targets, peers), gone);
+  put(cluster, type, without(targets, peers), excluded);
   return { service: type, peers, isWanted: false };
 }
 
 const needed = (type: NamedDaemon, why: string) =>
   new MicrocephError("DAEMON_NEEDED", why, { data: { type } });
 
-/** Throws DAEMON_NEEDED unless there are members enough to have all monitors that there are to be. */
-function checkMonitorsWithout(cluster: MemberContext, gone: readonly PeerId[], names: string): void {
+/** Throws DAEMON_NEEDED unless enough members remain to run the desired number of monitors. */
+function checkMonitorsWithout(cluster: MemberContext, excluded: readonly PeerId[], names: string): void {
   const { labels } = cluster.document.view();
   const staying = stayingMembers(cluster);
   const electorate = electorateOf(cluster.journal.entries());
   const mayVote = (peer: PeerId): boolean => electorate === null || electorate.has(peer);
-  const able = staying.filter(
+  const eligible = staying.filter(
     ({ id, alive }) =>
-      alive && mayVote(id) && !gone.includes(id) && quorumSpecOf(labels[id]?.seats) !== "away",
+      alive && mayVote(id) && !excluded.includes(id) && quorumSpecOf(labels[id]?.seats) !== "away",
   );
-  const monitorCount = monitorsByName(cluster);
-  if (able.length >= monitorCount) return;
+  const monitorCount = pinnableMonitors(cluster);
+  if (eligible.length >= monitorCount) return;
   throw needed(
     "mon",
-    `the cluster needs ${monitorCount} monitors, but without ${names} only ${able.length} members can run one`,
+    `the cluster needs ${monitorCount} monitors, but without ${names} only ${eligible.length} members can run one`,
   );
 }
 
-/** How many monitors there are to be. Throws DAEMON_NEEDED for one: it is not moved for a spec that stays. */
-function monitorsByName(cluster: MemberContext): number {
+/**
+ * The desired number of monitors. Throws DAEMON_NEEDED if that is one, because a pin does not move the only monitor.
+ */
+function pinnableMonitors(cluster: MemberContext): number {
   const monitorCount = quorumSize(stayingMembers(cluster).length);
   if (monitorCount > 1) return monitorCount;
   throw needed(
@@ -138,8 +140,11 @@ function monitorsByName(cluster: MemberContext): number {
   );
 }
 
-/** Monitors do, but for those of an adopted Ceph, whose number is the operator's. */
-function goesWithVote({ journal }: MemberContext, type: NamedDaemon): boolean {
+/**
+ * Whether the daemon moves together with the voter role. Monitors do, except in an adopted Ceph, where the operator
+ * chooses their number.
+ */
+function isTiedToVoter({ journal }: MemberContext, type: NamedDaemon): boolean {
   return type === "mon" && !isGuest(journal.entries());
 }
 
@@ -154,8 +159,8 @@ function named(cluster: MemberContext, targets: readonly string[]): NamedMember[
   return targets.map((node) => resolveNode(node, members));
 }
 
-const without = (peers: readonly PeerId[], gone: readonly PeerId[]): PeerId[] =>
-  peers.filter((peer) => !gone.includes(peer));
+const without = (peers: readonly PeerId[], excluded: readonly PeerId[]): PeerId[] =>
+  peers.filter((peer) => !excluded.includes(peer));
 
 function put(cluster: MemberContext, type: NamedDaemon, targets: PeerId[], off: PeerId[]): void {
   const sorted = (peers: PeerId[]): PeerId[] => [...new Set(peers)].sort();
@@ -164,7 +169,7 @@ function put(cluster: MemberContext, type: NamedDaemon, targets: PeerId[], off: 
   cluster.wake(type);
 }
 
-/** The spec without removed members. */
+/** The desired state, without the members that have been removed from the cluster. */
 function specOf(cluster: MemberContext, type: NamedDaemon): CountedSpec {
   const { targets, off } = countedSpec(type, cluster.document.view().services);
   const members = cluster.journal.members();
@@ -172,7 +177,7 @@ function specOf(cluster: MemberContext, type: NamedDaemon): CountedSpec {
   return { targets: present(targets), off: present(off) };
 }
 
-/** By handle. */
+/** The daemons of this type that are placed or being placed, by handle. */
 function placedOn(cluster: MemberContext, type: NamedDaemon): Map<string, Pick<PlacedDaemon, "open">> {
   const entries = cluster.journal.entries();
   if (type !== "mon") {
@@ -188,7 +193,7 @@ function placedOn(cluster: MemberContext, type: NamedDaemon): Map<string, Pick<P
   return monitors;
 }
 
-/** Where they are, and where they are wanted by name. */
+/** Where the daemons run, and the members that they are pinned to. */
 export function countedReport(cluster: MemberContext, type: NamedDaemon): PlacedReport {
   const { targets } = specOf(cluster, type);
   const placed = placedOn(cluster, type);
@@ -205,40 +210,40 @@ export function countedReport(cluster: MemberContext, type: NamedDaemon): Placed
   return { wanted, nodes, waits_for: null };
 }
 
-/** From the monitor map: a monitor may listen at another address than its host's first. */
+/** The monitors' addresses from the monitor map. A monitor may listen on an address other than its host's first. */
 export function monitorIps(cluster: MemberContext): string[] {
   return (cluster.deps.cephNode.access?.monitors ?? []).flatMap(
     ({ addresses: [first] }) => first?.address.replace(/^\[|\]?:\d+$/g, "") ?? [],
   );
 }
 
-/** Waits until it is so on members that are there. Throws DEADLINE_EXCEEDED. */
+/** Waits until the request has taken effect on the members that are online. Throws DEADLINE_EXCEEDED. */
 export async function followCounted(
   { service, peers, isWanted }: FollowedCounted,
   tools: MemberWork,
 ): Promise<PlacedReport> {
   const { cluster, daemon } = tools;
-  const end = performance.now() + placingMs;
-  /** A monitor that was named is there, and the one that gives way has not gone yet. */
-  const isDoubled = (): boolean => {
+  const end = performance.now() + placementTimeoutMs;
+  /** True while a pinned monitor has been added and the monitor that it replaces has not been removed yet. */
+  const hasSurplusMonitor = (): boolean => {
     const monitorCount = quorumSize(stayingMembers(cluster).length);
     return (
-      goesWithVote(cluster, service) &&
+      isTiedToVoter(cluster, service) &&
       Math.max(placedOn(cluster, service).size, cluster.voters().length) > monitorCount
     );
   };
-  const left = (): NamedMember[] => {
+  const pendingMembers = (): NamedMember[] => {
     const placed = placedOn(cluster, service);
     return namedMembers(cluster).filter(({ id, handle, alive }) => {
       if (!peers.includes(id) || !alive) return false;
       if (isWanted) return placed.get(handle)?.open !== false;
-      // The vote goes after the monitor.
-      return placed.has(handle) || (goesWithVote(cluster, service) && cluster.voters().includes(id));
+      // The voter role is removed after the monitor.
+      return placed.has(handle) || (isTiedToVoter(cluster, service) && cluster.voters().includes(id));
     });
   };
-  for (let open = left(); open.length > 0 || isDoubled(); open = left()) {
+  for (let open = pendingMembers(); open.length > 0 || hasSurplusMonitor(); open = pendingMembers()) {
     const names = open.map(({ name }) => name).join(", ");
-    const doing =
+    const progress =
       open.length === 0
         ? "waiting for another member to give up its monitor"
         : isWanted
@@ -247,10 +252,10 @@ export async function followCounted(
     if (performance.now() > end) {
       throw new MicrocephError(
         "DEADLINE_EXCEEDED",
-        `timed out waiting for ${service} (${doing}); the change continues in the background`,
+        `timed out waiting for ${service} (${progress}); the change continues in the background`,
       );
     }
-    tools.report(20, doing);
+    tools.report(20, progress);
     await daemon.events.next(tools.signal, 500);
   }
   return countedReport(cluster, service);

@@ -4,14 +4,14 @@ import { placedDaemons } from "../../control/services/placed-daemons.ts";
 import { namedMembers, osdsOf } from "../member/cluster-report.ts";
 import type { MemberContext } from "../member/member-context.ts";
 
-/** A daemon of ours with a key, and where it is. */
+/** A daemon of this cluster that has a Ceph key, and its host. */
 export interface PlacedKey extends KeyedMember {
   readonly type: string;
   readonly id: string;
   readonly host: string;
 }
 
-/** Every daemon of this product that has a key, running or not. */
+/** Every daemon with a Ceph key that this cluster has placed, whether or not it is running. */
 export function placedKeys(cluster: MemberContext): PlacedKey[] {
   const { kinds } = cluster.deps.cephNode;
   const order = [...coreOrder, ...kinds.services.map(({ type }) => type)];
@@ -21,7 +21,7 @@ export function placedKeys(cluster: MemberContext): PlacedKey[] {
     ({ type, handle, body, open }): PlacedKey[] => {
       const entity = kinds.daemons.find((kind) => kind.type === type)?.cephx?.entity(body);
       if (!entity) return [];
-      // One that is being placed gets its key from whoever places it.
+      // A daemon that is still being deployed gets its key from that deployment.
       return [{ entity, type, id: handle, host: handle, reachable: !open && alive.has(handle) }];
     },
   );

@@ -43,40 +43,40 @@ export function missingPackages(
 }
 
 const programsReply = z.object({ missing_packages: z.array(z.string()).default([]) });
-const askMs = 5_000;
+const requestTimeoutMs = 5_000;
 
 /**
- * Find out, before anything is changed, whether the hosts of a service have its programs: all that are named, and as
- * many of the others as are wanted besides. A member that does not answer may have them. Throws MISSING_PROGRAM, and as
- * `targetsOf`.
+ * Checks, before anything is changed, that the hosts of a service have its packages: all named members, and enough
+ * other members to reach the count. A member that does not answer is assumed to have them. Throws MISSING_PROGRAM, and
+ * the errors of `targetsOf`.
  */
 export async function assertPackages(
   cluster: MemberContext,
   kind: ServiceKind,
-  asked: PlacementRequest,
+  request: PlacementRequest,
   signal: AbortSignal,
 ): Promise<void> {
   const before = specOf(cluster, kind) ?? {
     targets: [],
-    count: asked.targets.length === 0 ? (kind.defaultCount ?? 0) : 0,
+    count: request.targets.length === 0 ? (kind.defaultCount ?? 0) : 0,
   };
-  const targets = targetsOf(cluster, asked, before);
-  const { zone } = zoneOf(asked.zone, before.zone);
+  const targets = targetsOf(cluster, request, before);
+  const { zone } = zoneOf(request.zone, before.zone);
   const { labels } = cluster.document.view();
-  const living = namedMembers(cluster).filter(({ alive }) => alive);
+  const online = namedMembers(cluster).filter(({ alive }) => alive);
   const ask = ({ id }: NamedMember): Promise<string[]> => missingOn(cluster, id, signal);
-  await assertInstalled(kind, { members: living.filter(({ id }) => targets.includes(id)), ask });
-  const others = living.filter(
+  await assertInstalled(kind, { members: online.filter(({ id }) => targets.includes(id)), ask });
+  const others = online.filter(
     ({ id }) => !targets.includes(id) && (zone === undefined || labels[id]?.zone === zone),
   );
   await assertInstalled(kind, {
     members: others,
     ask,
-    count: (asked.count ?? before.count) - targets.length,
+    count: (request.count ?? before.count) - targets.length,
   });
 }
 
-/** Throws MISSING_PROGRAM unless all of these members, or so many of them, have what the service needs. */
+/** Throws MISSING_PROGRAM unless `count` of these members, by default all of them, have the service's packages. */
 export async function assertInstalled<Member extends { readonly name: string }>(
   service: Packaged,
   hosts: {
@@ -89,19 +89,19 @@ export async function assertInstalled<Member extends { readonly name: string }>(
   const needed = service.packages.map(({ name }) => name);
   const missing = new Set<string>();
   const without: string[] = [];
-  let open = Math.min(count, members.length);
-  for (let at = 0; open > 0 && at < members.length; ) {
-    const asked = members.slice(at, at + open);
-    at += asked.length;
-    const answers = await Promise.all(asked.map(ask));
-    for (const [index, { name }] of asked.entries()) {
+  let stillNeeded = Math.min(count, members.length);
+  for (let next = 0; stillNeeded > 0 && next < members.length; ) {
+    const batch = members.slice(next, next + stillNeeded);
+    next += batch.length;
+    const answers = await Promise.all(batch.map(ask));
+    for (const [index, { name }] of batch.entries()) {
       const lacks = needed.filter((one) => answers[index]?.includes(one));
       for (const one of lacks) missing.add(one);
-      if (lacks.length === 0) open -= 1;
+      if (lacks.length === 0) stillNeeded -= 1;
       else without.push(name);
     }
   }
-  if (open <= 0) return;
+  if (stillNeeded <= 0) return;
   const packages = needed.filter((one) => missing.has(one));
   throw new MicrocephError(
     "MISSING_PROGRAM",
@@ -116,8 +116,8 @@ export async function missingOn(
   signal: AbortSignal,
 ): Promise<string[]> {
   try {
-    const said = await readFrom(cluster, peer, "/1.0/programs", { deadlineMs: askMs, signal });
-    return programsReply.parse(said).missing_packages;
+    const reply = await readFrom(cluster, peer, "/1.0/programs", { deadlineMs: requestTimeoutMs, signal });
+    return programsReply.parse(reply).missing_packages;
   } catch {
     signal.throwIfAborted();
     return [];

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { duplexPair } from "node:stream";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { receiveStore, sayAlive, sendStore } from "../../../../src/control/monitors/store-parcel.ts";
+import { receiveStore, sendKeepalive, sendStore } from "../../../../src/control/monitors/store-parcel.ts";
 
 let root: string;
 let from: string;
@@ -28,8 +28,8 @@ describe("a monitor store on its way", () => {
     await writeFile(join(to, "store.db", "old.sst"), "old");
     const [a, b] = duplexPair();
     const arrived = receiveStore(b, to);
-    await sayAlive(a);
-    await sayAlive(a);
+    await sendKeepalive(a);
+    await sendKeepalive(a);
     await sendStore(a, from, { entry: "7-x" });
     expect(await arrived).toEqual({ entry: "7-x" });
     expect((await readdir(join(to, "store.db"))).sort()).toEqual(["000004.sst", "CURRENT"]);

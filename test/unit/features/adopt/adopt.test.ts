@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { cephPaths } from "../../../../src/ceph/config/ceph-paths.ts";
 import { subnetsIn } from "../../../../src/features/adopt/adoption.ts";
 import { guestGuards } from "../../../../src/features/adopt/guards.ts";
-import { servicesOfOthers } from "../../../../src/features/adopt/other-services.ts";
+import { foreignServices } from "../../../../src/features/adopt/other-services.ts";
 import type { Call } from "../../../../src/node/call.ts";
 import { adoptedMember, n1 } from "../../../support/adopted-member.ts";
 
@@ -23,7 +23,7 @@ it("names the gateways and mirrors that the cluster did not place", () => {
     "rbd-mirror": { daemons: { 4153: on("n2", "n2") } },
   };
   expect(
-    servicesOfOthers({ services }, ["rgw", "rbd-mirror", "cephfs-mirror"], [{ type: "rgw", handle: "n2" }]),
+    foreignServices({ services }, ["rgw", "rbd-mirror", "cephfs-mirror"], [{ type: "rgw", handle: "n2" }]),
   ).toEqual(["rgw on n1", "rbd-mirror on n2"]);
 });
 

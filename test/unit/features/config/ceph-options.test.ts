@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { optionsOfCephConf, renderCephConf } from "../../../../src/ceph/config/ceph-conf.ts";
 import { cephPaths } from "../../../../src/ceph/config/ceph-paths.ts";
-import { isTakenBack, sizeValue } from "../../../../src/features/config/ceph-config.ts";
+import { isResetByMclock, sizeValue } from "../../../../src/features/config/ceph-config.ts";
 import { clientOptionsOf } from "../../../../src/features/config/client-options.ts";
 import { readersOf } from "../../../../src/features/config/option-readers.ts";
 import { fsid, handle } from "../../../../src/ids/ids.ts";
@@ -50,7 +50,7 @@ describe("whether OSDs take a setting of recovery back", () => {
     ["osd", mclock, [override("osd/class:ssd")], true],
   ])("%s, by default %s, %j: %j", (section, queue, set, taken) => {
     const rows = set.map(([told, key, value]) => ({ section: told, key, value }));
-    expect(isTakenBack(section, rows, queue)).toBe(taken);
+    expect(isResetByMclock(section, rows, queue)).toBe(taken);
   });
 });
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { type AskGateways, S3Users } from "../../../../src/features/s3/s3-users.ts";
+import { type RadosgwAdmin, S3Users } from "../../../../src/features/s3/s3-users.ts";
 
 const failed = (text: string): MicrocephError => new MicrocephError("PROGRAM_FAILED", text);
 
@@ -13,7 +13,7 @@ class FakeGateways {
   /** Called before each question. */
   before = (_words: string): void => {};
 
-  readonly ask: AskGateways = async (words) => {
+  readonly ask: RadosgwAdmin = async (words) => {
     const said = words.join(" ");
     this.asked.push(said);
     this.before(said);
