@@ -57,7 +57,7 @@ labSuite("after Ceph's own commands", () => {
     expect(keys.filter((key) => leaked.includes(key))).toEqual([]);
     expect(keys[2]).toBe(own.trim());
     await lab.waitFor(
-      "all daemons to serve after a restart",
+      "the manager and the MDS to serve after a restart",
       async (note) => {
         type Report = { osdmap: { num_up_osds: number }; mgrmap: { num_standbys: number } };
         const { osdmap, mgrmap } = await cluster.cephJson<Report>("n1", "status");
@@ -66,11 +66,30 @@ labSuite("after Ceph's own commands", () => {
         await cluster.ceph("n1", "tell", osd, "version");
         const mds = await cluster.cephJson<{ state: string }>("n2", "daemon", "mds.n2", "status");
         const isServing = osdmap.num_up_osds === 3 && mgrmap.num_standbys === 2 && mds.state === "up:standby";
-        return isServing && now.every((pid) => !before.includes(pid));
+        return isServing && now.slice(1).every((pid) => !before.includes(pid));
       },
       slowly,
     );
+    // The OSD has taken its key without a restart. It needs that key to open a new session with a monitor.
+    await lab.waitFor(
+      "the node to finish with the OSD",
+      async () =>
+        (await lab.run("n2", ["cat", `/var/lib/microceph/data/osd/ceph-${osd.slice(4)}/keyring`])).includes(
+          keys[0] ?? "",
+        ),
+      slowly,
+    );
+    for (const node of ["n1", "n2", "n3"]) process.kill(await pidOf(lab, node, `mon.${node}`), "SIGKILL");
+    await lab.waitFor(
+      "the OSD to have a session with a restarted monitor",
+      async () =>
+        (await cluster.ceph("n1", "tell", "mon.*", "sessions"))
+          .replaceAll(" ", "")
+          .includes(`"entity_name":"${osd}"`),
+      slowly,
+    );
     await cluster.healthy("n1", minutes(2));
+    expect(await pidOf(lab, "n2", osd)).toBe(before[0]);
   });
 
   it("the deleted admin key is restored, with a warning that lasts until the keys are rotated", async () => {

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import type { CephCommands } from "../../ceph/command/commands.ts";
+import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { type KeyringEntry, renderKeyring } from "../../ceph/config/keyring.ts";
 import { unitName } from "../../ceph/daemons/deps.ts";
 import { prepareHostedDaemon } from "../../ceph/daemons/keyed-daemon.ts";
@@ -89,11 +89,18 @@ function serviceUnit(node: CephNode, own: OwnKey): KeyedUnit {
 function osdUnit({ deps }: Pick<CephNode, "deps">, ceph: CephCommands, own: KeyringEntry): KeyedUnit {
   const { entity } = own;
   const osd = osdId(Number(entity.slice("osd.".length)));
+  const isUp = async (call: CallOptions): Promise<boolean> =>
+    (await ceph.osdDump(call)).osds.some(({ id, up }) => id === osd && up);
   return {
     ...own,
-    maySafelyRestart: async (call) =>
-      !(await ceph.osdDump(call)).osds.some(({ id, up }) => id === osd && up) ||
-      (await ceph.okToStop([osd], call)) === true,
+    // OSDs have this command from Ceph 18 on.
+    deliverKey: async (key, call) =>
+      (await isUp(call)) &&
+      ceph.runWithInput(["tell", entity, "rotate-key"], key, call).then(
+        () => true,
+        () => false,
+      ),
+    maySafelyRestart: async (call) => !(await isUp(call)) || (await ceph.okToStop([osd], call)) === true,
     storeKey: (key) =>
       writeFileAtomic(join(deps.paths.dataDir("osd", osd), "keyring"), renderKeyring([{ entity, key }])),
     restart: (signal) => controlOsd(deps, osd, "restart", { signal }),

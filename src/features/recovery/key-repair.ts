@@ -14,6 +14,8 @@ export interface KeyedUnit extends KeyringEntry {
   /** Whether all data stays available while the daemon restarts. */
   readonly maySafelyRestart: (call: CallOptions) => Promise<boolean>;
   readonly storeKey: (key: string) => Promise<void>;
+  /** Gives the key to the running daemon. Returns false if the daemon needs a restart instead. */
+  readonly deliverKey?: (key: string, call: CallOptions) => Promise<boolean>;
   readonly restart: (signal: AbortSignal) => Promise<void>;
 }
 
@@ -77,7 +79,7 @@ export class KeyRepair {
         "the key of a daemon was deleted or replaced in Ceph, so the daemon got a new key",
       );
     }
-    if (!pendingRestarts.read().includes(entity)) return true;
+    if (!pendingRestarts.read().includes(entity) || (await unit.deliverKey?.(key, call))) return true;
     const isOverdue = this.#waitingSince !== null && now() - this.#waitingSince >= restartDelayLimitMs;
     if (!isOverdue && !(await unit.maySafelyRestart(call))) return false;
     await unit.restart(call.signal).catch((error: unknown) => {
