@@ -73,7 +73,6 @@ export async function renewBootstrapKeys(ceph: CephCommands, call: CallOptions):
  * while monitors do not answer: a daemon without the key that they have by then could not come back. Throws NOT_FOUND.
  */
 export async function renewKey(node: CephNode, daemon: string | OsdId, signal: AbortSignal): Promise<void> {
-  const { deps, handle } = node;
   const entity = await entityHere(node, daemon);
   const key = await waitUntil(
     `a new key for ${entity}`,
@@ -88,6 +87,15 @@ export async function renewKey(node: CephNode, daemon: string | OsdId, signal: A
     },
     { deadlineMs: Number.POSITIVE_INFINITY, intervalMs: againMs, signal },
   );
+  await storeKey(node, daemon, { entity, key });
+}
+
+/** Writes the keyring that a daemon of this node reads at its start. */
+export async function storeKey(
+  { deps, handle }: Pick<CephNode, "deps" | "handle">,
+  daemon: string | OsdId,
+  { entity, key }: { readonly entity: string; readonly key: string },
+): Promise<void> {
   if (typeof daemon === "number") {
     await writeFileAtomic(
       join(deps.paths.dataDir("osd", daemon), "keyring"),

@@ -88,7 +88,7 @@ labSuite("the disks of a used cluster", () => {
     await used.write("data", 190 * 2 ** 20);
     await jobReports(/paused: osd\.[23] on n1 would be \d+ % full.*Add a disk to n1/);
     expect(await weightOf(1)).toBeGreaterThan(0);
-    expect(await cluster.run("n3", "status")).toContain("OSD_DRAIN_PAUSED");
+    expect((await lab.cephStatus("n3")).conditions.map(({ code }) => code)).toContain("OSD_DRAIN_PAUSED");
 
     const fullest = await whileWriting(used, async () => {
       await used.commands(...frozen.map((key) => ({ prefix: "osd unset", key })));

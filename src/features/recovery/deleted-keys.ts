@@ -1,12 +1,10 @@
-import { join } from "node:path";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
-import { type KeyringEntry, renderKeyring } from "../../ceph/config/keyring.ts";
+import type { KeyringEntry } from "../../ceph/config/keyring.ts";
 import { unitName } from "../../ceph/daemons/deps.ts";
-import { prepareHostedDaemon } from "../../ceph/daemons/keyed-daemon.ts";
 import { controlOsd } from "../../ceph/daemons/osd-control.ts";
 import type { CephNode } from "../../control/ceph-node.ts";
 import { type OwnKey, ownOsdKeys, ownServiceKeys } from "../../control/own-keys.ts";
-import { writeFileAtomic } from "../../files/atomic-file.ts";
+import { storeKey } from "../../control/renew-key.ts";
 import { osdId } from "../../ids/ids.ts";
 import { leavingNow } from "../../node/member/member-labels.ts";
 import type { Upkeep } from "../../node/member/upkeep-task.ts";
@@ -75,18 +73,17 @@ async function startedUnits(
 }
 
 function serviceUnit(node: CephNode, own: OwnKey): KeyedUnit {
-  const { deps, handle } = node;
   const { type, entity } = own;
   return {
     ...own,
     maySafelyRestart: async () => true,
-    storeKey: (key) => prepareHostedDaemon(deps, type, { handle, key, entity }),
+    storeKey: (key) => storeKey(node, type, { entity, key }),
     restart: (signal) =>
       node.daemons.of(node.kinds.daemon(type)).restart({ report: () => undefined, signal }),
   };
 }
 
-function osdUnit({ deps }: Pick<CephNode, "deps">, ceph: CephCommands, own: KeyringEntry): KeyedUnit {
+function osdUnit(node: Pick<CephNode, "deps" | "handle">, ceph: CephCommands, own: KeyringEntry): KeyedUnit {
   const { entity } = own;
   const osd = osdId(Number(entity.slice("osd.".length)));
   const isUp = async (call: CallOptions): Promise<boolean> =>
@@ -101,8 +98,7 @@ function osdUnit({ deps }: Pick<CephNode, "deps">, ceph: CephCommands, own: Keyr
         () => false,
       ),
     maySafelyRestart: async (call) => !(await isUp(call)) || (await ceph.okToStop([osd], call)) === true,
-    storeKey: (key) =>
-      writeFileAtomic(join(deps.paths.dataDir("osd", osd), "keyring"), renderKeyring([{ entity, key }])),
-    restart: (signal) => controlOsd(deps, osd, "restart", { signal }),
+    storeKey: (key) => storeKey(node, osd, { entity, key }),
+    restart: (signal) => controlOsd(node.deps, osd, "restart", { signal }),
   };
 }
