@@ -6,7 +6,8 @@ const sections: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "Set up the cluster:": "init cluster mesh disk",
     "Provide storage:": "connect fs nfs s3 pool client",
     "Manage services:": "enable disable certificate",
-    "Monitor and troubleshoot:": "status doctor capacity ui explain plan history events jobs metrics log",
+    "Monitor and troubleshoot:":
+      "status doctor alert capacity ui explain plan history events jobs metrics log",
     "Replicate to another site:": "remote replication",
     "Scripting:": "waitready completion",
   },

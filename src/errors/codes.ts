@@ -582,6 +582,13 @@ export const errorCodes = {
     meaning: "The S3 user still owns buckets.",
     remedy: "Empty and remove the buckets first, or add --purge-data to delete them with all their objects.",
   },
+  ALERT_NOT_DELIVERED: {
+    http: 502,
+    exit: 1,
+    meaning: "The server of an alert channel did not accept a test message.",
+    remedy:
+      "Check that this node can reach the server. To correct a URL or a password, remove the channel and add it again.",
+  },
   UNSUPPORTED_BY_PEER: {
     http: 501,
     exit: 1,

@@ -4,6 +4,7 @@ export const list = {
   mesh: { api: await import("./mesh/routes.ts"), words: ["mesh"] },
   why: { api: await import("./why/routes.ts"), words: ["plan", "history", "explain", "mesh"] },
   doctor: { api: await import("./doctor/routes.ts"), words: ["doctor"] },
+  alerts: { api: await import("./alerts/routes.ts"), words: ["alert"] },
   capacity: { api: await import("./capacity/routes.ts"), words: ["capacity"] },
   ui: { api: await import("./ui/routes.ts"), words: ["ui", "disable"] },
   members: { api: await import("./members/routes.ts"), words: ["cluster", "init"] },

@@ -22,7 +22,7 @@ const envelope = z.object({
 });
 
 /** Ask a member's API, this one's too. Throws what it refuses with, PEER_UNREACHABLE, DEADLINE_EXCEEDED. */
-async function askMember(
+export async function askMember(
   cluster: MemberContext,
   peer: PeerId,
   asked: ForwardRequest,

@@ -1,0 +1,26 @@
+#!/bin/sh
+# Unpacks Debian's ntfy and the SMTP server aiosmtpd for the tests of alerts, and prints their directory. Nothing is
+# installed on the machine. The tests run both with the libraries and the Python of the lab's tree.
+set -eu
+here=$(cd "$(dirname "$0")" && pwd)
+# shellcheck source=scripts/lab/tree-tools.sh
+. "$here/tree-tools.sh"
+
+packages=ntfy,python3-aiosmtpd
+servers=$trees/alert-servers
+
+if [ "$(cat "$servers/.packages" 2>/dev/null)" != "$packages" ]; then
+  mkdir -p "$trees" 2>/dev/null && [ -w "$trees" ] ||
+    fail NEEDS_ROOT 3 "the tests need ntfy and an SMTP server; root downloads them with: sh scripts/lab/alert-servers.sh"
+  log=$trees/log-alert-servers
+  exec 8>"$trees/.lock-tools"
+  flock 8
+  bring_tools
+  rm -rf --one-file-system "$servers"
+  # shellcheck disable=SC2046
+  "$mmdebstrap" --variant=extract --mode=root --keyring="$keyring" --include="$packages" \
+    --aptopt='Acquire::Check-Valid-Until "false"' trixie "$servers" $(archive) >"$log" 2>&1 ||
+    stop_with_log "cannot download $packages"
+  echo "$packages" >"$servers/.packages"
+fi
+echo "$servers"

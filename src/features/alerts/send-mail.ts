@@ -1,0 +1,55 @@
+import type { NodemailerError } from "nodemailer";
+import type { Destination } from "./contract.ts";
+import { type Delivery, trustedAuthorities } from "./delivery.ts";
+import { credentialsOf } from "./destination.ts";
+import type { Message } from "./message.ts";
+
+export async function sendMail(
+  destination: Destination,
+  message: Message,
+  signal: AbortSignal,
+): Promise<Delivery> {
+  const { createTransport } = await import("nodemailer");
+  // Nodemailer never gets the URL itself, because it would take options such as `sendmail` from the query.
+  const url = new URL(destination.url);
+  const auth = credentialsOf(url);
+  const secure = url.protocol === "smtps:";
+  const { to = "" } = destination;
+  const from = destination.from ?? (auth?.user.includes("@") ? auth.user : to);
+  const transport = createTransport({
+    host: url.hostname.replace(/^\[|\]$/g, ""),
+    port: Number(url.port) || (secure ? 465 : auth === null ? 25 : 587),
+    secure,
+    // A password is sent only to a verified server. Without one, encryption is opportunistic (RFC 7435).
+    requireTLS: auth !== null,
+    tls: { ca: trustedAuthorities(), rejectUnauthorized: secure || auth !== null },
+    ...(auth && { auth }),
+    disableFileAccess: true,
+    disableUrlAccess: true,
+  });
+  try {
+    await transport.sendMail({
+      from: { name: "MicroCeph", address: from },
+      to: { name: "", address: to },
+      subject: message.title,
+      text: `${message.body}\n`,
+      messageId: `<${message.id}@microceph.invalid>`,
+      headers: { "Auto-Submitted": "auto-generated" },
+      signal,
+    });
+    return { outcome: "delivered" };
+  } catch (error) {
+    const reason = signal.aborted ? "the server did not answer in time" : reasonOf(error as NodemailerError);
+    const safe = auth?.pass ? reason.replaceAll(auth.pass, "***") : reason;
+    return { outcome: "failed", error: `cannot send mail through ${url.host}: ${safe}`.slice(0, 300) };
+  } finally {
+    transport.close();
+  }
+}
+
+function reasonOf({ code, command, message }: NodemailerError): string {
+  // The answer to a failed login can quote the credentials.
+  if (code === "EAUTH") return "the server refused the user or the password";
+  if (command === "STARTTLS") return "the server does not offer TLS, so the password was not sent";
+  return message.replace(/\s+/g, " ");
+}
