@@ -11,8 +11,9 @@ import os
 import sys
 
 _here = os.path.dirname(os.path.realpath(__file__))
-_spec = importlib.machinery.PathFinder.find_spec(__name__, [path for path in sys.path if os.path.realpath(path) != _here])
-if _spec is None:
+_others = [path for path in sys.path if os.path.realpath(path) != _here]
+_spec = importlib.machinery.PathFinder.find_spec(__name__, _others)
+if _spec is None or _spec.loader is None:
     raise ModuleNotFoundError(f"No module named {__name__!r}", name=__name__)
 # The import statement returns whatever is in sys.modules when this file has run.
 _cephs = sys.modules[__name__] = importlib.util.module_from_spec(_spec)

@@ -7,48 +7,49 @@ three answers of the API when the dashboard starts to serve.
 import functools
 import logging
 import os
+from typing import Any, Callable
 
 __path__ = [os.path.dirname(os.path.realpath(os.path.join(os.path.dirname(__file__), "module.py")))]
 with open(os.path.join(__path__[0], "__init__.py"), encoding="utf-8") as _source:
     exec(compile(_source.read(), _source.name, "exec"))  # pylint: disable=exec-used
 
 
-def _wrap(owner, name, wrapper):
+def _wrap(owner: type, name: str, wrapper: Callable[..., Any]) -> None:
     """The dashboard reads an endpoint's route and parameters from the attributes that `wraps` copies."""
     original = getattr(owner, name)
     setattr(owner, name, functools.wraps(original)(lambda *args, **named: wrapper(original, *args, **named)))
 
 
-def _name_the_orchestrator():
+def _name_the_orchestrator() -> None:
     """The overview reads the option `orchestrator`, which is empty while microceph is the default."""
-    from . import mgr
-    from .controllers.orchestrator import Orchestrator
+    from dashboard import mgr
+    from dashboard.controllers.orchestrator import Orchestrator
 
-    def get_name(original, self):
+    def get_name(original: Any, self: Any) -> Any:
         return original(self) or mgr.remote("orchestrator", "_select_orchestrator")
 
     _wrap(Orchestrator, "get_name", get_name)
 
 
-def _tolerate_missing_cephadm():
+def _tolerate_missing_cephadm() -> None:
     """The overview asks for cephadm's options, and gets status 500 if that module is not installed."""
-    from .controllers.mgr_modules import MgrModules
+    from dashboard.controllers.mgr_modules import MgrModules
 
-    def get(original, self, module_name):
+    def get(original: Any, self: Any, module_name: str) -> Any:
         is_missing = module_name == "cephadm" and not self._is_module_managed(module_name)
         return {} if is_missing else original(self, module_name)
 
     _wrap(MgrModules, "get", get)
 
 
-def _tolerate_missing_prometheus():
+def _tolerate_missing_prometheus() -> None:
     """The overview's charts query Prometheus even if no server is configured. They stay empty instead."""
-    from .controllers.prometheus import PrometheusRESTController
-    from .settings import Settings
+    from dashboard.controllers.prometheus import PrometheusRESTController
+    from dashboard.settings import Settings
 
     result_types = {"/query": "vector", "/query_range": "matrix"}
 
-    def proxy(original, self, method, path, *args, **named):
+    def proxy(original: Any, self: Any, method: str, path: str, *args: Any, **named: Any) -> Any:
         if path in result_types and not Settings.PROMETHEUS_API_HOST:
             return {"resultType": result_types[path], "result": []}
         return original(self, method, path, *args, **named)
@@ -56,7 +57,7 @@ def _tolerate_missing_prometheus():
     _wrap(PrometheusRESTController, "prometheus_proxy", proxy)
 
 
-def _serve(original, self):
+def _serve(original: Any, self: Any) -> Any:
     # Every manager imports the dashboard, but only one that serves it should spend time on importing the controllers.
     for change in (_name_the_orchestrator, _tolerate_missing_cephadm, _tolerate_missing_prometheus):
         try:
@@ -66,4 +67,5 @@ def _serve(original, self):
     return original(self)
 
 
-_wrap(Module, "serve", _serve)  # noqa: F821
+# Ceph's __init__.py has imported the class.
+_wrap(globals()["Module"], "serve", _serve)

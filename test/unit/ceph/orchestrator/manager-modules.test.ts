@@ -87,3 +87,27 @@ it("replaces an older version's link to Ceph's module nfs, and writes nothing th
   expect(await readdir(join(system, "nfs"))).toEqual(["module.py"]);
   expect((await readdir(join(modules, "nfs"))).sort()).toEqual(["__init__.py", "module.py"]);
 });
+
+it("changes the dashboard's answers that it finds, and keeps the dashboard's other files reachable", async () => {
+  const files = {
+    "__init__.py": "from .module import Module",
+    "module.py": "class Module:\n  def serve(self): return 'serving'",
+    "settings.py": "class Settings: PROMETHEUS_API_HOST = ''",
+    "controllers/prometheus.py":
+      "class PrometheusRESTController:\n  def prometheus_proxy(self, *args): return 'asked'",
+  };
+  await mkdir(join(system, "dashboard/controllers"), { recursive: true });
+  for (const [name, text] of Object.entries(files)) await writeFile(join(system, "dashboard", name), text);
+  await prepare();
+  expect(await readdir(join(modules, "dashboard/controllers"))).toEqual(["prometheus.py"]);
+  const script = `
+from dashboard import Module, settings
+from dashboard.controllers.prometheus import PrometheusRESTController
+print(Module().serve(), PrometheusRESTController().prometheus_proxy("GET", "/query")["result"])
+settings.Settings.PROMETHEUS_API_HOST = "configured"
+print(PrometheusRESTController().prometheus_proxy("GET", "/query"))
+`;
+  const env = { PATH: process.env.PATH, PYTHONPATH: modules, PYTHONDONTWRITEBYTECODE: "1" };
+  const { stdout } = await promisify(execFile)("python3", ["-c", script], { env });
+  expect(stdout).toBe("serving []\nasked\n");
+});
