@@ -2,6 +2,7 @@ import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { Handle } from "../../ids/ids.ts";
 import { pythonFinds } from "../../process/program-environment.ts";
+import type { CephPaths } from "../config/ceph-paths.ts";
 import type { DaemonDeps } from "./deps.ts";
 import { putOwnFile } from "./own-file.ts";
 
@@ -10,7 +11,13 @@ const modules = {
   "bcrypt.py": "mgr-bcrypt.py",
   "OpenSSL.py": "mgr-openssl.py",
   "mgr_module.py": "mgr-module.py",
+  "mgr_util.py": "mgr-util.py",
 } as const;
+
+/** While this file exists, `mgr-util.py` keeps the dashboard and Prometheus on the public network. */
+export function publicOnlyMarker(paths: Pick<CephPaths, "conf">): string {
+  return join(paths.conf, "public-network-only");
+}
 
 /** Have the manager's Python find ours first, and `common` last. Idempotent. @returns its environment */
 export async function prepareMgrPython(
@@ -23,5 +30,5 @@ export async function prepareMgrPython(
   for (const [name, source] of Object.entries(modules)) {
     await putOwnFile(join(import.meta.dirname, source), join(folder, name));
   }
-  return pythonFinds(folder, common);
+  return { ...pythonFinds(folder, common), MICROCEPH_CONF_DIR: deps.paths.conf };
 }

@@ -1,10 +1,12 @@
 import type { Feature } from "../../node/feature.ts";
 import { panelEndpoints } from "./contract.ts";
+import { reconcileListenAddress } from "./listen-address.ts";
 import { disablePanel, enableDashboard, enablePrometheus, panelReport } from "./panels.ts";
 
 /** What Ceph's managers show: the dashboard, and figures for Prometheus. */
 export const feature: Feature<typeof panelEndpoints> = {
   endpoints: panelEndpoints,
+  upkeep: reconcileListenAddress,
   handlers: {
     dashboard: (_, call) => panelReport("dashboard", call),
     enableDashboard,

@@ -4,9 +4,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { renderCephConf } from "../../../../src/ceph/config/ceph-conf.ts";
 import { cephPaths } from "../../../../src/ceph/config/ceph-paths.ts";
-import { prepareMgrPython } from "../../../../src/ceph/daemons/mgr-python.ts";
-import { handle } from "../../../../src/ids/ids.ts";
+import { writeCephConf } from "../../../../src/ceph/config/write-conf.ts";
+import { prepareMgrPython, publicOnlyMarker } from "../../../../src/ceph/daemons/mgr-python.ts";
+import { fsid, handle } from "../../../../src/ids/ids.ts";
 
 let folder: string;
 let env: Readonly<Record<string, string>>;
@@ -73,7 +75,12 @@ describe("the bcrypt that a manager finds first", () => {
     const before = await stat(path);
     expect(await prepareMgrPython({ paths: cephPaths(folder) }, handle("n1"))).toEqual(env);
     expect((await stat(path)).ino).toBe(before.ino);
-    expect(await readdir(env.PYTHONPATH ?? "")).toEqual(["OpenSSL.py", "bcrypt.py", "mgr_module.py"]);
+    expect(await readdir(env.PYTHONPATH ?? "")).toEqual([
+      "OpenSSL.py",
+      "bcrypt.py",
+      "mgr_module.py",
+      "mgr_util.py",
+    ]);
   });
 });
 
@@ -132,4 +139,36 @@ it("gives Ceph's base class of manager modules the attribute NOTIFY_TYPES", asyn
   const system = await systemHas("class MgrModule: pass\nOption = 7\n", "mgr_module");
   const script = "from mgr_module import MgrModule, Option; print(MgrModule.NOTIFY_TYPES, Option)";
   expect(await python(system, script)).toBe("[] 7");
+});
+
+describe("the default address of the dashboard and of Prometheus", () => {
+  const script = "from mgr_util import get_default_addr, other; print(get_default_addr(), other)";
+  const cephsOwn = async (): Promise<string> => {
+    const system = join(folder, "system");
+    await mkdir(system);
+    await writeFile(join(system, "mgr_util.py"), "other = 1\ndef get_default_addr(): return '::'\n");
+    return system;
+  };
+
+  it("stays Ceph's in an older cluster", async () => {
+    expect(await python(await cephsOwn(), script)).toBe(":: 1");
+  });
+
+  it.each([
+    ["2001:db8::7", "2001:db8::7 1"],
+    [null, "127.0.0.1 1"],
+  ])("follows the public address %s in a new cluster", async (address, expected) => {
+    const paths = cephPaths(folder);
+    const conf = renderCephConf({
+      fsid: fsid("00000000-1111-2222-3333-444444444444"),
+      handle: handle("n1"),
+      address,
+      monitors: [{ name: "n1", address: "2001:db8::1" }],
+      publicNetwork: "2001:db8::/64",
+      paths,
+    });
+    await writeCephConf(paths, conf);
+    await writeFile(publicOnlyMarker(paths), "");
+    expect(await python(await cephsOwn(), script)).toBe(expected);
+  });
 });
