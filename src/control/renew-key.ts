@@ -27,7 +27,7 @@ const entrySchema = z
 type AuthEntry = z.output<typeof entrySchema>;
 
 /** An entity's key and capabilities. Throws CEPH_REFUSED with ENOENT. */
-async function authEntry(
+export async function authEntry(
   ceph: Pick<CephCommands, "run">,
   entity: string,
   call: CallOptions,

@@ -54,8 +54,8 @@ export function isCephKey(text: unknown): text is string {
 }
 
 /**
- * Capabilities that MicroCeph and Ceph's own tools give to each kind of entity. Ceph compares them word by word when
- * an entity is asked for that exists, so each is written here only.
+ * The capabilities of Ceph's core entities. Those of the daemons are the ones that cephadm grants. The capabilities of
+ * gateways and mirrors are in their service descriptors.
  */
 export const adminCapabilities = {
   mon: "allow *",
@@ -68,8 +68,8 @@ export const mgrCapabilities = { mon: "profile mgr", osd: "allow *", mds: "allow
 export const mdsCapabilities = {
   mon: "profile mds",
   mgr: "profile mds",
-  mds: "allow *",
-  osd: "allow *",
+  mds: "allow",
+  osd: "allow rw tag cephfs *=*",
 } as const;
 
 /** Of an OSD (Ceph doc: manual deployment). */

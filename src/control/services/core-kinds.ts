@@ -28,7 +28,7 @@ export const metadataServerKind: DaemonKind = {
   type: "mds",
   title: "metadata server",
   ...withoutConfig,
-  cephx: hostUser(mdsCapabilities),
+  cephx: { ...hostUser(mdsCapabilities), formerCapabilities: { mds: "allow *", osd: "allow *" } },
   beforeRemoval: (handle, ceph, call) => failOver(ceph, "mds", handle, call),
   daemon: (node) =>
     new KeyOnlyDaemon("mds", node, { start: () => startKeyedDaemon(node, "mds", node.handle) }),

@@ -33,8 +33,19 @@ export interface DaemonKind<Config = unknown, Local extends LocalDaemon<Config> 
   daemon(node: LocalNode): Local;
 }
 
+/** What a Ceph user may do, by service: `mon`, `osd`, `mds` or `mgr`. */
+export type Capabilities = Readonly<Record<string, string>>;
+
 export interface Cephx {
-  readonly capabilities: Readonly<Record<string, string>>;
+  readonly capabilities: Capabilities;
+  /** What earlier versions granted, in the services where that was more. Existing keys are narrowed from this. */
+  readonly formerCapabilities?: Capabilities;
+  /** Why narrowing the `osd` capability of an existing key could cut the daemon off from its data; null if it cannot. */
+  poolObstacle?(
+    node: Pick<DaemonDeps, "paths" | "run">,
+    ceph: Pick<CephCommands, "pools">,
+    call: CallOptions,
+  ): Promise<string | null>;
   /** The Ceph user of the daemon that a decision places or removes; null if the body does not identify one. */
   entity(body: DaemonBody): string | null;
 }

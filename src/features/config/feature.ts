@@ -6,6 +6,7 @@ import { listLocalClients } from "./connected-clients.ts";
 import { configEndpoints } from "./contract.ts";
 import { encryptionConditions, encryptionJob, setNetworkEncryption, showEncryption } from "./encryption.ts";
 import { createKernelKey, removeKernelKey } from "./kernel-key.ts";
+import { narrowCapabilities } from "./narrow-capabilities.ts";
 import { reconcileOlderKeys } from "./older-key-upkeep.ts";
 import { followClientOptions, limitLogs, mendSettings } from "./upkeep.ts";
 
@@ -24,6 +25,7 @@ export const feature: Feature<typeof configEndpoints> = {
     ...limitLogs(member),
     ...mendSettings(member),
     ...reconcileOlderKeys(member),
+    ...narrowCapabilities(member),
   ],
   handlers: {
     config: (_, { cluster, signal }) => listConfig(cluster, signal),

@@ -24,10 +24,11 @@ export const nfsKind: ServiceKind<NfsSpec, NfsConfig, LocalNfsGateway> = {
   cephx: {
     // A gateway is a client of every file system, and decides itself which directories it exports.
     capabilities: {
-      mon: "allow r",
+      mon: "profile fs-client",
       mds: "allow rw",
       osd: `allow rw tag cephfs *=*, allow rw pool=${nfsPool}`,
     },
+    formerCapabilities: { mon: "allow r" },
     // The user is named after the rank, because it moves to another host together with the clients' locks.
     entity(body) {
       const identity = identityOf(body);

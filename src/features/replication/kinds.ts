@@ -55,13 +55,13 @@ export const fileMirrorKind: ServiceKind = {
   configFor: () => ({}),
   packages: [{ name: "cephfs-mirror" }],
   cephx: {
-    // Ceph's manual, "CephFS Snapshot Mirroring".
+    // Ceph's manual, "CephFS Snapshot Mirroring", without its `mgr` capability: the daemon sends the manager no command.
     ...hostUser({
       mon: "profile cephfs-mirror",
       mds: "allow r",
       osd: "allow rw tag cephfs metadata=*, allow r tag cephfs data=*",
-      mgr: "allow r",
     }),
+    formerCapabilities: { mgr: "allow r" },
     optionPrefix: "cephfs_mirror_",
     mountsCephFs: true,
     inServiceMap: true,

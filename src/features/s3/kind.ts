@@ -1,6 +1,6 @@
-import { hostUser } from "../../control/services/key-only-daemon.ts";
 import type { ServiceKind } from "../../control/services/service-kind.ts";
 import { hostPort } from "../../ids/host-port.ts";
+import { gatewayUser } from "./capabilities.ts";
 import { readCertificate } from "./certificate-store.ts";
 import { ensureGatewayPools } from "./gateway-pools.ts";
 import { LocalS3Gateway } from "./local-gateway.ts";
@@ -24,7 +24,7 @@ export const s3Kind: ServiceKind<GatewaySpec, GatewayConfig> = {
   packages: [{ name: "radosgw" }],
   poolApplication: "rgw",
   cephx: {
-    ...hostUser({ mon: "allow rw", osd: "allow rwx", mgr: "allow rw" }),
+    ...gatewayUser,
     optionPrefix: "rgw_",
     readsOptionsAtStart: true,
     mountsCephFs: false,

@@ -41,7 +41,7 @@ it("a metadata server is removed with its folder", async () => {
   await removeMds(node.deps, n1);
   expect(await hasKeyedDaemon(node.deps, "mds", n1)).toBe(false);
   expect(node.units.size).toBe(0);
-  expect(mdsEntity(n1).capabilities.osd).toBe("allow *");
+  expect(mdsEntity(n1).capabilities.osd).toBe("allow rw tag cephfs *=*");
 });
 
 it("waiting ends with what is found, at the deadline, by the signal, or by an error", async () => {

@@ -1,0 +1,133 @@
+// The release d72783f creates a cluster with every kind of daemon, and the current version takes it over.
+import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
+import { useVersion } from "../lab/support/released.ts";
+
+const gateway = "client.rgw.n1";
+
+labSuite("the capabilities of daemons after an upgrade", () => {
+  let lab: Lab;
+  let cluster: LabCluster;
+  let [address, credentials] = ["", ""];
+
+  const run = (line: string): Promise<string> => cluster.run("n1", ...line.split(" "));
+  const sh = (script: string): Promise<string> => lab.run("n1", ["sh", "-ec", script], minutes(2));
+  const eventually = <T>(check: () => Promise<T>) => expect.poll(check, { timeout: 45_000, interval: 1_000 });
+  const capsOf = async (entity: string): Promise<Record<string, string> | undefined> =>
+    (await cluster.cephJson<{ caps: Record<string, string> }[]>("n1", "auth", "get", entity))[0]?.caps;
+  const s3 = (path: string, options = ""): Promise<string> =>
+    sh(
+      `curl -sSf -m 60 --aws-sigv4 aws:amz:default:s3 --user '${credentials}' ${options} http://${address}/${path}`,
+    );
+  const putObject = (path: string, storageClass: string): Promise<string> =>
+    s3(path, `-X PUT -H 'Content-Type: text/plain' -H 'x-amz-storage-class: ${storageClass}' --data kept`);
+  async function restartMicrocephd(): Promise<void> {
+    await lab.kill("n1", "daemon");
+    await lab.start("n1");
+    await run("waitready --timeout 120");
+  }
+
+  beforeAll(async () => {
+    useVersion("d72783f");
+    lab = await Lab.up("capabilities", { nodes: 1 });
+    cluster = new LabCluster(lab);
+    address = (await lab.node("n1")).ip;
+    await run("cluster bootstrap");
+    await run("disk add loop,2G,3");
+    await run("fs create files");
+    await run("nfs export create /shared --fs files");
+    await run("enable nfs --cluster-id share --v4-min-version 0");
+    for (const service of ["rgw", "rbd-mirror", "cephfs-mirror"]) await run(`enable ${service}`);
+    const [key] = JSON.parse(await run("s3 user create alice --format json")).keys;
+    credentials = `${key.access_key}:${key.secret_key}`;
+    // One storage class has a pool that is tagged for something else. The pool of the other does not exist yet.
+    await sh(`ceph config set global osd_pool_default_pg_num 4
+      ceph osd pool create cold 4; ceph osd pool application enable cold other
+      for class in COLD:cold LATER:later; do
+        where="--placement-id default-placement --storage-class \${class%:*}"
+        radosgw-admin zonegroup placement add --rgw-zonegroup default $where
+        radosgw-admin zone placement add --rgw-zone default $where --data-pool \${class#*:}
+      done
+      ceph auth caps mds.n1 mon 'profile mds' mgr 'profile mds' mds 'allow rw' osd 'allow *'`);
+    useVersion("current");
+    await restartMicrocephd();
+  });
+  afterEach(({ task }) => {
+    if (task.result?.state === "fail") process.stderr.write(lab.logs(20));
+  });
+  afterAll(async () => {
+    await lab?.down();
+    useVersion("current");
+  });
+
+  it("are narrowed, except where the operator changed them or a pool would become unreachable", async () => {
+    await eventually(() => capsOf(gateway)).toEqual({
+      mon: expect.stringMatching(/^profile/),
+      osd: "allow rwx",
+    });
+    await eventually(() => capsOf("mds.n1")).toMatchObject({
+      mds: "allow rw",
+      osd: "allow rw tag cephfs *=*",
+    });
+    await eventually(() => capsOf("client.cephfs-mirror.n1")).not.toHaveProperty("mgr");
+    await eventually(() => sh("ceph auth ls 2>&1 | grep -A5 '^client.nfs'")).toContain("profile fs-client");
+    expect(await run("cluster encryption show")).toContain("encryption: off");
+  });
+
+  it("are narrowed further once the pool is tagged, and stay as the operator widens them", async () => {
+    await sh(`ceph osd pool application enable cold rgw --yes-i-really-mean-it
+      ceph auth caps mds.n1 mon 'profile mds' mgr 'profile mds' mds allow osd 'allow *'`);
+    await restartMicrocephd();
+    await eventually(() => capsOf(gateway)).toHaveProperty("osd", "allow rwx tag rgw *=*");
+    expect(await capsOf("mds.n1")).toHaveProperty("osd", "allow *");
+    await sh(
+      "ceph auth caps mds.n1 mon 'profile mds' mgr 'profile mds' mds allow osd 'allow rw tag cephfs *=*'",
+    );
+  });
+
+  it("let every daemon restart, serve and appear in ceph -s", async () => {
+    type ServiceMap = { services: Record<string, { daemons: object } | undefined> };
+    /** Each start has another ID. The map keeps a stopped daemon for a minute. */
+    const instances = async (service: string): Promise<string[]> =>
+      Object.keys(
+        (await cluster.cephJson<ServiceMap>("n1", "service", "dump")).services[service]?.daemons ?? {},
+      );
+    const services = ["rgw", "rbd-mirror", "cephfs-mirror"];
+    const before = (await Promise.all(services.map(instances))).flat();
+    await run("cluster rotate-keys");
+    await s3("photos", "-X PUT");
+    for (const storageClass of ["STANDARD", "COLD", "LATER"]) {
+      await putObject(`photos/${storageClass}`, storageClass);
+      expect(await s3(`photos/${storageClass}`), storageClass).toBe("kept");
+    }
+    expect(await sh("ceph osd pool application get later")).toContain("rgw");
+    const url = `'nfs://${address}/shared/note?version=4'`;
+    await eventually(() => sh(`echo kept >/run/note; nfs-cp /run/note ${url} >&2; nfs-cat ${url}`)).toBe(
+      "kept\n",
+    );
+    await sh("ceph tell mds.n1 flush journal");
+    for (const service of services) {
+      const fresh = async () =>
+        (await instances(service)).filter((id) => /^\d+$/.test(id) && !before.includes(id));
+      await eventually(fresh).not.toEqual([]);
+    }
+    expect(await cluster.ceph("n1", "-s")).toMatch(/cephfs-mirror: .*rbd-mirror: .*rgw: /s);
+  });
+
+  it.each([
+    "ceph orch ps",
+    "ceph config set global debug_ms 0",
+    "ceph mgr module disable iostat",
+    "rados -p cephfs.files.meta ls",
+  ])("do not let the S3 gateway's key run %s", async (command) => {
+    const identity = `-n ${gateway} -k /var/lib/microceph/data/rgw/ceph-n1/keyring --log-file= --admin-socket= --pid-file=`;
+    const { exitCode, stderr } = await lab.exec(
+      "n1",
+      ["sh", "-c", `timeout 30 ${command} ${identity}`],
+      minutes(1),
+    );
+    expect([exitCode === 0, stderr]).toEqual([false, expect.stringMatching(/access denied|not permitted/i)]);
+  });
+});
