@@ -57,17 +57,9 @@ labSuite("a member that is removed for cause", () => {
     const { members } = await lab.mesh("n1");
     const plain = members.find(({ voter }) => !voter)?.name ?? "";
     const voter = members.find((one) => one.voter)?.name ?? "";
-    const env = ["env", `MICROCEPH_PASSPHRASE=${passphrase}`];
-    const backup = [
-      ...env,
-      "microceph",
-      "cluster",
-      "backup",
-      "/var/lib/microceph/relayed",
-      "--target",
-      voter,
-    ];
-    expect((await lab.exec(plain, backup, minutes(1))).stderr).toContain("[BACKUP_REFUSED]");
+    const request = { path: "/var/lib/microceph/relayed", passphrase };
+    const backup = await lab.api(plain, "POST", `/1.0/cluster/backup?target=${voter}`, request);
+    expect(JSON.stringify(backup.body)).toMatch(/not a voter cannot request a backup.*BACKUP_REFUSED/);
     const byItself = await cluster.cli(plain, "mesh", "setting", "set", "voters", plain);
     expect([byItself.exitCode, byItself.stderr]).toEqual([4, expect.stringContaining("[SETTING_REFUSED]")]);
     await cluster.run(voter, "mesh", "setting", "set", "voters", voters.join(","));
