@@ -152,7 +152,7 @@ function explain(lab: LabHosts): void {
     console.error(`\n--- ${name}: last lines of ${log}\n${lastLines(log, 8)}`);
   }
   const named = lab.name === "0" ? "" : ` --name ${lab.name}`;
-  console.error(`\nThe lab is left as it is. To begin anew: npm run -s lab -- down${named}`);
+  console.error(`\nThe lab is left as it is. To start again: npm run -s lab -- down${named}`);
 }
 
 main().catch((error: unknown) => {

@@ -127,7 +127,7 @@ labSuite("Ceph's orchestrator", () => {
     await lab.waitFor("maintenance", async () => (await status()) === "maintenance", minutes(1));
     await cluster.ceph("n1", "orch", "host", "maintenance", "exit", "n3");
     await lab.waitFor("its end", async () => (await status()) === "", minutes(1));
-    expect(await refused("stop", "osd")).toContain("it takes restart");
+    expect(await refused("stop", "osd")).toContain("supports only restart");
     expect(await refused("host", "add", "n9")).toContain("NOT_FOUND");
   });
 

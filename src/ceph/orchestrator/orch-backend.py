@@ -109,9 +109,9 @@ class Backend(Changes):
             if members[host]["presence"] != "alive":
                 state, why = DaemonDescriptionStatus.unknown, "its host does not answer"
             elif kind in known and handle not in known[kind]:
-                state, why = DaemonDescriptionStatus.error, "Ceph does not see it"
+                state, why = DaemonDescriptionStatus.error, "not registered with Ceph"
             elif kind in listening and host not in listening[kind]:
-                state, why = DaemonDescriptionStatus.error, "it takes no connection"
+                state, why = DaemonDescriptionStatus.error, "not accepting connections"
             else:
                 state, why = DaemonDescriptionStatus.running, "running"
             service = self._name(kind) if kind in _with_names else kind
@@ -208,13 +208,13 @@ class Backend(Changes):
         steps = self._client.ask("GET", "/1.0/cluster/upgrade")["steps"]
         status = UpgradeStatusSpec()
         status.message = (
-            f"{len(steps)} daemons do not run what is installed: microceph cluster upgrade run" if steps else ""
+            f"{len(steps)} daemons are outdated. To restart them, run: microceph cluster upgrade run" if steps else ""
         )
         return status
 
     @handle_orch_error
     def upgrade_start(self, *_: Any, **__: Any) -> str:
-        raise OrchestratorError("install the new packages on every member, then: microceph cluster upgrade run")
+        raise OrchestratorError("install the new packages on every member, then run: microceph cluster upgrade run")
 
     def _is_listed(self, spec: Any) -> bool:
         if getattr(spec, "service_type", None) not in placed_kinds:

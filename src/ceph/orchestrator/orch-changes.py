@@ -61,14 +61,14 @@ class Changes(Orchestrator):
         said = raise_if_exception(super().apply([spec for spec in changed if spec not in mirrors]))
         said += [self._apply(spec, self._where(spec)) for spec in mirrors]
         said += [f"{spec.service_name()} is unchanged" for spec in same]
-        said += [f"{spec.service_name()} is unmanaged: nothing changes" for spec in specs if spec not in meant]
+        said += [f"{spec.service_name()} is unmanaged, so it was not changed" for spec in specs if spec not in meant]
         return [line for one in said for line in (one if isinstance(one, list) else [one])]
 
     @handle_orch_error
     def plan(self, specs: Any) -> list:
         """The disks that `--dry-run` shows."""
         if any(getattr(spec, "service_type", None) != "osd" for spec in specs):
-            raise OrchestratorError("only OSDs have a dry run; nothing has changed")
+            raise OrchestratorError("--dry-run is supported only for OSDs; nothing was changed")
         rows = []
         for spec in specs:
             for host, data, fast in [] if spec.unmanaged else self._chosen(spec):
@@ -82,9 +82,9 @@ class Changes(Orchestrator):
     @handle_orch_error
     def add_host(self, host_spec: HostSpec) -> str:
         if any(host.hostname == host_spec.hostname for host in self._hosts()):
-            return f"{host_spec.hostname} is a member"
+            return f"{host_spec.hostname} is already a member"
         self._client.ask("POST", "/1.0/mesh/approve", {"nodes": [host_spec.hostname]})
-        return f"{host_spec.hostname} is approved, and joins by itself"
+        return f"{host_spec.hostname} is approved and will join automatically"
 
     @handle_orch_error
     def remove_host(self, host: str, force: bool = False, offline: bool = False, *_: Any, **__: Any) -> str:
@@ -92,7 +92,7 @@ class Changes(Orchestrator):
         plan = self._client.ask("POST", "/1.0/cluster/members/remove/plan", body)
         lost = [step for step in plan["steps"] if step.startswith("the last ")]
         if lost and not force:
-            raise OrchestratorError(f"{'; '.join(lost)}; --force does without")
+            raise OrchestratorError(f"{'; '.join(lost)}. To remove the host anyway, add --force")
         return f"Removal of {host}: {self._client.begin('POST', '/1.0/cluster/members/remove', body)}"
 
     @handle_orch_error
@@ -106,7 +106,7 @@ class Changes(Orchestrator):
     @handle_orch_error
     def host_ok_to_stop(self, hostname: str) -> str:
         self._maintenance(hostname, status="maintenance", check_only=True)
-        return f"Ceph can do without {hostname}"
+        return f"It is safe to stop {hostname}"
 
     def _maintenance(self, host: str, **body: Any) -> str:
         # Whoever is told that it succeeded switches the host off.
@@ -116,7 +116,7 @@ class Changes(Orchestrator):
 
     @handle_orch_error
     def drain_host(self, hostname: str, *_: Any, **__: Any) -> str:
-        raise OrchestratorError(f"the removal of {hostname} moves first what it has: ceph orch host rm {hostname}")
+        raise OrchestratorError(f"a host is drained as part of its removal. Run: ceph orch host rm {hostname}")
 
     @handle_orch_error
     def add_host_label(self, host: str, label: str) -> str:
@@ -134,9 +134,11 @@ class Changes(Orchestrator):
 
     def _keep_labels(self, host: str, changed: str, labels: set) -> None:
         if all(one.hostname != host for one in self._hosts()):
-            raise OrchestratorError(f"there is no host {host} (ceph orch host ls)")
+            raise OrchestratorError(f"there is no host {host}. To list the hosts, run: ceph orch host ls")
         if changed.startswith(("_", "zone:")):
-            raise OrchestratorError("labels that begin with _ or zone: follow from the mesh: microceph cluster --help")
+            raise OrchestratorError(
+                "labels that begin with _ or zone: are set automatically. For zones, see: microceph cluster zone --help"
+            )
         self._module.set_store(f"labels/{host}", json.dumps(sorted(labels)))
 
     # OSDs
@@ -153,7 +155,7 @@ class Changes(Orchestrator):
         """Each host with its data disks and its devices for DB and WAL, of the disks that are there now."""
         unknown = [key for key in _unknown_to_osds if getattr(spec, key, None) not in (None, "", 1)]
         if unknown:
-            raise OrchestratorError(f"OSDs are made without {', '.join(unknown)}: microceph disk add --help")
+            raise OrchestratorError(f"OSD specs do not support {', '.join(unknown)}. See: microceph disk add --help")
         found = []
         disks = {host.name: host.devices.devices for host in self._inventory()}
         osds = [daemon.hostname for daemon in self._daemons() if daemon.daemon_type == "osd"]
@@ -165,7 +167,7 @@ class Changes(Orchestrator):
             fast = {"dbdev": chosen.db_devices(), "waldev": chosen.wal_devices()}
             if any(fast.values()) and len(data) > 1:
                 raise OrchestratorError(
-                    "databases of several OSDs are placed by: microceph disk add --osd-match … --db-match …"
+                    "to give several OSDs DB or WAL devices, run: microceph disk add --osd-match … --db-match …"
                 )
             found.append((host, data, {key: devices[0].path for key, devices in fast.items() if devices}))
         return found
@@ -174,7 +176,7 @@ class Changes(Orchestrator):
         said = []
         for host, data, fast in self._chosen(spec):
             if not data:
-                said.append(f"{host}: no available disk matches (ceph orch device ls)")
+                said.append(f"{host}: no available disk matches. To list the disks, run: ceph orch device ls")
             for osd in [] if fast else self._vacant(host)[: len(data)]:
                 body = {"path": data.pop(0), "encrypt": bool(spec.encrypted)}
                 begun = self._client.begin("POST", f"/1.0/disks/{osd}/replace", body, host)
@@ -204,7 +206,9 @@ class Changes(Orchestrator):
         # The order of the flags differs between releases of Ceph.
         asked = signature(Orchestrator.remove_osds).bind(self, *args, **kwargs).arguments
         if asked.get("no_destroy"):
-            raise OrchestratorError("a removed OSD's disk is always erased; ceph orch daemon stop keeps it")
+            raise OrchestratorError(
+                "removing an OSD always erases its disk. To keep the data, stop the OSD with: ceph orch daemon stop"
+            )
         osds = _numbers(asked["osd_ids"])
         # cephadm leaves such a disk as it is, and it may hold the last copy. microcephd itself refuses to replace a
         # running OSD that holds data.
@@ -229,14 +233,14 @@ class Changes(Orchestrator):
     @handle_orch_error
     def apply_rgw(self, spec: RGWSpec) -> str:
         if spec.rgw_realm or spec.rgw_zone:
-            raise OrchestratorError("gateways serve the one zone that there is: leave realm and zone out")
+            raise OrchestratorError("S3 gateways support only the default zone. Omit the realm and the zone")
         body = self._where(spec)
         if spec.ssl:
             pair = spec.rgw_frontend_ssl_certificate or ""
             text = pair if isinstance(pair, str) else "\n".join(pair)
             key = re.search(r"-----BEGIN [A-Z ]*PRIVATE KEY-----.*?-----END [A-Z ]*PRIVATE KEY-----", text, re.S)
             if key is None:
-                raise OrchestratorError("a gateway with TLS needs certificate and key: rgw_frontend_ssl_certificate")
+                raise OrchestratorError("for TLS, put both the certificate and its key in rgw_frontend_ssl_certificate")
             certificate = text.replace(key[0], "").strip()
             body.update({"ssl_certificate": f"{certificate}\n", "ssl_private_key": f"{key[0]}\n"})
         if spec.rgw_frontend_port:
@@ -246,7 +250,7 @@ class Changes(Orchestrator):
     @handle_orch_error
     def apply_ingress(self, spec: IngressSpec) -> str:
         if str(spec.backend_service).startswith("nfs"):
-            raise OrchestratorError("NFS gets the common address by: microceph enable ingress --service nfs")
+            raise OrchestratorError("to serve NFS at the virtual IP, run: microceph enable ingress --service nfs")
         body = {**self._where(spec), "vip": spec.virtual_ip}
         if spec.frontend_port:
             body["port"] = spec.frontend_port
@@ -267,15 +271,15 @@ class Changes(Orchestrator):
 
     @handle_orch_error
     def apply_mds(self, spec: ServiceSpec, *_: Any, **__: Any) -> str:
-        return self._enable(spec, "metadata servers serve every file system, and are placed by themselves")
+        return self._enable(spec, "metadata servers are placed automatically, and serve all file systems")
 
     @handle_orch_error
     def apply_mgr(self, spec: ServiceSpec) -> str:
-        return self._enable(spec, "up to three managers are placed by themselves")
+        return self._enable(spec, "up to three managers are placed automatically")
 
     @handle_orch_error
     def apply_mon(self, spec: ServiceSpec) -> str:
-        return self._enable(spec, "the number of monitors follows from that of the members: 1, 3 or 5")
+        return self._enable(spec, "the cluster runs 1, 3 or 5 monitors, depending on the number of members")
 
     def _enable(self, spec: ServiceSpec, otherwise: str) -> str:
         """One on each named host; by number they are placed anyway."""
@@ -289,7 +293,9 @@ class Changes(Orchestrator):
         kind = spec.service_type
         there = kind in _named and self._client.ask("GET", f"/1.0/services/{kind}")["wanted"]
         if there and spec.service_name() != self._name(kind):
-            raise OrchestratorError(f"there is one service of this kind, and it is {self._name(kind)} (ceph orch ls)")
+            raise OrchestratorError(
+                f"only one {kind} service is supported, and it is {self._name(kind)}. Use that name"
+            )
         said = self._client.begin("PUT", f"/1.0/services/{kind}", body)
         if kind in _named:
             self._module.set_store(f"name/{kind}", spec.service_id)
@@ -300,14 +306,14 @@ class Changes(Orchestrator):
         placement, name = spec.placement, spec.service_name()
         count = placement.count
         if (placement.count_per_host or 1) > 1:
-            raise OrchestratorError(f"a host runs one daemon of {name}: leave count-per-host out")
+            raise OrchestratorError(f"a host can run only one daemon of {name}: leave count-per-host out")
         pattern = getattr(placement.host_pattern, "pattern", placement.host_pattern)
         if placement.hosts:
             targets = [host.hostname for host in placement.hosts]
         elif placement.label or pattern:
             targets = placement.filter_matching_hostspecs(self._hosts())
             if not targets:
-                raise OrchestratorError("no member matches the placement (ceph orch host ls)")
+                raise OrchestratorError("no member matches the placement. To list the hosts, run: ceph orch host ls")
         else:
             return {"count": count or usual}
         if count and count < len(targets):
@@ -323,11 +329,11 @@ class Changes(Orchestrator):
     def remove_service(self, service_name: str, *_: Any, **__: Any) -> str:
         kind = service_name.split(".")[0]
         if kind == "mds":
-            return "Metadata servers stay: they serve every file system"
+            return "The metadata servers were not removed, because all file systems share them"
         if kind not in placed_kinds:
             raise OrchestratorError(f"{service_name} cannot be removed")
         if kind != "nfs" and service_name != (self._name(kind) if kind in _named else kind):
-            raise OrchestratorError(f"there is no service {service_name} (ceph orch ls)")
+            raise OrchestratorError(f"there is no service {service_name}. To list the services, run: ceph orch ls")
         named = {"cluster_id": service_name.partition(".")[2]} if kind == "nfs" else {}
         return f"{service_name}: {self._client.begin('DELETE', f'/1.0/services/{kind}', {'all': True, **named})}"
 
@@ -338,10 +344,10 @@ class Changes(Orchestrator):
         kind, _dot, name = daemon_name.partition(".")
         host = next((one.hostname for one in self._daemons() if one.name() == daemon_name), None)
         if host is None:
-            raise OrchestratorError(f"there is no {daemon_name} (ceph orch ps)")
+            raise OrchestratorError(f"there is no daemon {daemon_name}. To list the daemons, run: ceph orch ps")
         known = ("restart", "rotate-key", "start", "stop") if kind == "osd" else ("restart", "rotate-key")
         if action not in known:
-            raise OrchestratorError(f"{action} is not for {kind}; it takes {', '.join(known)}")
+            raise OrchestratorError(f"{kind} daemons do not support {action}. Use one of: {', '.join(known)}")
         place = f"/1.0/disks/{name}" if kind == "osd" else f"/1.0/services/{kind}"
         path = f"{place}/{'rekey' if action == 'rotate-key' else action}"
         begin = lambda: self._client.begin("POST", path, {}, host)
@@ -351,9 +357,11 @@ class Changes(Orchestrator):
     @handle_orch_error
     def service_action(self, action: str, service_name: str) -> List[str]:
         if all(daemon.service_name() != service_name for daemon in self._daemons()):
-            raise OrchestratorError(f"there is no service {service_name} (ceph orch ls)")
+            raise OrchestratorError(f"there is no service {service_name}. To list the services, run: ceph orch ls")
         if action != "restart":
-            raise OrchestratorError(f"{action} is not for a whole service; it takes restart, or ceph orch rm")
+            raise OrchestratorError(
+                f"a whole service supports only restart, not {action}. To remove it, use ceph orch rm"
+            )
         begin = lambda: self._client.begin("POST", "/1.0/cluster/restart", {"service": service_name.split(".")[0]})
         begun = self._after_reply(begin) if service_name == "mgr" else begin()
         return [f"Restart of {service_name}, one daemon at a time: {begun}"]
@@ -367,5 +375,5 @@ class Changes(Orchestrator):
 def _numbers(osds: List[str]) -> List[int]:
     for osd in osds:
         if not re.fullmatch(r"(osd\.)?[0-9]+", str(osd)):
-            raise OrchestratorError(f"{osd} names no OSD: give its number (ceph osd tree)")
+            raise OrchestratorError(f"{osd} is not an OSD ID. To list the IDs, run: ceph osd tree")
     return [int(str(osd).split(".")[-1]) for osd in osds]

@@ -71,7 +71,7 @@ class Client:
         see = f"see: microceph jobs show {job['id']} --target {target or self._host}"
         if to_end:
             raise OrchestratorError(f"not done yet, {see}")
-        return f"begun, {see}"
+        return f"started, {see}"
 
 
 def _faults(job: dict) -> List[str]:

@@ -59,12 +59,12 @@ class Exports(ExportMgr):
         return {**made, "cluster": cluster_id, "mode": rest["access_type"]}
 
     def create_rgw_export(self, **_: Any) -> dict:
-        raise ErrorResponse("gateways export folders of file systems, not buckets")
+        raise ErrorResponse("NFS gateways can export only CephFS directories, not S3 buckets")
 
     def _apply_export(self, cluster_id: str, export: dict, *_: Any, **__: Any) -> Dict[str, str]:
         before = self._fetch_export_id(cluster_id, int(export.get("export_id") or 0))
         if before is not None and before.pseudo != export["pseudo"]:
-            raise ErrorResponse(f"an export keeps its pseudo path: remove {before.pseudo}, and create another")
+            raise ErrorResponse(f"the pseudo path cannot be changed. Remove {before.pseudo} and create a new export")
         state = "added" if self._fetch_export(cluster_id, export["pseudo"]) is None else "updated"
         row = self._change("POST", cluster_id, {**_request(export), "update": True})
         return {"pseudo": row["pseudo_path"], "state": state}
@@ -80,28 +80,34 @@ class Exports(ExportMgr):
     def _change(self, method: str, cluster_id: str, body: dict) -> dict:
         self._validate_cluster_id(cluster_id)
         if len(_clusters(self.mgr)) > 1:
-            raise ErrorResponse("all NFS clusters show the same exports; microceph nfs export changes them for all")
+            raise ErrorResponse("all NFS clusters share the same exports. To change them, use: microceph nfs export")
         return _ask(self.mgr, method, _exports, body)
 
 
 class Clusters(NFSCluster):
     def create_nfs_cluster(self, cluster_id: str, placement: Optional[str], **rest: Any) -> None:
         if rest.get("ingress") or rest.get("virtual_ip"):
-            raise ErrorResponse("create it without an ingress, then: microceph enable ingress --vip ADDRESS --service nfs")
+            raise ErrorResponse(
+                "create the NFS cluster without an ingress, then run: "
+                "microceph enable ingress --vip ADDRESS --service nfs"
+            )
         if rest.get("enable_nfsv3"):
-            raise ErrorResponse("gateways speak NFS 4 alone")
+            raise ErrorResponse("NFS gateways support only NFS version 4")
         if cluster_id in _clusters(self.mgr):
             return
         kept = ", ".join(row["pseudo_path"] for row in _ask(self.mgr, "GET", _exports))
         if kept:
-            raise ErrorResponse(f"a new cluster would serve {kept} too; if that is meant: microceph enable nfs")
+            raise ErrorResponse(
+                f"a new NFS cluster would also serve the existing exports {kept}. "
+                "If you want that, use: microceph enable nfs"
+            )
         # The wait below would hold up every other command of this module.
         if not any(osd["up"] for osd in self.mgr.get("osd_map")["osds"]):
-            raise ErrorResponse("an NFS cluster needs running OSDs first: microceph disk add")
+            raise ErrorResponse("an NFS cluster needs running OSDs. Add disks first with: microceph disk add")
         spec = NFSServiceSpec(service_id=cluster_id, placement=PlacementSpec.from_string(placement), port=rest["port"])
         _finish(self.mgr.apply_nfs(spec))
         # The next command is an export, which needs the cluster to be listed.
-        _until(lambda: cluster_id in _clusters(self.mgr), f"no gateway of {cluster_id} runs yet")
+        _until(lambda: cluster_id in _clusters(self.mgr), f"no gateway of {cluster_id} is running yet")
 
     def delete_nfs_cluster(self, cluster_id: str) -> None:
         if _ask(self.mgr, "GET", _service)["wanted"] is not None:
@@ -109,7 +115,7 @@ class Clusters(NFSCluster):
             self.mgr.export_mgr.delete_all_exports(cluster_id)
             _finish(self.mgr.remove_service(f"nfs.{cluster_id}"))
             # The next `cluster create` would take a gateway that is still listed for its own.
-            _until(lambda: not hosts & self._hosts(None), f"a gateway of {cluster_id} still runs")
+            _until(lambda: not hosts & self._hosts(None), f"a gateway of {cluster_id} is still running")
 
     def _hosts(self, service: Optional[str]) -> set:
         """Those that answer, and have a gateway."""
@@ -117,7 +123,9 @@ class Clusters(NFSCluster):
         return {one.hostname for one in daemons if one.status != DaemonDescriptionStatus.unknown}
 
     def get_nfs_cluster_config(self, **_: Any) -> str:
-        raise ErrorResponse("microcephd writes the gateways' configuration: microceph enable nfs --help")
+        raise ErrorResponse(
+            "microcephd manages the NFS configuration. For its options, see: microceph enable nfs --help"
+        )
 
     set_nfs_cluster_config = reset_nfs_cluster_config = get_nfs_cluster_config
 
@@ -130,7 +138,7 @@ def _until(holds: Callable[[], bool], otherwise: str) -> None:
     end = time.monotonic() + _placing
     while not holds():
         if time.monotonic() > end:
-            raise ErrorResponse(f"{otherwise}; it goes on: microceph explain nfs")
+            raise ErrorResponse(f"{otherwise}. The cluster keeps trying. For details, run: microceph explain nfs")
         time.sleep(1)
 
 
@@ -146,18 +154,23 @@ def _export(cluster: str, row: dict) -> Export:
 def _request(export: dict) -> dict:
     """An export has one rule, for all clients or for a list. What would give more access than asked for is refused."""
     if export["fsal"].get("name") != "CEPH":
-        raise ErrorResponse("gateways export folders of file systems, not buckets")
+        raise ErrorResponse("NFS gateways can export only CephFS directories, not S3 buckets")
     if set(export.get("sectype") or []) - {"sys"}:
-        raise ErrorResponse("gateways know no sectype but sys")
+        raise ErrorResponse("NFS gateways support only the sectype sys")
     outer = (str(export.get("access_type", "RO")).upper(), export.get("squash", "none"))
     clients = export.get("clients") or []
     rules = {(str(one.get("access_type") or outer[0]).upper(), one.get("squash") or outer[1]) for one in clients}
     addresses = [address for one in clients for address in one["addresses"]]
     if clients and (outer[0] != "NONE" or len(rules) > 1 or not addresses):
-        raise ErrorResponse("listed clients share one access type and squash, and the export's own access type is NONE")
+        raise ErrorResponse(
+            "if an export lists clients, they must all have the same access type and squash, "
+            "and the export's own access type must be NONE"
+        )
     access, squash = rules.pop() if rules else outer
     known = _squashes.get(str(squash).lower().replace("_", ""))
     if access not in ("RO", "RW") or known is None:
-        raise ErrorResponse(f"an export takes the access type RO or RW and the squash {', '.join(_squash_words.values())}")
+        raise ErrorResponse(
+            f"the access type must be RO or RW, and the squash must be one of {', '.join(_squash_words.values())}"
+        )
     place = {"pseudo_path": export["pseudo"], "fs": export["fsal"]["fs_name"], "path": export["path"]}
     return {**place, "read_only": access == "RO", "squash": known, "clients": addresses}

@@ -223,10 +223,7 @@ export class ProcessRunner implements Runner {
       supervisorPid: supervised && supervisor ? supervisor.pid : null,
       restarts: written?.restarts ?? 0,
       lastExit: written?.lastExit ?? null,
-      reason:
-        supervised || stopped
-          ? (written?.reason ?? "")
-          : "its supervisor is gone without having been asked to",
+      reason: supervised || stopped ? (written?.reason ?? "") : "its supervisor exited unexpectedly",
       since: (written?.since ?? 0) * 1000,
     };
   }
@@ -256,7 +253,7 @@ export class ProcessRunner implements Runner {
       await this.#oneAtATime(unit, async (folder) => {
         const spec = await folder.spec();
         if (!this.#wanted.has(unit) || !spec || (await isAlive(await folder.supervisor()))) return;
-        this.#log.warn({ unit }, "the supervisor of a unit is gone, another is started");
+        this.#log.warn({ unit }, "a unit's supervisor has exited; starting a new supervisor");
         await this.#start(folder, spec);
       }).catch((error: unknown) =>
         this.#log.error({ unit, err: error }, "the supervisor of a unit could not be started"),
@@ -276,7 +273,7 @@ export class ProcessRunner implements Runner {
       });
       this.#watchers.set(unit, watcher);
     } catch (error) {
-      this.#log.warn({ unit, err: error }, "a unit's folder cannot be watched");
+      this.#log.warn({ unit, err: error }, "could not watch a unit's directory");
     }
   }
 

@@ -46,7 +46,7 @@ const unitPattern = /^[a-z][a-z0-9-]{0,30}(\.[A-Za-z0-9][A-Za-z0-9_-]{0,99})?$/;
 /** Throws USAGE for a name that is no unit's: names become folders. */
 export function checkUnitName(unit: string): void {
   if (!unitPattern.test(unit)) {
-    throw new MicrocephError("USAGE", "not the name of a unit", { data: { unit: unit.slice(0, 120) } });
+    throw new MicrocephError("USAGE", "the unit name is not valid", { data: { unit: unit.slice(0, 120) } });
   }
 }
 
@@ -59,7 +59,7 @@ export function specHash(spec: UnitSpec): string {
 
 /** A word for sh that stands for exactly this text. */
 export function quoteForShell(text: string): string {
-  if (text.includes("\0")) throw new MicrocephError("USAGE", "an argument must not hold a NUL");
+  if (text.includes("\0")) throw new MicrocephError("USAGE", "an argument must not contain a NUL character");
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }
 
@@ -72,7 +72,9 @@ export function renderRunScript(spec: UnitSpec, launcher?: string): string {
   const runtime = spec.runtime ?? activeRuntime();
   const environment = Object.entries(spec.env ?? programEnvironment()).map(([name, value]) => {
     if (!/^[A-Za-z_][A-Za-z0-9_]*$/.test(name)) {
-      throw new MicrocephError("USAGE", "not the name of an environment variable", { data: { name } });
+      throw new MicrocephError("USAGE", "the name of an environment variable is not valid", {
+        data: { name },
+      });
     }
     return quoteForShell(`${name}=${name === "PATH" ? pathWithRuntime(value, runtime) : value}`);
   });
@@ -80,7 +82,7 @@ export function renderRunScript(spec: UnitSpec, launcher?: string): string {
   const path = pathWithRuntime((spec.env ?? programEnvironment()).PATH ?? "", runtime);
   const program = `"$(PATH=${quoteForShell(path)} command -v ${quoteForShell(spec.argv[0])})"`;
   const unprivileged = spec.account && launcher ? launchLines(spec.account, launcher, program, command) : "";
-  if (spec.argv[0].includes("=")) throw new MicrocephError("USAGE", "a program's name must not hold '='");
+  if (spec.argv[0].includes("=")) throw new MicrocephError("USAGE", "a program's name must not contain '='");
   return `#!/bin/sh
 # Written by microcephd; spec.json says the same in JSON.
 set -uf

@@ -38,7 +38,7 @@ async function untilServedWithout({ id, name }: Mover, tools: MemberWork): Promi
   const { osds } = await commandsOf(cluster).osdDump({ signal });
   if (!osds.some((osd) => osd.up && String(osd.id) === id)) return;
   await rollingOf(tools, false, [])
-    .calm(10, `${name} stops`, Number(id))
+    .calm(10, `stopping ${name}`, Number(id))
     .catch((error: unknown) => {
       throw isMicrocephError(error, "UPGRADE_BLOCKED") ? needed(error.message) : error;
     });

@@ -25,7 +25,7 @@ export async function restartObstacle(
     const osd = tolerates.criticalOsds.find((id) => osds.includes(id));
     return osd === undefined
       ? []
-      : [`data is not served while osd.${osd} restarts: pool ${name} has no replica to spare`];
+      : [`some data would be unavailable while osd.${osd} restarts: pool ${name} has no replica to spare`];
   });
   return causes.length === 0 ? null : `${summarize(causes)}. Use --force to accept the interruption`;
 }

@@ -21,7 +21,7 @@ export const rollingKinds = {
 const rollingJobs: readonly string[] = Object.values(rollingKinds);
 const askMs = 10_000;
 const lookMs = 2_000;
-/** By this step the others know that it waits. */
+/** Other members, including older versions, recognise a waiting job by this exact text. Never change it. */
 const waits = "other daemons are being restarted first";
 
 const runningJob = job.pick({ id: true, kind: true, state: true, step: true, createdAt: true }).loose();
@@ -47,7 +47,7 @@ async function runningOnes(cluster: MemberContext, signal: AbortSignal): Promise
 export async function checkUpgrade({ cluster, signal }: Call): Promise<void> {
   const [running] = await runningOnes(cluster, signal);
   if (running === undefined) return;
-  throw new MicrocephError("UPGRADE_BLOCKED", `restarts in turn run already, on ${running.on}`);
+  throw new MicrocephError("UPGRADE_BLOCKED", `a rolling restart is already running on ${running.on}`);
 }
 
 /** Wait until no other job restarts daemons. Of several that wait, the one that was asked for first goes on. */
@@ -60,8 +60,8 @@ export async function untilTurn(tools: NodeWork): Promise<void> {
     tools.report(0, waits);
     await tools.daemon.events.next(tools.signal, lookMs);
   }
-  // Told at once: who waits goes by it.
-  tools.report(0, "looking at what runs and what is installed");
+  // Report a new step at once, so that other jobs no longer see this one as waiting.
+  tools.report(0, "comparing the running and installed versions");
 }
 
 export function givesWay(

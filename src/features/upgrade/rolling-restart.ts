@@ -53,15 +53,17 @@ export function rollingOf(tools: MemberWork, force: boolean, warnings: string[],
       const needed = objection !== null;
       if (restless.length === 0 && !needed) return;
       neededSince = needed ? (neededSince ?? performance.now()) : null;
-      const why = needed ? `data is not served while osd.${osd} restarts: ${objection}` : restless.join("; ");
+      const why = needed
+        ? `some data would be unavailable while osd.${osd} restarts: ${objection}`
+        : restless.join("; ");
       // With all data whole that changes by itself only where a manager has not heard of everything yet.
       const isNeeded = neededSince !== null && performance.now() - neededSince > neededMs;
       if (isNeeded || performance.now() > end) {
-        if (!force) throw new MicrocephError("UPGRADE_BLOCKED", `before ${before}: ${why}`);
-        warnings.push(`before ${before}: ${why}`);
+        if (!force) throw new MicrocephError("UPGRADE_BLOCKED", `gave up waiting before ${before}: ${why}`);
+        warnings.push(`continued despite a problem before ${before}: ${why}`);
         return;
       }
-      tools.report(percent, `before ${before}: ${why}`);
+      tools.report(percent, `waiting before ${before}: ${why}`);
       await daemon.events.next(signal, 1_000);
     }
   }
@@ -108,7 +110,7 @@ export function rollingOf(tools: MemberWork, force: boolean, warnings: string[],
     await calm(percent, rekey ?? `${type}.${id}`, type === "osd" ? Number(id) : null);
     const member = namedMembers(cluster).find(({ handle }) => handle === host);
     if (member === undefined) return;
-    tools.report(percent, `${type}.${id} on ${member.name} is restarted${rekey ? " with another key" : ""}`);
+    tools.report(percent, `restarting ${type}.${id} on ${member.name}${rekey ? " with a new key" : ""}`);
     if (type === "mgr" || type === "mds") await failOver(ceph(), type, host, call);
     const verb = rekey ? "rekey" : "restart";
     const path = type === "osd" ? `/1.0/disks/${id}/${verb}` : `/1.0/services/${type}/${verb}`;

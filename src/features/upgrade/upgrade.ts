@@ -74,11 +74,13 @@ export const planUpgrade: Handler<"planUpgrade"> = async ({ all }, { cluster, si
   const versions = new Set(facts.installed.values());
   if (versions.size > 1) {
     const list = [...versions].map(shortVersion).sort().join(" and ");
-    warnings.push(`members have different versions installed (${list}): install the same on all`);
+    warnings.push(
+      `members have different versions installed (${list}): install the same version on all members`,
+    );
   }
   if (monMap.monitors.length < 3 && steps.some(({ type }) => type === "mon")) {
     warnings.push(
-      "there are fewer than three monitors: Ceph stands still for the seconds in which one restarts",
+      "the cluster has fewer than three monitors, so Ceph pauses for a few seconds while a monitor restarts",
     );
   }
   return {
@@ -159,7 +161,7 @@ export async function restartInTurn(
     done.push(name);
     tools.remember({ steps, done, warnings } as unknown as Json);
   }
-  if (steps.length > 0) await work.calm(99, "the end");
+  if (steps.length > 0) await work.calm(99, "finishing");
   return { restarted: done, warnings };
 }
 

@@ -14,7 +14,8 @@ export function Buckets({ status }: { readonly status: StatusReport }): VNode {
     <>
       <Section title="New S3 bucket">
         <p class="quiet">
-          The first bucket starts S3 gateways, on port 80. A new owner gets keys of its own.
+          Creating the first bucket also starts the S3 gateways, on port 80. Each new owner gets their own
+          access keys.
         </p>
         <Form
           button="Create bucket"
@@ -28,14 +29,14 @@ export function Buckets({ status }: { readonly status: StatusReport }): VNode {
         <Shown answer={buckets}>
           {(all) => (
             <ul class="lines">
-              {all.length === 0 && <li class="quiet">None yet.</li>}
+              {all.length === 0 && <li class="quiet">There are no buckets yet.</li>}
               {all.map(({ name, owner, objects, bytes: size }) => (
                 <li key={`${owner}/${name}`} class="row apart">
                   <span>
                     <b>{name}</b>{" "}
                     <small>{`${owner} · ${counted(objects, "object")} · ${bytes(size, " ")}`}</small>
                   </span>
-                  <Opener label="Show keys" title={`What an S3 client needs for ${name}`}>
+                  <Opener label="Show keys" title={`S3 client settings for ${name}`}>
                     <Keys owner={owner} />
                   </Opener>
                 </li>

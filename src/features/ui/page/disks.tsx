@@ -23,8 +23,8 @@ export function Disks({ status }: { readonly status: StatusReport }): VNode {
           />
         ))}
       <p class="quiet">
-        This page erases nothing. <code>microceph disk add PATH --wipe</code> takes a disk with old data on
-        it.
+        This page never erases a disk. To erase and add a disk that contains old data, run{" "}
+        <code>microceph disk add PATH --wipe</code> on its node.
       </p>
     </>
   );
@@ -70,7 +70,7 @@ function NodeDisks({ member, used, found }: NodeDisksProps): VNode {
               offer(
                 `Add ${device}`,
                 path,
-                `Give all of ${device} (${bytes(sizeBytes, " ")}) on ${member.name} to Ceph?`,
+                `Use the whole disk ${device} (${bytes(sizeBytes, " ")}) on ${member.name} for the cluster's data?`,
               )
             ) : (
               <small>{reasons.join("; ")}</small>
@@ -79,11 +79,13 @@ function NodeDisks({ member, used, found }: NodeDisksProps): VNode {
         ))}
         {!others.some(({ available }) => available) && (
           <li class="row apart">
-            <span class="quiet">No empty disk is left. For a trial, a file can stand in.</span>
+            <span class="quiet">
+              No empty disk is available. To try the cluster out, you can use a file instead.
+            </span>
             {offer(
               "Add a 4 GiB file",
               "loop,4G,1",
-              `Keep up to 4 GiB of Ceph's data in a file on ${member.name}?`,
+              `Create a file of 4 GiB on ${member.name} and use it as a disk?`,
             )}
           </li>
         )}

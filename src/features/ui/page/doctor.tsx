@@ -23,7 +23,7 @@ export function Doctor(): VNode {
                 <div>
                   <b class={severity}>{severity}</b> {sentence(text)}
                 </div>
-                {remedy !== null && <small>What helps: {remedy}</small>}
+                {remedy !== null && <small>What to do: {remedy}</small>}
               </li>
             ))}
           </ul>

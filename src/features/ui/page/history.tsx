@@ -12,7 +12,7 @@ export function History(): VNode {
     <>
       <Section title="Decisions">
         <label>
-          Search the last 200
+          Search the last 200 decisions
           <input
             type="search"
             placeholder="monitor"

@@ -13,8 +13,8 @@ export function Fresh({ status }: { readonly status: StatusReport }): VNode {
       <Section title="Join a cluster">
         {clusters.map(({ cluster, words }) => (
           <p key={cluster.id}>
-            Approve {status.self.name} on the page of {cluster.name}, if that shows the same words:{" "}
-            <code>{words}</code>
+            Open the web page of the cluster {cluster.name}. Approve {status.self.name} there if that page
+            shows these words: <code>{words}</code>
           </p>
         ))}
       </Section>
@@ -23,8 +23,8 @@ export function Fresh({ status }: { readonly status: StatusReport }): VNode {
   return (
     <Section title="Start a cluster">
       <p>
-        Three nodes that see each other form a cluster by themselves. With one or two, start it here; others
-        join later.
+        Three nodes that discover each other form a cluster automatically. If you have only one or two nodes,
+        start the cluster here. More nodes can join later.
       </p>
       <Form
         button="Start a cluster on this node"
@@ -39,8 +39,9 @@ export function Pending({ nodes }: { readonly nodes: readonly PendingNode[] }): 
   return (
     <Section title="Waiting to join">
       <p class="quiet">
-        A member controls the whole cluster. Approve a node only if <code>microceph mesh fingerprint</code>,
-        or its own page, shows the same four words there.
+        Every member has full control of the cluster. Before you approve a node, run{" "}
+        <code>microceph mesh fingerprint</code> on it or open its web page, and check that it shows the same
+        four words.
       </p>
       <ul class="lines">
         {nodes.map((node) => (
@@ -80,7 +81,7 @@ function Candidate({
             type="button"
             aria-label={`Deny ${name}`}
             onClick={() =>
-              confirm(`Deny ${name}? Only the command line takes that back.`) &&
+              confirm(`Deny ${name}? You can undo this only on the command line.`) &&
               action.run(() => call("deny", { node: id }))
             }
           >
@@ -90,7 +91,7 @@ function Candidate({
       </div>
       {!windowOpen && (
         <p class="quiet">
-          It joins only after somebody runs <code>microceph mesh join</code> on it.
+          This node joins only after you also run <code>microceph mesh join</code> on it.
         </p>
       )}
       <Progress action={action} />

@@ -7,12 +7,21 @@ import { Fill, Section, Why } from "./parts.tsx";
 
 /** What each daemon is called, and what it is for. */
 const roles: Readonly<Record<string, readonly [string, string]>> = {
-  mon: ["monitor", "Monitors keep the map of the cluster. Ceph works while most of them run."],
-  mgr: ["manager", "One manager gathers Ceph's figures; the others stand by."],
-  mds: ["metadata server", "A metadata server keeps the folders of a file system; spare ones stand by."],
+  mon: [
+    "monitor",
+    "Monitors track the state of the cluster. Ceph works as long as more than half of them are running.",
+  ],
+  mgr: ["manager", "The active manager collects Ceph's statistics. The other managers are on standby."],
+  mds: [
+    "metadata server",
+    "A metadata server manages the directories of a file system. Spare servers are on standby.",
+  ],
   rgw: ["S3 gateway", "S3 clients reach their buckets through a gateway."],
   nfs: ["NFS gateway", "NFS clients reach their shares through a gateway."],
-  ingress: ["ingress", "An ingress serves the common address, or takes it over when another fails."],
+  ingress: [
+    "ingress",
+    "An ingress serves the virtual IP. If its node fails, another ingress takes the address over.",
+  ],
 };
 
 interface NodesProps {
@@ -23,7 +32,7 @@ interface NodesProps {
 export function Nodes(props: NodesProps): VNode {
   return (
     <Section title="Nodes">
-      <p class="quiet">Choose a node, a service or a disk to see why it is there.</p>
+      <p class="quiet">Select a node, a service or a disk to see the cluster's decisions about it.</p>
       <div class="cards">
         {[...props.status.members]
           .sort((a, b) => naturally(a.name, b.name))
@@ -73,14 +82,14 @@ function Member({ member, status, usage }: NodesProps & { readonly member: Membe
           return (
             <div key={osd} class="disk">
               <Why subject={`osd.${osd}`} label={`osd.${osd}`} title={`What is osd.${osd}?`}>
-                <p class="quiet">An OSD is the daemon that keeps data on one disk.</p>
+                <p class="quiet">An OSD is the daemon that stores data on one disk.</p>
               </Why>
               {state !== "running" ? (
                 <span class="warning">{state}</span>
               ) : (
                 own && (
                   <>
-                    <Fill label={`Used of osd.${osd}`} used={own.used_bytes} size={own.size_bytes} />
+                    <Fill label={`Used space of osd.${osd}`} used={own.used_bytes} size={own.size_bytes} />
                     <small>{bytes(own.size_bytes, " ")}</small>
                   </>
                 )

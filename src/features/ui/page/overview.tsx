@@ -28,7 +28,8 @@ export function Overview({ status }: { readonly status: StatusReport }): VNode {
       {status.disks.length === 0 ? (
         <Section title="Next step">
           <p>
-            <a href="#disks">Add disks</a>, best one on each of three nodes: then any node may fail.
+            <a href="#disks">Add disks</a> to store data. With a disk in each of three nodes, the cluster
+            survives the failure of any one node.
           </p>
         </Section>
       ) : (

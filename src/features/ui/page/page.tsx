@@ -73,7 +73,9 @@ function unknownHealth({ message }: Refusal): Verdict {
   return {
     tone: "error",
     sentence: `Health is unknown: ${message}.`,
-    more: ["What stands below is old. If another node has taken over this address, reload the page."],
+    more: [
+      "The information below may be out of date. If another node has taken over this address, reload the page.",
+    ],
   };
 }
 

@@ -36,7 +36,7 @@ export function Shown<T>({
   readonly children: (value: T) => VNode;
 }): VNode {
   if (answer.refusal !== undefined) return <Refused refusal={answer.refusal} />;
-  return answer.value === undefined ? <p class="quiet">Asking…</p> : children(answer.value);
+  return answer.value === undefined ? <p class="quiet">Loading…</p> : children(answer.value);
 }
 
 export function Progress({ action }: { readonly action: Action }): VNode {

@@ -10,6 +10,6 @@ export async function assertStorage(): Promise<void> {
   if ((await call("ready", {})).storage) return;
   throw new Refusal(
     "OSD_NEEDED",
-    "the cluster has too few running disks for its copies: add some under Disks first",
+    "the cluster has too few running disks to store all copies. Add disks on the Disks tab first",
   );
 }

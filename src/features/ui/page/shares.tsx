@@ -16,8 +16,8 @@ export function Shares(): VNode {
     <>
       <Section title="New NFS share">
         <p class="quiet">
-          NFS asks for no password: every allowed client reads and writes all files of the share. A * allows
-          all.
+          NFS does not ask for a password: every allowed client can read and write all files in the share.
+          Enter * to allow all clients.
         </p>
         <Form button="Create share" act={(field, tell) => createShare(field("name"), field("clients"), tell)}>
           <Field label="Share name" name="name" placeholder="documents" />
@@ -31,17 +31,17 @@ export function Shares(): VNode {
             const url = direct === undefined ? undefined : (commonUrl(ingress) ?? direct);
             return (
               <ul class="lines">
-                {exports.length === 0 && <li class="quiet">None yet.</li>}
+                {exports.length === 0 && <li class="quiet">There are no shares yet.</li>}
                 {exports.map(({ pseudo_path, clients, read_only }) => (
                   <li key={pseudo_path} class="row apart">
                     <span>
                       <b>{pseudo_path}</b>{" "}
-                      <small>{`${read_only ? "read only, " : ""}for ${clients.join(", ") || "all"}`}</small>
+                      <small>{`${read_only ? "read-only, " : ""}for ${clients.join(", ") || "all clients"}`}</small>
                     </span>
                     {url === undefined ? (
                       <Why
                         subject="nfs"
-                        label="No gateway serves it: why?"
+                        label="Why is this share offline?"
                         title="Where are the NFS gateways?"
                       />
                     ) : (
@@ -70,11 +70,16 @@ async function createShare(typed: string, allowed: string, tell: Tell): Promise<
   const clients = allowed.split(/[\s,;]+/).filter(Boolean);
   if (!folderName.pattern.test(folder)) throw new Refusal("USAGE", folderName.rule);
   // To the API no client means all of them.
-  if (clients.length === 0) throw new Refusal("USAGE", "the share needs allowed clients, or a * for all");
+  if (clients.length === 0)
+    throw new Refusal("USAGE", "enter the allowed clients, or * to allow all clients");
   await assertStorage();
   if ((await call("nfs", {})).wanted === null) {
     const kept = (await call("exports", {})).map(({ pseudo_path }) => pseudo_path).join(", ");
-    if (kept !== "" && !confirm(`NFS is off. Turning it on also serves ${kept}. Go on?`)) return;
+    if (
+      kept !== "" &&
+      !confirm(`NFS is disabled. Enabling it also makes these existing shares available: ${kept}. Continue?`)
+    )
+      return;
     // Older macOS and libnfs speak no later version than 4.0.
     const service = { cluster_id: home, count: 1, v4_min_version: 0 };
     await finish(await call("enableNfs", service), (step) => tell(`NFS gateway: ${step}`));

@@ -51,7 +51,7 @@ describe.skipIf(!existsSync(system))("ceph orch", { timeout: 120_000 }, () => {
   it.each([
     ["remove_osds(['1'], force=True)", "--zap"],
     ["remove_osds(['2'], force=True, replace=True)", "--zap"],
-    ["remove_osds(['1', 'n1'])", "n1 names no OSD"],
+    ["remove_osds(['1', 'n1'])", "n1 is not an OSD ID"],
     ["create_osds(all_disks(osds_per_device=2))", "osds_per_device"],
     ["remove_service('rbd-mirror.n1')", "there is no service"],
   ])("changes nothing for %s", async (call, words) => {
