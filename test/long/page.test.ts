@@ -56,7 +56,7 @@ labSuite("the web page", () => {
     const [link = ""] = await links("n1");
     page = await visit(browser, link);
     page.on("pageerror", (error) => faults.push(String(error))).on("dialog", (asked) => asked.accept());
-    await page.getByText("n1 is in no cluster yet").waitFor();
+    await page.getByText("n1 does not belong to a cluster yet").waitFor();
     expect(page.url()).not.toContain("login");
     const second = await visit(browser, link);
     expect(await second.getByRole("alert").innerText()).toContain("already been used");
@@ -90,7 +90,7 @@ labSuite("the web page", () => {
     await picture(page, "disks");
     await open("Overview");
     await page.getByText("The cluster is healthy: 3 nodes and 3 disks work.").waitFor();
-    await part("Copies").getByText("3 copies, each on another node.").waitFor();
+    await part("Copies").getByText("3 copies, each on a different node.").waitFor();
     expect(await page.getByRole("article").count()).toBe(3);
   });
 

@@ -23,7 +23,7 @@ export function verdictOf(status: StatusReport): Verdict {
   if (cluster === null || self.state !== "member") {
     return {
       tone: "warning",
-      sentence: `${self.name} is in no cluster yet.`,
+      sentence: `${self.name} does not belong to a cluster yet.`,
       more: self.waitingFor === null ? [] : [self.waitingFor],
     };
   }
@@ -49,7 +49,7 @@ function doubtOf({ health, members }: StatusReport): string | null {
   if (absent !== undefined) return `${absent.name} does not answer`;
   if (health === null) return "Ceph has not answered this node yet";
   if (health.osds.up < health.osds.total) return "some disks are offline";
-  return health.status === "HEALTH_OK" ? null : `Ceph says ${health.status}`;
+  return health.status === "HEALTH_OK" ? null : `Ceph reports ${health.status}`;
 }
 
 const placeWords: Readonly<Record<string, string>> = { osd: "disk", host: "node" };
@@ -62,5 +62,5 @@ export function spreadOf({
 }: Pick<PoolCapacity, "size" | "erasure" | "failure_domain">): string {
   if (size === 1) return "One copy only: if a disk fails, data is lost.";
   const copies = `${size} ${erasure ? "chunks" : "copies"}`;
-  return `${copies}, each on another ${placeWords[failure_domain] ?? failure_domain}.`;
+  return `${copies}, each on a different ${placeWords[failure_domain] ?? failure_domain}.`;
 }

@@ -20,7 +20,7 @@ it.each<[string, string, Partial<StatusReport>]>([
   ["ok", "The cluster is healthy: 3 nodes", {}],
   ["warning", "Ceph has not answered", { health: null }],
   ["warning", "Some disks are offline", ceph({ osds: { total: 4, up: 3, in: 3 } })],
-  ["warning", "Ceph says HEALTH_WARN", ceph({ status: "HEALTH_WARN" })],
+  ["warning", "Ceph reports HEALTH_WARN", ceph({ status: "HEALTH_WARN" })],
   [
     "warning",
     "n1 does not answer",
@@ -31,8 +31,8 @@ it.each<[string, string, Partial<StatusReport>]>([
 });
 
 it.each([
-  [3, "host", "3 copies, each on another node."],
-  [2, "osd", "2 copies, each on another disk."],
+  [3, "host", "3 copies, each on a different node."],
+  [2, "osd", "2 copies, each on a different disk."],
   [1, "host", "One copy only: if a disk fails, data is lost."],
 ])("tells how %i copies spread over %s", (size, failure_domain, words) => {
   expect(spreadOf({ erasure: false, size, failure_domain })).toBe(words);
