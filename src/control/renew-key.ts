@@ -16,9 +16,9 @@ import { writeFileAtomic } from "../files/atomic-file.ts";
 import type { OsdId } from "../ids/ids.ts";
 import type { CephNode } from "./ceph-node.ts";
 
-const callMs = 30_000;
-const againMs = 1_000;
-const lookMs = 5_000;
+const callTimeoutMs = 30_000;
+const retryIntervalMs = 1_000;
+const probeTimeoutMs = 5_000;
 
 const entrySchema = z
   .array(z.object({ key: z.string().refine(isCephKey), caps: z.record(z.string(), z.string()).default({}) }))
@@ -53,7 +53,7 @@ export async function renewEntity(ceph: CephCommands, entity: string, call: Call
   try {
     await ceph.run(["auth", "rotate", entity], call);
   } catch (error) {
-    // Before Ceph 18 monitors know no such command.
+    // Monitors before Ceph 18 do not have this command.
     if (!isRefusal(error, "EINVAL")) throw error;
     const entry = { entity, key: makeKeyLike(former.key), capabilities: former.caps };
     await ceph.runWithInput(["auth", "import"], renderKeyring([entry]), call);
@@ -61,7 +61,7 @@ export async function renewEntity(ceph: CephCommands, entity: string, call: Call
   return authKey(ceph, entity, call);
 }
 
-/** Whoever has one of these can make a daemon's key; no daemon here needs to be told the new ones. */
+/** Replaces the bootstrap keys, with which anyone could create a daemon's key. No daemon needs the new ones. */
 export async function renewBootstrapKeys(ceph: CephCommands, call: CallOptions): Promise<void> {
   for (const { entity } of await keyHolders(ceph, call)) {
     if (isBootstrapKey(entity)) await renewEntity(ceph, entity, call);
@@ -69,23 +69,24 @@ export async function renewBootstrapKeys(ceph: CephCommands, call: CallOptions):
 }
 
 /**
- * Give a daemon of this node another key, beside its data too; it is for the caller to restart it. It is not given up
- * while monitors do not answer: a daemon without the key that they have by then could not come back. Throws NOT_FOUND.
+ * Replaces the key of one of this node's daemons, in the monitors and in the daemon's keyring. The caller restarts the
+ * daemon. The call retries for as long as the monitors do not answer, because they may already have a new key, without
+ * which the daemon could not reconnect. Throws NOT_FOUND.
  */
 export async function renewKey(node: CephNode, daemon: string | OsdId, signal: AbortSignal): Promise<void> {
-  const entity = await entityHere(node, daemon);
+  const entity = await localEntity(node, daemon);
   const key = await waitUntil(
     `a new key for ${entity}`,
     async () => {
       try {
         if (node.commands === null) return undefined;
-        return await renewEntity(node.commands, entity, { deadlineMs: callMs, signal });
+        return await renewEntity(node.commands, entity, { deadlineMs: callTimeoutMs, signal });
       } catch (error) {
         if (!isUnanswered(error)) throw error;
         return undefined;
       }
     },
-    { deadlineMs: Number.POSITIVE_INFINITY, intervalMs: againMs, signal },
+    { deadlineMs: Number.POSITIVE_INFINITY, intervalMs: retryIntervalMs, signal },
   );
   await storeKey(node, daemon, { entity, key });
 }
@@ -105,7 +106,7 @@ export async function storeKey(
   } else await prepareHostedDaemon(deps, daemon, { handle, key, entity });
 }
 
-async function entityHere({ kinds, daemons, handle }: CephNode, daemon: string | OsdId): Promise<string> {
+async function localEntity({ kinds, daemons, handle }: CephNode, daemon: string | OsdId): Promise<string> {
   if (typeof daemon === "number") return `osd.${daemon}`;
   const kind = kinds.daemon(daemon);
   const entity = kind.cephx?.entity({ type: daemon, handle }) ?? (await daemons.of(kind).storedKey())?.entity;
@@ -114,10 +115,13 @@ async function entityHere({ kinds, daemons, handle }: CephNode, daemon: string |
   return entity;
 }
 
-/** Makes keys of the kind that the monitors prefer; while they do not answer, of that which `client.admin` has. */
+/**
+ * Returns a generator of keys of the type that the monitors prefer. If they do not answer, it uses the type of the
+ * `client.admin` key.
+ */
 export async function keyMaker({ commands, access }: CephNode): Promise<() => string> {
   const ciphers = await commands
-    ?.run(["mon", "dump"], { deadlineMs: lookMs })
+    ?.run(["mon", "dump"], { deadlineMs: probeTimeoutMs })
     .then(readCiphers)
     .catch(() => null);
   const kind = ciphers?.preferred === "aes256k" ? ciphers.preferred : cephKeyKind(access?.adminKey);

@@ -3,24 +3,24 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 
 /** One section of a Ceph keyring file. */
 export interface KeyringEntry {
-  /** `mon.`, `client.admin`, `osd.3` … */
+  /** For example `mon.`, `client.admin` or `osd.3`. */
   readonly entity: string;
-  /** cephx key, base64. */
+  /** The cephx key, in base64. */
   readonly key: string;
-  /** Capabilities by service, `{mon: "allow *"}`; none for a keyring that only proves identity. */
+  /** The capabilities by service, such as `{mon: "allow *"}`. A keyring that only authenticates has none. */
   readonly capabilities?: Readonly<Record<string, string>>;
 }
 
 /**
- * Kinds of cephx keys, as Ceph calls them: its number of the kind and the bytes of the secret. New clusters take only
- * aes256k since Ceph 19.2.6 and 20.2.4 (CVE-2025-30156); what is older than these knows only aes.
+ * The types of cephx keys by Ceph's names, each with its type number and the length of its secret. Since Ceph 19.2.6
+ * and 20.2.4, new clusters accept only aes256k (CVE-2025-30156). Earlier versions support only aes.
  */
 const keyKinds = { aes: { type: 1, bytes: 16 }, aes256k: { type: 2, bytes: 32 } } as const;
 export type CephKeyKind = keyof typeof keyKinds;
 
 /**
- * A new cephx key: base64 of the kind's number, creation time (seconds, nanoseconds) and length, little endian,
- * then the random bytes (CryptoKey::encode in Ceph's src/auth/Crypto.cc).
+ * Creates a cephx key. It is the base64 of the type number, the creation time (seconds and nanoseconds) and the length,
+ * all little-endian, followed by the random bytes (CryptoKey::encode in Ceph's src/auth/Crypto.cc).
  */
 export function makeCephKey(
   random: (size: number) => Uint8Array,
@@ -37,7 +37,7 @@ export function makeCephKey(
   return bytes.toString("base64");
 }
 
-/** The kind of a cephx key; undefined when the text is none. */
+/** The type of a cephx key; undefined if the text is not a key. */
 export function cephKeyKind(text: unknown): CephKeyKind | undefined {
   if (typeof text !== "string" || !/^[A-Za-z0-9+/]{38,60}={0,2}$/.test(text)) return undefined;
   const bytes = Buffer.from(text, "base64");
@@ -72,7 +72,7 @@ export const mdsCapabilities = {
   osd: "allow rw tag cephfs *=*",
 } as const;
 
-/** Of an OSD (Ceph doc: manual deployment). */
+/** From Ceph's manual, "Manual Deployment". */
 export const osdCapabilities = {
   mon: "allow profile osd",
   mgr: "allow profile osd",
@@ -82,7 +82,7 @@ export const osdCapabilities = {
 const entityPattern = /^(mon|mgr|mds|osd|client)\.[A-Za-z0-9._-]{0,100}$/;
 const capabilityPattern = /^[A-Za-z0-9 *=,./_-]{1,300}$/;
 
-/** A keyring file. Throws USAGE on names, keys or capabilities that would break out of their line. */
+/** Renders a keyring file. Throws USAGE if a name, key or capability could break out of its line. */
 export function renderKeyring(entries: readonly KeyringEntry[]): string {
   return entries
     .map(({ entity, key, capabilities = {} }) => {
