@@ -83,6 +83,7 @@ labSuite("a shutdown of the whole cluster", () => {
     await cluster.ceph("n1", "osd", "set", "noout");
     await cluster.run("n1", "cluster", "maintenance", "enter", "n3", "--set-noout=false", "--ignore-check");
     await cluster.run("n1", "cluster", "shutdown", "--yes", "--keep-power");
+    expect((await conditions("n2")).match(/IN_MAINTENANCE \w+/g)).toEqual(["IN_MAINTENANCE n3"]);
     await cluster.run("n2", "cluster", "shutdown", "--cancel");
     await expect.poll(() => conditions("n2"), patiently).not.toMatch(/CLUSTER_S/);
     expect(await inMaintenance()).toEqual(["n3"]);
