@@ -30,6 +30,7 @@ beforeEach(async () => {
   });
   const home = fake.deps.paths.dataDir("mon", "n1");
   await mkdir(join(home, "store.db"), { recursive: true });
+  await mkdir(fake.deps.paths.run, { recursive: true });
   await writeFile(join(home, monMarker), '{"fsid":"00000000-1111-2222-3333-444444444444"}');
   await fake.deps.runner.ensure("mon.n1", { argv: ["true"] });
 });

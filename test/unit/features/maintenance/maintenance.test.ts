@@ -5,6 +5,7 @@ import { maintenanceJob } from "../../../../src/features/maintenance/maintenance
 import type { Daemon } from "../../../../src/node/daemon.ts";
 import type { JobTools } from "../../../../src/node/jobs.ts";
 import { placementOf, snapshotOf, type TestPool } from "../../../support/placement.ts";
+import { registeredKinds } from "../../control/registered.ts";
 
 const hosts = ["n1", "n2", "n3", "n4", "n5"];
 let members: string[];
@@ -51,6 +52,7 @@ const cluster = {
   },
   document: {
     view: () => ({
+      services: {},
       ...{ settings, labels: {} },
       nodes: Object.fromEntries(
         members.map((name, osd) => [
@@ -66,6 +68,7 @@ const cluster = {
   },
   deps: {
     cephNode: {
+      kinds: registeredKinds,
       commands: ceph,
       placement: placementOf(() => snapshotOf({ hosts: { n2: [10], n3: [10] }, pools })),
     },
