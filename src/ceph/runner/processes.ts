@@ -38,3 +38,14 @@ export function parseProcessRecord(text: string | undefined): ProcessRecord | un
   const pid = Number(match[1]);
   return pid > 1 ? { pid, start: match[2], boot: match[3] } : undefined;
 }
+
+/** The running children of a single-threaded process; none if it is gone. */
+export async function childrenOf(parent: number): Promise<ProcessRecord[]> {
+  const text = await readFile(`/proc/${parent}/task/${parent}/children`, "utf8").catch(() => "");
+  const children: ProcessRecord[] = [];
+  for (const pid of text.match(/\d+/g)?.map(Number) ?? []) {
+    const start = await startTime(pid);
+    if (start !== undefined) children.push({ pid, start, boot: await bootId() });
+  }
+  return children;
+}

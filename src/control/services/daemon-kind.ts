@@ -108,6 +108,13 @@ export interface Restart {
   readonly signal: AbortSignal;
 }
 
+export interface ProbeFailure {
+  /** Completes the sentence "The daemon ...", for example "refuses connections on port 80". */
+  readonly problem: string;
+  /** True if the cause lies outside the daemon, so that a restart would not help. */
+  readonly external?: boolean;
+}
+
 /** The daemon of one kind on this node. Every method can run again after a crash at any point. */
 export interface LocalDaemon<Config = unknown> {
   /** Deploys or reconfigures the daemon, and resolves when it serves. */
@@ -128,6 +135,8 @@ export interface LocalDaemon<Config = unknown> {
   rebind?(): Promise<void>;
   /** The ports on which this daemon listens at the virtual IP; null if it is not deployed. */
   virtualPorts?(): Promise<readonly number[] | null>;
+  /** Sends the running daemon a request in its own protocol. @returns null if the daemon answers */
+  probe?(signal: AbortSignal): Promise<ProbeFailure | null>;
   /** The faults that this member publishes about the running daemon; empty if there are none. */
   faults?(): Promise<Partial<NodeFacts>>;
   /** For a daemon that Ceph's maps do not list: its installed version, and whether it runs replaced binaries. */

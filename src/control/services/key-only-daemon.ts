@@ -1,4 +1,5 @@
 import { z } from "zod";
+import { askAdminSocket } from "../../ceph/command/admin-socket.ts";
 import { unitName } from "../../ceph/daemons/deps.ts";
 import {
   answersOnSocket,
@@ -10,8 +11,9 @@ import {
 } from "../../ceph/daemons/keyed-daemon.ts";
 import { waitUntil } from "../../ceph/daemons/wait-until.ts";
 import type { DecisionNumber } from "../../state/journal/types.ts";
-import type { Cephx, Deployment, LocalDaemon, LocalNode, Restart } from "./daemon-kind.ts";
+import type { Cephx, Deployment, LocalDaemon, LocalNode, ProbeFailure, Restart } from "./daemon-kind.ts";
 import { PlacedHere } from "./placed-here.ts";
+import { probeTimeoutMs } from "./probes.ts";
 
 const answerTimeoutMs = 120_000;
 
@@ -30,6 +32,8 @@ export interface KeyOnlyProgram {
   readonly start: () => Promise<void>;
   /** Runs after the start that follows a deployment. */
   readonly afterDeployment?: () => Promise<unknown>;
+  /** The admin socket of the process with this pid. Default: the one that is named after the daemon. */
+  readonly adminSocket?: (pid: number) => string;
   /** Default: the supervisor restarts the daemon, which then has to answer on its admin socket. */
   readonly restart?: (signal: AbortSignal) => Promise<void>;
 }
@@ -70,9 +74,25 @@ export class KeyOnlyDaemon implements LocalDaemon {
   }
 
   async restart({ signal }: Restart): Promise<void> {
-    if (this.#program.restart !== undefined) return this.#program.restart(signal);
+    const { restart } = this.#program;
+    if (restart !== undefined) {
+      // Such a restart may start the daemon, which must not follow a removal.
+      return this.#here.inOrder(async () => {
+        if (await hasKeyedDaemon(this.#node, this.#type, this.#node.handle)) await restart(signal);
+      });
+    }
     await this.#node.runner.restart(unitName(this.#type, this.#node.handle));
     await waitForAdminSocket(this.#node, this.#type, signal);
+  }
+
+  async probe(signal: AbortSignal): Promise<ProbeFailure | null> {
+    const { runner, paths, handle } = this.#node;
+    const pid = (await runner.status(unitName(this.#type, handle)))?.pid ?? 0;
+    const socket = this.#program.adminSocket?.(pid) ?? paths.adminSocket(this.#type, handle);
+    return askAdminSocket(socket, { prefix: "version" }, { deadlineMs: probeTimeoutMs, signal }).then(
+      () => null,
+      () => ({ problem: "does not answer on its admin socket" }),
+    );
   }
 
   remove(by: DecisionNumber): Promise<boolean> {

@@ -3,7 +3,7 @@ import { type Handle, isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
 import type { PlannedMember, PlannerDeps } from "../engine/planner-deps.ts";
-import type { DaemonKind, DesiredServices, LocalDaemon, VirtualIp } from "./daemon-kind.ts";
+import type { DaemonKind, DesiredServices, LocalDaemon, LocalNode, VirtualIp } from "./daemon-kind.ts";
 import type { Deployed } from "./placed-daemons.ts";
 
 /** The fields of every service's desired state that say where the service runs. */
@@ -34,6 +34,8 @@ export interface ServiceKind<
   Local extends LocalDaemon<Config> = LocalDaemon<Config>,
 > extends DaemonKind<Config, Local> {
   readonly spec: z.ZodType<Spec>;
+  /** Every service can be probed. */
+  daemon(node: LocalNode): Local & Required<Pick<LocalDaemon, "probe">>;
   /** A sentence that says what users lose while no daemon of this kind serves. */
   readonly outage: string;
   readonly packages: readonly Package[];

@@ -9,6 +9,7 @@ import { orDiskFull } from "../../ceph/daemons/disk-full.ts";
 import { readKept } from "../../ceph/daemons/kept-settings.ts";
 import { listens } from "../../ceph/daemons/listens.ts";
 import { type WaitOptions, waitUntil } from "../../ceph/daemons/wait-until.ts";
+import { childrenOf, isAlive } from "../../ceph/runner/processes.ts";
 import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
 import type { Handle } from "../../ids/ids.ts";
 import {
@@ -192,11 +193,21 @@ export async function waitIngressServing(deps: Pick<DaemonDeps, "paths">, wait: 
   });
 }
 
+/** Whether haproxy answers a command on its socket. */
+export async function haproxyAnswers(deps: Pick<DaemonDeps, "paths">): Promise<boolean> {
+  return (await haproxyDescription(socketOf(deps.paths))) !== null;
+}
+
 /** Restart haproxy and keepalived from the active runtime. The virtual IP moves to another ingress meanwhile. */
 export async function restartIngress(deps: DaemonDeps, handle: Handle, wait: WaitOptions): Promise<void> {
   // keepalived restarts first, because it hands the virtual IP over when it stops.
   await deps.runner.restart(addressUnit(handle));
-  await deps.runner.restart(unitName("ingress", handle));
+  const unit = unitName("ingress", handle);
+  const master = (await deps.runner.status(unit))?.pid ?? null;
+  const workers = master === null ? [] : await childrenOf(master);
+  await deps.runner.restart(unit);
+  // A worker that hangs outlives its master. It would keep its listening sockets, and get a share of new connections.
+  for (const worker of workers) if (await isAlive(worker)) process.kill(worker.pid, "SIGKILL");
   await waitIngressServing(deps, wait);
 }
 

@@ -1,7 +1,15 @@
-import type { Deployment, LocalDaemon, LocalNode, Restart } from "../../control/services/daemon-kind.ts";
+import { answersAt } from "../../ceph/daemons/listens.ts";
+import type {
+  Deployment,
+  LocalDaemon,
+  LocalNode,
+  ProbeFailure,
+  Restart,
+} from "../../control/services/daemon-kind.ts";
 import { PlacedHere } from "../../control/services/placed-here.ts";
 import { virtualAddresses, virtualAddressesKey } from "../../control/services/virtual-addresses.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
+import { hostPort } from "../../ids/host-port.ts";
 import type { DecisionNumber } from "../../state/journal/types.ts";
 import { readCertificate } from "../s3/certificate-store.ts";
 import { frontOf } from "./backends.ts";
@@ -9,6 +17,7 @@ import type { Backend, Front } from "./daemon-config.ts";
 import {
   checkIngressPrograms,
   forgetOtherIngressCertificates,
+  haproxyAnswers,
   ingressCertificate,
   ingressSettings,
   keepIngressCertificate,
@@ -159,6 +168,19 @@ export class LocalIngress implements LocalDaemon<IngressConfig> {
 
   restart({ signal }: Restart): Promise<void> {
     return restartIngress(this.#node, this.#node.handle, { deadlineMs: restartTimeoutMs, signal });
+  }
+
+  /** Every ingress also connects to the virtual IP, because a host cannot tell from its own state that nobody holds it. */
+  async probe(): Promise<ProbeFailure | null> {
+    const node = this.#node;
+    const config = await ingressSettings(node, node.handle);
+    if (config === null) return null;
+    if (!(await haproxyAnswers(node))) return { problem: "does not answer on haproxy's socket" };
+    const ranks = node.memory.get(ranksKey);
+    const nfsPort = Array.isArray(ranks) && ranks.length > 0 ? config.nfsPort : undefined;
+    const port = node.memory.get(s3Key) === false ? nfsPort : config.port;
+    if (port === undefined || (await answersAt(hostPort(config.vip, port)))) return null;
+    return { problem: `gets no answer from the virtual IP ${config.vip} on port ${port}`, external: true };
   }
 
   async storedKey(): Promise<undefined> {

@@ -1,7 +1,13 @@
 import { unitName } from "../../ceph/daemons/deps.ts";
 import type { WaitOptions } from "../../ceph/daemons/wait-until.ts";
 import { endSessions, untilServed } from "../../control/services/cephfs-sessions.ts";
-import type { Deployment, LocalDaemon, LocalNode, Restart } from "../../control/services/daemon-kind.ts";
+import type {
+  Deployment,
+  LocalDaemon,
+  LocalNode,
+  ProbeFailure,
+  Restart,
+} from "../../control/services/daemon-kind.ts";
 import { assertPortFreeOn } from "../../control/services/free-port-of.ts";
 import { PlacedHere } from "../../control/services/placed-here.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
@@ -26,6 +32,7 @@ import { type NfsExport, nfsSettings } from "./ganesha-config.ts";
 import { type NfsProgram, nfsProgram } from "./ganesha-program.ts";
 import { missingExports } from "./missing-exports.ts";
 import { nfsUser } from "./names.ts";
+import { probeNfs } from "./probe.ts";
 import { type NfsConfig, nfsFingerprint } from "./spec.ts";
 import { shownExports } from "./stored-exports.ts";
 
@@ -190,6 +197,11 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
 
   storedKey(): ReturnType<LocalDaemon["storedKey"]> {
     return nfsKey(this.#node, this.#node.handle);
+  }
+
+  async probe(signal: AbortSignal): Promise<ProbeFailure | null> {
+    const stored = await keptNfs(this.#node, this.#node.handle);
+    return stored && probeNfs(stored.settings.bind ?? "127.0.0.1", stored.settings.port, signal);
   }
 
   async faults(): Promise<Partial<NodeFacts>> {

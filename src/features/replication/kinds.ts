@@ -15,6 +15,7 @@ import {
 import { placementSpec, type ServiceKind } from "../../control/services/service-kind.ts";
 
 const programTimeoutMs = 20_000;
+const highestPid = 4_194_304;
 
 type MirrorType = "rbd-mirror" | "cephfs-mirror";
 
@@ -36,10 +37,12 @@ export const imageMirrorKind: ServiceKind = {
     survivesBlocklist: true,
   },
   daemon: (node) => {
-    // Like any client, the daemon names its admin socket after its pid, so there is no known socket to wait for.
-    const longestSocket = join(node.paths.run, `ceph-client.rbd-mirror.${node.handle}.4194304.asok`);
+    // Like any client, the daemon names its admin socket after its pid.
+    const adminSocket = (pid: number): string =>
+      join(node.paths.run, `ceph-client.rbd-mirror.${node.handle}.${pid}.asok`);
     return new KeyOnlyDaemon("rbd-mirror", node, {
-      ...mirrorProgram(node, "rbd-mirror", longestSocket),
+      ...mirrorProgram(node, "rbd-mirror", adminSocket(highestPid)),
+      adminSocket,
       restart: async () => void (await node.runner.restart(unitName("rbd-mirror", node.handle))),
     });
   },

@@ -1,9 +1,16 @@
 import { unitName } from "../../ceph/daemons/deps.ts";
-import type { Deployment, LocalDaemon, LocalNode, Restart } from "../../control/services/daemon-kind.ts";
+import type {
+  Deployment,
+  LocalDaemon,
+  LocalNode,
+  ProbeFailure,
+  Restart,
+} from "../../control/services/daemon-kind.ts";
 import { assertPortFreeOn } from "../../control/services/free-port-of.ts";
 import { certificatePair } from "../../control/services/given-certificate.ts";
 import { storedHostKey } from "../../control/services/key-only-daemon.ts";
 import { PlacedHere } from "../../control/services/placed-here.ts";
+import { probeHttp } from "../../control/services/probes.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { DecisionNumber } from "../../state/journal/types.ts";
 import {
@@ -98,6 +105,17 @@ export class LocalS3Gateway implements LocalDaemon<GatewayConfig> {
       await startRgw(node, node.handle);
       await waitRgwServing(node, node.handle, { deadlineMs: startTimeoutMs });
     });
+  }
+
+  async probe(signal: AbortSignal): Promise<ProbeFailure | null> {
+    const stored = await rgwSettings(this.#node, this.#node.handle);
+    if (stored === null) return null;
+    const failures = await Promise.all(
+      portsOf(stored).map((port) =>
+        probeHttp({ host: loopback, port, tls: port === stored.tls?.port }, signal),
+      ),
+    );
+    return failures.find((failure) => failure !== null) ?? null;
   }
 
   remove(by: DecisionNumber): Promise<boolean> {

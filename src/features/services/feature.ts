@@ -9,13 +9,16 @@ import {
 } from "../../node/services/counted-services.ts";
 import { serviceJob } from "../../node/services/service-job.ts";
 import { serviceEndpoints } from "./contract.ts";
+import { probeConditions, probeServices } from "./probes.ts";
 import { removeDaemons } from "./upkeep.ts";
 
 /** Places the services that other features register, and pins monitors, managers and metadata servers to members. */
 export const feature: Feature<typeof serviceEndpoints> = {
   endpoints: serviceEndpoints,
   jobs: [serviceJob],
-  upkeep: removeDaemons,
+  upkeep: (member) => [...removeDaemons(member), ...probeServices(member)],
+  conditions: ({ kinds, cluster }, { members }) =>
+    probeConditions(kinds.services, members, cluster?.document.view().nodes ?? {}),
   decisions: (_, holder) => ({
     planners: Object.fromEntries(
       holder.kinds.services.map((kind) => [kind.type, servicePlanner(kind, holder)]),

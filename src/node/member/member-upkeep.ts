@@ -8,7 +8,7 @@ import { wholeMaps } from "../../control/monitors/renumber.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
 import { giveMemoryBack } from "../../process/give-memory-back.ts";
 import { sharedLook } from "../../process/shared-look.ts";
-import type { HeldVirtualIp, NodeFacts } from "../../state/document/cluster-document.ts";
+import type { FailedProbe, HeldVirtualIp, NodeFacts } from "../../state/document/cluster-document.ts";
 import { mostOfFacts } from "../../state/document/entry-schemas.ts";
 import { fitFacts } from "../../state/document/fit-facts.ts";
 import { productVersion } from "../../version/version.ts";
@@ -56,6 +56,7 @@ export class MemberUpkeep {
   /** Periods since they were read. */
   #daemonsAge = 0;
   #virtualIps: readonly HeldVirtualIp[] = [];
+  readonly #failedProbes = new Map<string, FailedProbe>();
   readonly #publishSoon = sharedLook(() =>
     this.#gatherFacts().catch((error) =>
       this.#runtime.deps.log.warn({ error: messageOf(error) }, "could not publish this node's facts"),
@@ -172,6 +173,12 @@ export class MemberUpkeep {
     }
   }
 
+  reportProbe(service: string, failure: Omit<FailedProbe, "service"> | null): void {
+    if (failure === null) this.#failedProbes.delete(service);
+    else this.#failedProbes.set(service, { service, ...failure });
+    void this.settleFacts();
+  }
+
   /** ceph.conf follows the monitor map; one question at a time, and none about an epoch that it has followed. */
   followMonMap(seen: number | null = null): void {
     const { commands } = this.#runtime.deps.cephNode;
@@ -215,6 +222,7 @@ export class MemberUpkeep {
       ...(unreached.length > 0 && { unreached }),
       ...(virtualIps.length > 0 && { virtualIps }),
       ...(rollback && { rollback }),
+      ...(this.#failedProbes.size > 0 && { notAnswering: [...this.#failedProbes.values()] }),
       namesMemory: true,
       knowsOrigin: true,
       cephLinks: cephLinks(interfaces(), this.#runtime.publicNetwork()),

@@ -52,7 +52,10 @@ export function placedReport(cluster: MemberContext, kind: ServiceKind): PlacedR
     const config = deployed?.config ?? (spec !== null && isNamed ? kind.configFor(spec, id) : undefined);
     if (config === undefined) return [];
     const isOffline = ["failed", "left"].includes(presenceOf(cluster, id));
-    const settled = isOffline || facts[id]?.failing?.includes(kind.type) ? "waiting" : "placed";
+    const { failing = [], notAnswering = [] } = facts[id] ?? {};
+    const isFailing =
+      failing.includes(kind.type) || notAnswering.some(({ service }) => service === kind.type);
+    const settled = isOffline || isFailing ? "waiting" : "placed";
     const state = deployed === undefined ? "waiting" : deployed.open ? "being placed" : settled;
     const address = (spec && kind.virtualIp?.(spec).address) ?? cluster.publicAddress(id);
     const url = address === null ? null : (kind.url?.(config, address, { spec, services }) ?? null);

@@ -31,6 +31,14 @@ export interface OsdDevice {
   readonly signs?: readonly string[] | undefined;
 }
 
+export interface FailedProbe {
+  readonly service: string;
+  /** Completes the sentence "The daemon ...". */
+  readonly problem: string;
+  /** From the daemon's log. */
+  readonly lastError: string | null;
+}
+
 /** What a node says of itself; written and signed only by that node. No liveness, nothing that flaps. */
 export interface NodeFacts {
   readonly name: string;
@@ -62,6 +70,8 @@ export interface NodeFacts {
     | undefined;
   /** Some of the exports that its NFS gateway could not mount; absent while there is none. */
   readonly missingExports?: readonly string[] | undefined;
+  /** The services that are deployed on the node and fail their probes; absent while there is none. */
+  readonly notAnswering?: readonly FailedProbe[] | undefined;
   /** Some of the members that it does not reach although others do; absent while there is none. */
   readonly unreached?: readonly string[] | undefined;
   /**

@@ -71,6 +71,7 @@ export const mostOfFacts = {
   missingExports: 4,
   cephLinks: 4,
   virtualIps: 4,
+  notAnswering: 16,
 } as const;
 
 const osdDevice = z.object({
@@ -119,6 +120,16 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
     .optional(),
   missingExports: z.array(z.string().max(1024)).max(mostOfFacts.missingExports).optional(),
   unreached: z.array(z.string().max(128)).max(mostOfFacts.unreached).optional(),
+  notAnswering: z
+    .array(
+      z.object({
+        service: z.string().max(128),
+        problem: z.string().max(500),
+        lastError: z.string().max(500).nullable(),
+      }),
+    )
+    .max(mostOfFacts.notAnswering)
+    .optional(),
   namesMemory: z.boolean().optional(),
   knowsOrigin: z.boolean().optional(),
   cephLinks: z

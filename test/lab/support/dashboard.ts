@@ -10,7 +10,7 @@ import type { LabCluster } from "./cluster.ts";
 export async function configWithDashboard(folder: string): Promise<string> {
   const text = await readFile(join(checkout, "scripts/lab/ceph-extra.conf"), "utf8");
   const path = join(folder, "ceph.conf");
-  await writeFile(path, text.replace(/\b(dashboard|nfs),|^mgr initial modules.*/gm, ""));
+  await writeFile(path, text.replace(/\b(dashboard|nfs|prometheus),|^mgr initial modules.*/gm, ""));
   return path;
 }
 

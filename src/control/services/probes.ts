@@ -1,0 +1,53 @@
+import { request as httpRequest } from "node:http";
+import { messageOf } from "../../errors/microceph-error.ts";
+import type { ProbeFailure } from "./daemon-kind.ts";
+
+export const probeTimeoutMs = 5_000;
+
+export interface HttpTarget {
+  readonly host: string;
+  readonly port: number;
+  readonly tls: boolean;
+}
+
+/** Requests the headers of `/`. Any status below 500 counts as an answer. */
+export function probeHttp(
+  { host, port, tls }: HttpTarget,
+  signal: AbortSignal,
+): Promise<ProbeFailure | null> {
+  const { promise, resolve } = Promise.withResolvers<ProbeFailure | null>();
+  const request = tls ? process.getBuiltinModule("node:https").request : httpRequest;
+  // The certificate is for the names that clients use, and the probe sends nothing secret.
+  const options = {
+    host,
+    port,
+    method: "HEAD",
+    agent: false,
+    rejectUnauthorized: false,
+    timeout: probeTimeoutMs,
+    signal,
+  };
+  const sent = request(options, (response) => {
+    const status = response.statusCode ?? 0;
+    resolve(status < 500 ? null : { problem: `answers on port ${port} with HTTP status ${status}` });
+    response.destroy();
+  });
+  sent.on("timeout", () => {
+    resolve(silentAt(port));
+    sent.destroy();
+  });
+  sent.on("error", (error) => resolve(connectionFailure(port, error)));
+  sent.end();
+  return promise;
+}
+
+export function silentAt(port: number): ProbeFailure {
+  return { problem: `does not answer on port ${port} within ${probeTimeoutMs / 1000} seconds` };
+}
+
+export function connectionFailure(port: number, error: NodeJS.ErrnoException): ProbeFailure {
+  if (error.code === "ECONNREFUSED") return { problem: `refuses connections on port ${port}` };
+  // The host has lost the address that the daemon listens on.
+  const external = ["ENETUNREACH", "EHOSTUNREACH", "EADDRNOTAVAIL"].includes(error.code ?? "");
+  return { problem: `does not answer on port ${port} (${error.code ?? messageOf(error)})`, external };
+}

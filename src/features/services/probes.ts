@@ -1,0 +1,119 @@
+import { lastComplaint } from "../../ceph/daemons/complaint.ts";
+import { unitName } from "../../ceph/daemons/deps.ts";
+import { panels } from "../../ceph/plan/panels.ts";
+import { placedDaemons } from "../../control/services/placed-daemons.ts";
+import type { ServiceKind } from "../../control/services/service-kind.ts";
+import { isMaintained } from "../../node/member/maintained.ts";
+import type { MemberContext } from "../../node/member/member-context.ts";
+import type { Upkeep, UpkeepTask } from "../../node/member/upkeep-task.ts";
+import type { NodeFacts } from "../../state/document/cluster-document.ts";
+import type { MemberStatus } from "../mesh/contract.ts";
+import { probePanel } from "../panels/probe.ts";
+import { warning } from "../status/condition.ts";
+import type { Condition } from "../status/contract.ts";
+import { type Observation, ServiceWatch } from "./service-watch.ts";
+
+type Member = Pick<MemberContext, "handle" | "deps" | "document" | "journal" | "cephView" | "upkeep">;
+
+/** While Ceph has one of these health checks, a gateway may be waiting for storage, and a restart would only add an outage. */
+const storageTrouble =
+  /^(?:PG_AVAILABILITY|OSD_FULL|POOL_FULL|OSDMAP_FLAGS|SLOW_OPS|OBJECT_UNFOUND|MDS_(?!INSUFFICIENT)|FS_)/;
+
+const notExpected: Observation = { pid: null, failure: null, mayRestart: false };
+
+/** Probes this node's services every ten seconds, publishes those that do not answer, and restarts one that hangs. */
+export const probeServices: Upkeep = (member) => {
+  const { cephNode } = member.deps;
+  return [
+    ...cephNode.kinds.services.map((kind) =>
+      watchTask(member, {
+        service: kind.type,
+        daemon: kind.type,
+        observe: (signal) => observeService(member, kind, signal),
+      }),
+    ),
+    ...panels.map((panel) =>
+      watchTask(member, {
+        service: panel,
+        daemon: "mgr",
+        // A manager loads its modules again without a new pid, and a restart would fail over the whole manager.
+        observe: async (signal) => ({ ...notExpected, failure: await probePanel(panel, member, signal) }),
+      }),
+    ),
+  ];
+};
+
+interface Watched {
+  readonly service: string;
+  /** The type of the daemon that provides the service. */
+  readonly daemon: string;
+  readonly observe: (signal: AbortSignal) => Promise<Observation>;
+}
+
+function watchTask(member: Member, { service, daemon, observe }: Watched): UpkeepTask {
+  const { cephNode, steadyNow, log } = member.deps;
+  const watch = new ServiceWatch();
+  return {
+    follows: [],
+    trouble: `could not probe the ${service} service`,
+    run: async (signal) => {
+      const observation = isMaintained(member, member.handle) ? notExpected : await observe(signal);
+      if (signal.aborted) return;
+      const before = watch.problem;
+      const restart = watch.observe(observation, steadyNow());
+      const { problem } = watch;
+      if (problem !== before) {
+        log[problem === null ? "info" : "warn"](
+          { service, problem },
+          problem === null ? "a service answers again" : "a service does not answer",
+        );
+        const lastError =
+          problem === null ? null : await lastComplaint(cephNode.deps, unitName(daemon, member.handle));
+        member.upkeep.reportProbe(service, problem === null ? null : { problem, lastError });
+      }
+      if (!restart) return;
+      log.warn({ service, problem }, "restarting a service that does not answer");
+      await cephNode.daemons.of(cephNode.kinds.daemon(daemon)).restart({ report: () => undefined, signal });
+    },
+  };
+}
+
+async function observeService(member: Member, kind: ServiceKind, signal: AbortSignal): Promise<Observation> {
+  const { cephNode } = member.deps;
+  const isDeployed = placedDaemons(member.journal.entries()).some(
+    ({ type, handle, open }) => type === kind.type && handle === member.handle && !open,
+  );
+  if (!isDeployed) return notExpected;
+  const status = await cephNode.deps.runner.status(unitName(kind.type, member.handle));
+  if (status?.state !== "running") {
+    // The supervisor restarts a daemon that has exited, and nothing starts one that the operator has stopped.
+    return { pid: null, failure: { problem: "is not running" }, mayRestart: false };
+  }
+  const { answers, health } = member.cephView;
+  const isStorageWell = answers && health?.checks.every(({ code }) => !storageTrouble.test(code)) === true;
+  return {
+    pid: status.pid,
+    failure: (await cephNode.daemons.of(kind).probe?.(signal)) ?? null,
+    mayRestart: kind.cephx === null || isStorageWell,
+  };
+}
+
+/** The services that online members report as not answering. */
+export function probeConditions(
+  kinds: readonly Pick<ServiceKind, "type" | "title">[],
+  members: readonly Pick<MemberStatus, "id" | "name" | "presence">[],
+  nodes: Readonly<Record<string, Pick<NodeFacts, "notAnswering">>>,
+): Condition[] {
+  return members
+    .filter(({ presence }) => presence === "alive")
+    .flatMap(({ id, name }) =>
+      (nodes[id]?.notAnswering ?? []).map(({ service, problem, lastError }): Condition => {
+        const title = kinds.find(({ type }) => type === service)?.title ?? `${service} module`;
+        const error = lastError === null ? "" : `; its last error was: ${lastError}`;
+        return {
+          ...warning("SERVICE_NOT_ANSWERING", `the ${title} on ${name} ${problem}${error}`),
+          subject: { node: name, service },
+        };
+      }),
+    );
+}

@@ -1,0 +1,57 @@
+import { expect, it } from "vitest";
+import { type Observation, ServiceWatch } from "../../../../src/features/services/service-watch.ts";
+
+const answers: Observation = { pid: 7, failure: null, mayRestart: true };
+const hangs: Observation = { ...answers, failure: { problem: "hangs" } };
+
+/** Probes every ten seconds, and returns the seconds at which the service is first reported and at which it is restarted. */
+function run(seconds: number, observationAt: (second: number) => Observation) {
+  const watch = new ServiceWatch();
+  const result = {
+    reported: null as number | null,
+    restarts: [] as number[],
+    problem: null as string | null,
+  };
+  for (let second = 0; second <= seconds; second += 10) {
+    if (watch.observe(observationAt(second), second * 1000)) result.restarts.push(second);
+    if (watch.problem !== null) result.reported ??= second;
+    result.problem = watch.problem;
+  }
+  return result;
+}
+
+it("ignores a single failed probe", () => {
+  expect(run(600, (second) => (second % 20 === 10 ? hangs : answers)).reported).toBeNull();
+});
+
+it("reports a daemon that hangs at the second probe, and restarts it at most every 15 minutes", () => {
+  expect(run(1000, (second) => (second < 10 ? answers : hangs))).toMatchObject({
+    reported: 20,
+    restarts: [80, 980],
+  });
+});
+
+it("gives a new process two minutes to start", () => {
+  const restarting = (second: number) => (second < 10 ? answers : { ...hangs, pid: 8 });
+  expect(run(120, restarting).reported).toBeNull();
+  expect(run(130, restarting).reported).toBe(130);
+});
+
+it("reports a daemon that never answers although its pid keeps changing, until it answers", () => {
+  const looping = (second: number) => (second < 300 ? { ...hangs, pid: second } : answers);
+  expect(run(290, looping)).toMatchObject({ reported: 120, problem: "hangs" });
+  expect(run(300, looping).problem).toBeNull();
+});
+
+it("restarts nothing while storage is unavailable, nor in the first minute afterwards", () => {
+  const outage = (second: number) => (second < 10 ? answers : { ...hangs, mayRestart: second >= 500 });
+  expect(run(600, outage)).toMatchObject({ reported: 20, restarts: [560] });
+});
+
+it("does not restart a daemon for a cause outside it", () => {
+  const unreachable = { ...hangs, failure: { problem: "gets no answer", external: true } };
+  expect(run(600, (second) => (second < 10 ? answers : unreachable))).toMatchObject({
+    reported: 20,
+    restarts: [],
+  });
+});
