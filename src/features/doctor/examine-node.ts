@@ -10,8 +10,8 @@ import { isAlive } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { runProgram } from "../../process/run-program.ts";
-import { SmartReader } from "../incidents/devices/smart.ts";
 import type { NodeExamination } from "./contract.ts";
+import { DiskTests } from "./disk-tests.ts";
 
 const cephMs = 5_000;
 const pingMs = 3_000;
@@ -24,7 +24,7 @@ export async function examineNode(daemon: NodeContext, signal: AbortSignal): Pro
   const { bavail, blocks, bsize } = await statfs(path);
   const { cluster } = daemon;
   const disks = daemon.disks.all.filter(({ type }) => type !== "loop").map(({ device }) => device);
-  const smart = new SmartReader(runProgram);
+  const { smart } = daemon.resident(DiskTests);
   const [seen, reports] = await Promise.all([
     cluster === null ? alone : seeOthers(cluster, daemon.heard(), signal),
     Promise.all(disks.map((device) => smart.read(device))),

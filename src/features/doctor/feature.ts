@@ -16,6 +16,7 @@ import { withRollbackRemedies } from "../rollback/doctor-remedies.ts";
 import { cephChecks, conditionRemedies, unexplainedChecks } from "./ceph-checks.ts";
 import { compareNodes, type Examined } from "./compare.ts";
 import { doctorEndpoints, type Examination, type Finding, nodeExamination } from "./contract.ts";
+import { DiskTests } from "./disk-tests.ts";
 import { examineNode } from "./examine-node.ts";
 import { setupFindings } from "./setup.ts";
 
@@ -26,6 +27,7 @@ const ranks: readonly Finding["severity"][] = ["error", "warning", "info"];
 /** What is wrong, or soon will be, with a remedy for each. */
 export const feature: Feature<typeof doctorEndpoints> = {
   endpoints: doctorEndpoints,
+  resident: DiskTests,
   handlers: {
     examine: (_, { daemon, signal }) => examine(daemon, signal),
     examineNode: (_, { daemon, signal }) => examineNode(daemon, signal),

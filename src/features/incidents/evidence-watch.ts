@@ -4,6 +4,7 @@ import { adminConnection } from "../../ceph/command/rbd.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
 import { osdHosts } from "../../node/member/cluster-report.ts";
 import type { NodeContext, Resident } from "../../node/node-context.ts";
+import { sharedLook } from "../../process/shared-look.ts";
 import { CapacityWatch, type MemberWatch } from "../capacity/capacity-watch.ts";
 import { CephEvidence, type EvidenceDeps } from "./ceph-evidence.ts";
 
@@ -44,6 +45,14 @@ export class MemberEvidence {
   readonly #stop = new AbortController();
   #isStarted = false;
   #update: Promise<void> | null = null;
+  readonly #readInTurn = sharedLook(() =>
+    this.#read().catch((error: unknown) =>
+      this.capacity.cluster.deps.log.debug(
+        { error: messageOf(error) },
+        "could not read the details of Ceph's health",
+      ),
+    ),
+  );
   /** The uuid of each OSD at the last update. */
   #uuids = new Map<number, string>();
 
@@ -54,7 +63,8 @@ export class MemberEvidence {
   start(): void {
     if (this.#isStarted) return;
     this.#isStarted = true;
-    void this.#watch();
+    void this.#watch(() => this.capacity.cluster.cephView.looked());
+    void this.#watch(() => this.capacity.nextReading());
   }
 
   async stop(): Promise<void> {
@@ -67,15 +77,13 @@ export class MemberEvidence {
     return this.capacity.cluster.cephView.maps.osds.flatMap(({ id, up }) => (up ? [] : [id]));
   }
 
-  async #watch(): Promise<void> {
-    const { cephView, deps } = this.capacity.cluster;
+  /** Updates the evidence now, and again each time that `next` resolves. */
+  async #watch(next: () => Promise<void>): Promise<void> {
     while (!this.#stop.signal.aborted) {
-      const next = Promise.race([cephView.looked(), this.capacity.nextReading()]);
-      this.#update = this.#read().catch((error: unknown) =>
-        deps.log.debug({ error: messageOf(error) }, "could not read the details of Ceph's health"),
-      );
+      const changed = next();
+      this.#update = this.#readInTurn();
       await this.#update;
-      await next;
+      await changed;
     }
   }
 

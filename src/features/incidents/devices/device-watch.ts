@@ -46,8 +46,11 @@ export class DeviceWatch {
     this.#deps = deps;
   }
 
-  /** @returns whether a record has changed */
-  async check(isSkipped: (uuid: string) => boolean): Promise<boolean> {
+  /**
+   * @param identify whether to identify the disks again, because a disk that comes back can have another name
+   * @returns whether a record has changed
+   */
+  async check(isSkipped: (uuid: string) => boolean, identify: boolean): Promise<boolean> {
     const { paths, now } = this.#deps;
     let devices: Promise<BlockDevice[]> | undefined;
     let hasChanged = false;
@@ -57,10 +60,11 @@ export class DeviceWatch {
       let { logBytes = 0, smartAt = -Infinity } = this.#checked.get(osd.uuid) ?? {};
       const logged = await this.#newErrors(osd, logBytes);
       let records = before;
-      if (Math.abs(now() - smartAt) >= smartIntervalMs || before.length === 0) {
+      const isSmartDue = Math.abs(now() - smartAt) >= smartIntervalMs || before.length === 0;
+      if (isSmartDue || identify) {
         devices ??= listBlockDevices();
-        records = await this.#examine(osd, before, await devices);
-        smartAt = now();
+        records = await this.#examine(osd, before, await devices, isSmartDue);
+        if (isSmartDue) smartAt = now();
       }
       records = records.map((record) => withSigns(withIoErrors(record, logged.errors), now()));
       this.#checked.set(osd.uuid, { logBytes: logged.bytes, smartAt });
@@ -71,16 +75,11 @@ export class DeviceWatch {
     return hasChanged;
   }
 
-  /** Identifies the disks again at the next check. A disk that comes back can have another name. */
-  expire(): void {
-    for (const [uuid, { logBytes }] of this.#checked)
-      this.#checked.set(uuid, { logBytes, smartAt: -Infinity });
-  }
-
   async #examine(
     osd: LocalOsd,
     before: readonly DeviceRecord[],
     all: readonly BlockDevice[],
+    isSmartDue: boolean,
   ): Promise<DeviceRecord[]> {
     const records: DeviceRecord[] = [];
     for (const [role, path] of [
@@ -108,9 +107,10 @@ export class DeviceWatch {
       }
       for (const [at, disk] of (await disksBelow(device, all, systemRoots.sys)).entries()) {
         const record = { ...known[at], ...disk, role, bytes: device.bytes };
-        const report = virtualDevice.test(disk.name)
-          ? null
-          : await this.#deps.smart.read(`/dev/${disk.name}`);
+        const report =
+          !isSmartDue || virtualDevice.test(disk.name)
+            ? null
+            : await this.#deps.smart.read(`/dev/${disk.name}`);
         records.push(withSmart(record, known[at], report));
       }
     }
@@ -148,9 +148,9 @@ export const watchDevices: Upkeep = (member) => {
         const running = osds.flatMap(({ uuid, state }) => (state === "running" ? [uuid] : [])).join();
         if (osds.length === 0 || (running === last.running && deps.steadyNow() - last.at < logIntervalMs))
           return;
-        if (running !== last.running) watch.expire();
+        const identify = running !== last.running;
         last = { at: deps.steadyNow(), running };
-        if (await watch.check((uuid) => removals[uuid] !== undefined)) member.upkeep.publishFacts();
+        if (await watch.check((uuid) => removals[uuid] !== undefined, identify)) member.upkeep.publishFacts();
       },
     },
   ];

@@ -68,7 +68,7 @@ export class SmartReader {
   readonly #run: typeof runProgram;
   readonly #timeoutMs: number;
   /** A process that waits for a hung disk cannot be killed, so no second one is started for that disk. */
-  readonly #running = new Set<string>();
+  readonly #running = new Map<string, Promise<SmartReport | null>>();
 
   constructor(run: typeof runProgram, timeoutMs = 5_000) {
     this.#run = run;
@@ -76,15 +76,17 @@ export class SmartReader {
   }
 
   /** Null if the disk sleeps, hangs or has no SMART, and if smartctl is not installed. */
-  async read(device: string): Promise<SmartReport | null> {
-    if (this.#running.has(device)) return null;
-    this.#running.add(device);
+  read(device: string): Promise<SmartReport | null> {
+    const running = this.#running.get(device);
+    if (running !== undefined) return running;
     const args = ["--json", "--info", "--health", "--attributes", "--nocheck=standby", device];
     const report = this.#run("smartctl", args, { deadlineMs: this.#timeoutMs, okCodes })
       .then(({ stdout }) => parseSmart(stdout))
       .catch(() => null)
       .finally(() => this.#running.delete(device));
     const timeout = new Promise<null>((resolve) => setTimeout(resolve, this.#timeoutMs, null).unref());
-    return Promise.race([report, timeout]);
+    const result = Promise.race([report, timeout]);
+    this.#running.set(device, result);
+    return result;
   }
 }
