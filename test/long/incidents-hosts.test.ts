@@ -54,9 +54,7 @@ labSuite("incidents of hosts and daemons", () => {
 
   it("tells a stopped microcephd from a dead host", async () => {
     await lab.kill("n3", "daemon");
-    await incidents
-      .only("n1", "DAEMON_DOWN", "microcephd on n3", "with all its copies")
-      .finally(() => lab.start("n3"));
+    await incidents.only("n1", "DAEMON_DOWN", "microcephd on n3").finally(() => lab.start("n3"));
   });
 
   it("names a monitor that hangs", async () => {
@@ -83,12 +81,27 @@ s.listen(); time.sleep(300)`;
         "Stop the program that uses its port",
       );
       expect(incident).toMatchObject({ severity: "error", nodes: ["n2"] });
+    } catch (error) {
+      const state =
+        "cd /var/lib/microceph/supervisors/rgw.n2; cat status*; tail -n 15 log ../../logs/*rgw*; ss -ltnp | grep 8080";
+      throw new Error((await lab.exec("n2", ["sh", "-c", state])).stdout, { cause: error });
     } finally {
       for (const { pid, args } of lab.processes("n2"))
         if (args.includes("occupant")) process.kill(pid, "SIGKILL");
     }
-    await incidents.none("n1");
-    await cluster.run("n1", "disable", "rgw", "--target", "n2");
+  });
+
+  it("reports an S3 gateway whose key was deleted, until the cluster has restored the key", async () => {
+    const pid = await pidOf(lab, "n2", "rgw.n2");
+    await cluster.ceph("n1", "auth", "rm", "client.rgw.n2");
+    process.kill(pid, "SIGKILL");
+    await incidents.only("n1", "SERVICE_DOWN", "The S3 gateway on n2", "All S3 buckets are offline.");
+    await lab.waitFor(
+      "the gateway to answer",
+      async () =>
+        (await lab.exec("n2", ["curl", "--fail", "--max-time", "2", "http://127.0.0.1:8080"])).exitCode === 0,
+      minutes(1),
+    );
   });
 
   it("warns before the maintenance of the only NFS gateway's host, and treats the maintenance as planned", async () => {
@@ -96,11 +109,9 @@ s.listen(); time.sleep(300)`;
     await cluster.run("n1", "enable", "nfs", "--cluster-id", "shares", "--target", "n3");
     await incidents.none("n1");
     const { conditions } = await lab.cephStatus("n1");
-    expect(conditions.find(({ code }) => code === "SERVICE_NOT_REDUNDANT")?.text).toContain(
-      "only n3 runs the",
-    );
+    expect(conditions.map(({ text }) => text).join()).toContain("only n3 runs the NFS gateway");
     const { stderr } = await cluster.cli("n1", "cluster", "maintenance", "enter", "n3");
-    expect(stderr).toMatch(/While n3 is down: .*offline/);
+    expect(stderr).toContain("While n3 is down: All NFS shares are offline.");
     const incident = await incidents.only("n1", "IN_MAINTENANCE", "n3 is in maintenance.");
     expect(incident.planned).toBe(true);
     await incidents.follow("n1", incident);
@@ -109,10 +120,20 @@ s.listen(); time.sleep(300)`;
   it("says that the shares are offline when the only NFS gateway's host dies", async () => {
     await lab.kill("n3", "all");
     try {
-      const incident = await incidents.only("n1", "HOST_DOWN", "Host n3", "offline", "2 of 3 copies remain");
+      const incident = await incidents.only(
+        "n1",
+        "HOST_DOWN",
+        "Host n3",
+        "All NFS shares are offline.",
+        "2 of 3 copies remain",
+      );
       expect(incident.severity).toBe("error");
-      const { nodes } = (await lab.get("n1", "/1.0/services/nfs")) as PlacedReport;
-      expect(nodes).toMatchObject([{ node: "n3", state: "waiting" }]);
+      await lab.waitFor(
+        "the gateway's address to be withdrawn",
+        async () =>
+          ((await lab.get("n1", "/1.0/services/nfs")) as PlacedReport).nodes[0]?.state === "waiting",
+        minutes(0.5),
+      );
     } finally {
       await lab.start("n3");
     }

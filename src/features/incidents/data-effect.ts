@@ -42,7 +42,7 @@ export function dataEffect(
     return { state: "damaged", text: `Some of your data has a damaged copy until it is repaired.${missing}` };
   }
   if (pools === null || hasCode(symptoms, "MGR_DOWN"))
-    return unknown("no Ceph manager has reported on it yet");
+    return unknown("this node has no current report from a Ceph manager");
   if (pools.some((pool) => pool.unknown > 0) || hasState(/unknown|stale|peering/)) {
     return unknown("Ceph has no current report on parts of it");
   }

@@ -137,7 +137,9 @@ function hostDown(situation: Situation, member: MemberStatus): Cause {
 }
 
 function daemonDown(situation: Situation, member: MemberStatus): Cause {
-  const { snap, symptoms } = situation;
+  const { snap, symptoms, mesh, quorum } = situation;
+  // The status counts the monitor of a silent member as down, although Ceph still has it in quorum.
+  const isMonitorMiscounted = quorum.includes(member.handle) && quorum.length === mesh.monitors?.total;
   return {
     id: hostId(member),
     code: "DAEMON_DOWN",
@@ -148,7 +150,11 @@ function daemonDown(situation: Situation, member: MemberStatus): Cause {
       command: snap === undefined ? "systemctl restart microcephd" : `snap restart ${snap}.daemon`,
     },
     nodes: [member.name],
-    explains: withCodes(symptoms, "MEMBER_FAILED"),
+    explains: withCodes(
+      symptoms,
+      "MEMBER_FAILED",
+      ...(isMonitorMiscounted ? ["MON_DOWN", "MONITORS_FEW"] : []),
+    ),
   };
 }
 

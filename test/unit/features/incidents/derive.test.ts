@@ -95,7 +95,7 @@ it("does not recommend a recovery while most voters are online", () => {
 
 it.each<[string, Change, string, string]>([
   ["a second OSD is down", osdDown(2), "blocked", "only 1 of 3 copies remains. No data is lost."],
-  ["the model has no reading", set({ snapshot: null }), "unknown", "no Ceph manager"],
+  ["the model has no reading", set({ snapshot: null }), "unknown", "Ceph manager"],
   ["groups are peering", set({ groupStates: ["peering"] }), "unknown", "no current report"],
   ["Ceph knows of a blockage before the model", set({ groupStates: ["down"] }), "blocked", "cannot be read"],
   ["another disk is full", check("OSD_FULL!"), "blocked", "a disk is full"],

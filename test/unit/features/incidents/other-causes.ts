@@ -80,7 +80,7 @@ export const otherCauses: Case[] = [
   ],
   [
     "a stopped microcephd",
-    silent("n3"),
+    all(silent("n3"), check("MON_DOWN", "1/3 mons down")),
     "warning host:n3 DAEMON_DOWN",
     "with all its copies",
     "systemctl restart microcephd",
