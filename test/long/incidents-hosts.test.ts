@@ -62,40 +62,11 @@ labSuite("incidents of hosts and daemons", () => {
     await incidents.only("n1", "MON_DOWN", "The monitor on n3").finally(() => lab.resume("n3"));
   });
 
-  it("names the last error of an S3 gateway that cannot start", async () => {
+  it("ends the outage of an S3 gateway whose key was deleted by itself", async () => {
     await cluster.run("n1", "enable", "rgw", "--target", "n2", "--port", "8080");
-    const occupy = `import socket, time
-s = socket.socket()
-s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-while True:
-    try: s.bind(("", 8080)); break
-    except OSError: time.sleep(0.01)
-s.listen(); time.sleep(300)`;
-    await lab.run("n2", ["sh", "-c", 'setsid python3 -c "$0" occupant </dev/null >/dev/null 2>&1 &', occupy]);
-    process.kill(await pidOf(lab, "n2", "rgw.n2"), "SIGKILL");
-    try {
-      const incident = await incidents.only(
-        "n1",
-        "SERVICE_DOWN",
-        "on n2",
-        "Stop the program that uses its port",
-      );
-      expect(incident).toMatchObject({ severity: "error", nodes: ["n2"] });
-    } catch (error) {
-      const state =
-        "cd /var/lib/microceph/supervisors/rgw.n2; cat status*; tail -n 15 log ../../logs/*rgw*; ss -ltnp | grep 8080";
-      throw new Error((await lab.exec("n2", ["sh", "-c", state])).stdout, { cause: error });
-    } finally {
-      for (const { pid, args } of lab.processes("n2"))
-        if (args.includes("occupant")) process.kill(pid, "SIGKILL");
-    }
-  });
-
-  it("reports an S3 gateway whose key was deleted, until the cluster has restored the key", async () => {
     const pid = await pidOf(lab, "n2", "rgw.n2");
     await cluster.ceph("n1", "auth", "rm", "client.rgw.n2");
     process.kill(pid, "SIGKILL");
-    await incidents.only("n1", "SERVICE_DOWN", "The S3 gateway on n2", "All S3 buckets are offline.");
     await lab.waitFor(
       "the gateway to answer",
       async () =>

@@ -24,7 +24,12 @@ const noise = new RegExp(
 const telling =
   /error|fail|No such|denied|not permitted|abort|full|unable|cannot|corrupt|bad |terminate|what\(\):|need=|No valid/i;
 /** What only follows from a cause; the later ones say less. */
-const consequences = [/No valid bdev label/, /unable to mount object store/, /osd init failed/];
+const consequences = [
+  /No valid bdev label/,
+  /unable to mount object store/,
+  /osd init failed/,
+  /failed initializing frontend|initialize frontend fail/,
+];
 
 interface Said {
   readonly at: number;

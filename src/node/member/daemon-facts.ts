@@ -13,6 +13,7 @@ export interface DaemonFacts {
 
 /** How long a daemon that has exited repeatedly must run before it no longer counts as failing. */
 const probationMs = 10_000;
+const killedExit = 128 + 9;
 
 /**
  * The facts that a member publishes about its Ceph daemons. This reads about twenty files per OSD. `now` is a Unix time
@@ -27,9 +28,10 @@ export async function readDaemonFacts(cephNode: CephNode, now: number): Promise<
   const failingUnits = units.filter((unit) => isFailing(unit, now));
   const failing = typesOf(failingUnits);
   const exits = await Promise.all(
-    failingUnits.slice(0, mostOfFacts.exits).map(async ({ unit }) => {
+    failingUnits.slice(0, mostOfFacts.exits).map(async ({ unit, lastExit }) => {
       const kind = cephNode.kinds.typeOfUnit(unit);
-      const error = await lastComplaint(cephNode.deps, unit);
+      // A killed daemon logs nothing, so its last complaint would be an old one.
+      const error = lastExit === killedExit ? "killed by signal 9" : await lastComplaint(cephNode.deps, unit);
       return { kind, error, ...(kind === "osd" && { osd: Number(unit.slice("osd.".length)) }) };
     }),
   );

@@ -89,6 +89,12 @@ export const noMonitors: Rule = (situation, open) => {
 export const daemons: Rule = (situation) => {
   const { mesh, exits, symptoms, silent } = situation;
   const missingMonitors = hasCode(symptoms, "MON_DOWN", "MONITORS_FEW") ? (mesh.monitors?.missing ?? []) : [];
+  // A gateway that waits for blocked storage is a consequence of the blockage.
+  const isStorageBlocked = symptoms.some(
+    ({ code, text }) =>
+      code === "PG_AVAILABILITY" || code === "OSD_FULL" || (code === "OSDMAP_FLAGS" && /\bpause/.test(text)),
+  );
+  const probes = isStorageBlocked ? [] : withCodes(symptoms, notAnswering);
   return mesh.members.flatMap((member) => {
     const { name } = member;
     // What a silent member last reported may no longer be true.
@@ -96,9 +102,7 @@ export const daemons: Rule = (situation) => {
       ? []
       : [
           ...exits.filter(({ node, kind }) => node === name && kind !== "osd").map(({ kind }) => kind),
-          ...withCodes(symptoms, notAnswering).flatMap(
-            ({ subject }) => (subject?.node === name && subject.service) || [],
-          ),
+          ...probes.flatMap(({ subject }) => (subject?.node === name && subject.service) || []),
         ];
     const kinds = new Set([...reported, ...(missingMonitors.includes(name) ? ["mon"] : [])]);
     return [...kinds].map((kind) => daemonFailure(situation, member, kind));
@@ -138,7 +142,7 @@ function daemonFailure(situation: Situation, { name, handle }: MemberStatus, kin
     id: `service:${kind}:${handle}`,
     code: kind === "mon" ? "MON_DOWN" : "SERVICE_DOWN",
     severity: service !== undefined && servingNodes(situation, service).length === 0 ? "error" : "warning",
-    title: `The ${service?.title ?? daemonTitles[kind] ?? `service ${kind}`} on ${name} ${state}.`,
+    title: `The ${service?.title ?? daemonTitles[kind] ?? `${kind} module`} on ${name} ${state}.`,
     evidence: observed === null ? [] : [sentence(observed)],
     services: [
       ...(service === undefined ? [] : [serviceEffect(situation, service)]),
@@ -149,7 +153,7 @@ function daemonFailure(situation: Situation, { name, handle }: MemberStatus, kin
       exit === undefined ? null : `${name} keeps restarting it, so it recovers as soon as the cause is gone.`,
     action: daemonAction(
       name,
-      service === undefined ? `${kind}.${handle}` : kind,
+      service === undefined ? `${kind in daemonTitles ? kind : "mgr"}.${handle}` : kind,
       `${observed} ${exit?.error}`,
     ),
     nodes: [name],

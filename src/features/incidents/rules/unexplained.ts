@@ -1,9 +1,10 @@
 import { cephChecks, conditionRemedies } from "../../doctor/ceph-checks.ts";
+import { notAnswering } from "../service-effect.ts";
 import type { Cause, Situation } from "../situation.ts";
 import type { Symptom } from "../symptoms.ts";
 import { actionOf, problemAndRemedy, sentence } from "../words.ts";
 
-const waiting = ["SLOW_OPS", "MDS_SLOW_METADATA_IO", "MDS_SLOW_REQUEST", "MDS_TRIM"];
+const waiting = ["SLOW_OPS", "MDS_SLOW_METADATA_IO", "MDS_SLOW_REQUEST", "MDS_TRIM", notAnswering];
 const exposure = ["FAILURE_NOT_SURVIVED"];
 
 /** The symptoms that each symptom causes. They join its incident unless a rule has found another cause for them. */
@@ -14,6 +15,7 @@ export const consequences: Readonly<Record<string, readonly string[]>> = {
   PG_BACKFILL_FULL: ["PG_DEGRADED"],
   PG_RECOVERY_FULL: ["PG_DEGRADED"],
   POOL_FULL: ["POOL_NEAR_FULL"],
+  OSDMAP_FLAGS: [notAnswering],
   FULL_RATIO_RAISED: ["OSD_OUT_OF_ORDER_FULL"],
   LINK_BROKEN: [
     "MON_NETSPLIT",

@@ -88,3 +88,14 @@ describe("what a daemon complained of last", () => {
     expect(complaintIn(`${lines.join("\n")}\n`)).toBe(cause);
   });
 });
+
+it("prefers the cause of a gateway's failed start to the lines that follow from it", () => {
+  const lines = [
+    "failed to bind address 0.0.0.0:8080: Address already in use",
+    "ERROR: failed initializing frontend",
+    "ERROR:  initialize frontend fail, r = 98",
+  ];
+  expect(
+    complaintIn(lines.map((text) => `2026-11-22T10:00:00.000+0000 7fb8abd5a180 -1 ${text}`).join("\n")),
+  ).toBe(lines[0]);
+});

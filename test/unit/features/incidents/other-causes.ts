@@ -33,6 +33,22 @@ const wider = await threeHosts({ size: 4 });
 
 export const otherCauses: Case[] = [
   [
+    "a manager module that does not answer",
+    condition("SERVICE_NOT_ANSWERING", "refused", { subject: { node: "n2", service: "dashboard" } }),
+    "warning service:dashboard:n2 SERVICE_DOWN",
+    "The dashboard module on n2",
+    "microceph explain mgr.n2",
+  ],
+  [
+    "a gateway that waits for a paused cluster",
+    all(
+      gateway(["n2"]),
+      check("OSDMAP_FLAGS", "pauserd,pausewr flag(s) set"),
+      condition("SERVICE_NOT_ANSWERING", "no reply", { subject: { node: "n2", service: "share" } }),
+    ),
+    "error flags FLAGS_SET",
+  ],
+  [
     "a gateway that cannot be placed",
     gateway([]),
     "warning service:share SERVICE_DOWN",
