@@ -15,7 +15,7 @@ labSuite("RADOS, RBD, CephFS and S3 clients under random faults", () => {
     "read back all that was acknowledged",
     "block devices",
     async () => {
-      const report = await soak({ minutes, seed, faults: faultNames, say });
+      const report = await soak({ minutes, calm: minutes / 10, seed, faults: faultNames, say });
       say(renderReport(report));
       expect(report.violations, `repeat with SOAK_SEED=${seed}`).toEqual([]);
       expect(report.outages).not.toEqual([]);

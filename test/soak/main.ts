@@ -9,9 +9,10 @@ import { faultNames } from "./faults.ts";
 import { renderReport } from "./report.ts";
 import { soak } from "./soak.ts";
 
-const usage = `Usage: npm run soak -- [--minutes 10] [--seed S] [--faults ${faultNames.join(",")}]`;
+const usage = `Usage: npm run soak -- [--minutes 10] [--calm 1] [--seed S] [--faults ${faultNames.join(",")}]`;
 const schema = z.object({
   minutes: z.coerce.number().positive().default(10),
+  calm: z.coerce.number().min(0).default(1),
   seed: z.coerce
     .number()
     .int()
@@ -31,7 +32,7 @@ function readOptions(): z.output<typeof schema> {
   try {
     const text = { type: "string" } as const;
     const { values } = parseArgs({
-      options: { minutes: text, seed: text, faults: text, help: { type: "boolean" } },
+      options: { minutes: text, calm: text, seed: text, faults: text, help: { type: "boolean" } },
     });
     return schema.parse({ ...values, faults: values.faults?.split(",") });
   } catch (error) {

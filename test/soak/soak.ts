@@ -1,4 +1,3 @@
-import { setTimeout as delay } from "node:timers/promises";
 import { nodeStateDir } from "../../scripts/lab/layout.ts";
 import { messageOf } from "../../src/errors/microceph-error.ts";
 import type { S3User } from "../../src/features/s3/contract.ts";
@@ -8,6 +7,7 @@ import { Lab } from "../lab/support/lab.ts";
 import { Random } from "../support/virtual-time.ts";
 import { CheckingClient, type ClientKind, clientKinds, mostBlocks } from "./checking-client.ts";
 import { drawFaults, type Fault, type FaultName, inflict } from "./faults.ts";
+import { endure, stayCalm } from "./incidents.ts";
 import { blockBytes, longestGap } from "./ledger.ts";
 
 /** No member, and no fault meets it. */
@@ -16,6 +16,8 @@ const clientHost = "n4";
 export interface SoakOptions {
   /** After so many no further fault begins. */
   readonly minutes: number;
+  /** Minutes without any fault before the first, in which no incident may appear. */
+  readonly calm: number;
   readonly seed: number;
   readonly faults: readonly FaultName[];
   readonly say: (line: string) => void;
@@ -50,17 +52,25 @@ export async function soak(options: SoakOptions): Promise<SoakReport> {
     );
     const working = Promise.all(clients.map((client) => client.work(stop.signal)));
     const outages: Outage[] = [];
-    const stuck: string[] = [];
+    const violations: string[] = [];
     try {
       await whole(cluster, clients);
-      for await (const found of troubles(cluster, clients, vip, options)) outages.push(...found);
+      violations.push(...(await stayCalm(cluster, options.calm, options.signal)));
+      for await (const found of troubles(cluster, clients, vip, options)) {
+        outages.push(...found.outages);
+        violations.push(...found.unreported);
+      }
       stop.abort();
       await working;
       await Promise.all(clients.map((client) => client.readAll()));
     } catch (error) {
-      stuck.push(messageOf(error));
+      violations.push(messageOf(error));
     }
-    return { clients, outages, violations: [...clients.flatMap((client) => client.violations), ...stuck] };
+    return {
+      clients,
+      outages,
+      violations: [...clients.flatMap((client) => client.violations), ...violations],
+    };
   } finally {
     stop.abort();
     await lab.down();
@@ -72,14 +82,14 @@ async function* troubles(
   clients: readonly CheckingClient[],
   vip: string,
   options: SoakOptions,
-): AsyncGenerator<Outage[]> {
+): AsyncGenerator<{ outages: Outage[]; unreported: string[] }> {
   const end = performance.now() + options.minutes * 60_000;
   for (const fault of drawFaults(new Random(options.seed), options.faults)) {
     const from = performance.now();
     if (from >= end || options.signal?.aborted) return;
     options.say(`${fault.name}${fault.name === "all-off" ? "" : ` on ${fault.host}`} for ${fault.seconds} s`);
     const mend = await inflict(cluster.lab, fault, vip);
-    await delay(fault.seconds * 1000);
+    const unreported = await endure(cluster, fault);
     await mend();
     await whole(cluster, clients);
     const to = performance.now();
@@ -91,7 +101,7 @@ async function* troubles(
     options.say(
       `  no writes for: ${found.map(({ client, seconds }) => `${client} ${seconds.toFixed(1)} s`).join(", ")}`,
     );
-    yield found;
+    yield { outages: found, unreported };
   }
 }
 
