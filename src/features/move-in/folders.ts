@@ -1,6 +1,7 @@
 import {
   copyFile,
   cp,
+  lchown,
   link,
   lstat,
   mkdir,
@@ -72,6 +73,7 @@ export async function handOver(
   await remove(work);
   try {
     await cp(from + moving, work, { recursive: true, dereference: true });
+    await giveToRoot(work);
     for (const [name, text] of Object.entries(added)) await writeFileAtomic(join(work, name), text);
     await syncTree(work);
   } catch (error) {
@@ -81,6 +83,16 @@ export async function handOver(
   }
   await renameIfThere(work, to);
   await outdate(from);
+}
+
+/** Root's copy of a file keeps its owner, and MicroCeph's confined root cannot open the files of another user. */
+async function giveToRoot(directory: string): Promise<void> {
+  if (process.getuid?.() !== 0) return;
+  for (const name of await readdir(directory, { recursive: true })) {
+    const path = join(directory, name);
+    const { uid, gid } = await lstat(path);
+    if (uid !== 0 || gid !== 0) await lchown(path, 0, 0);
+  }
 }
 
 async function outdate(home: string): Promise<void> {

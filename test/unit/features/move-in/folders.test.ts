@@ -1,5 +1,7 @@
 import {
+  chownSync,
   existsSync,
+  lstatSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -63,6 +65,17 @@ describe("a monitor's store", () => {
     }
     expect(steps).toBeGreaterThan(3);
   });
+
+  it.skipIf(process.getuid?.() !== 0)(
+    "belongs to root after an unprivileged daemon has used it",
+    async () => {
+      const { theirs, ours } = homesWith("store");
+      await handOver(theirs, ours);
+      chownSync(join(ours, "store"), 65_534, 65_534);
+      await handOver(ours, theirs);
+      expect(lstatSync(join(theirs, "store"))).toMatchObject({ uid: 0, gid: 0 });
+    },
+  );
 
   it("replaces no other", async () => {
     const { theirs, ours } = homesWith("store");
