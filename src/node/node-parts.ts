@@ -14,6 +14,7 @@ import { onceStarted } from "../mesh/lobby/once-started.ts";
 import type { InterfaceFact } from "../mesh/membership/cidr.ts";
 import type { MembershipHooks } from "../mesh/membership/context.ts";
 import { Membership } from "../mesh/membership/membership.ts";
+import { runProgram } from "../process/run-program.ts";
 import { EventRing } from "../state/store/event-ring.ts";
 import type { LocalStore } from "../state/store/local-store.ts";
 import { openOrSetAside } from "../state/store/set-aside.ts";
@@ -86,7 +87,7 @@ export async function openParts(
   const sights = new PeersInSight(events);
   const health = new HealthWatch({ events, read: () => healthOf(node) });
   const paths = cephPaths(settings.stateDir);
-  const start = settings.runner === "systemd" ? startInSystemd() : startDetached;
+  const start = settings.runner === "systemd" ? startInSystemd(runProgram, log) : startDetached;
   const runner = new ProcessRunner(
     { folder: paths.supervisors, start, dropsPrivileges: !settings.daemonsAsRoot },
     { log },

@@ -1,3 +1,5 @@
+import { realpath } from "node:fs/promises";
+import { dirname } from "node:path";
 import { z } from "zod";
 import type { Account } from "./runner.ts";
 
@@ -34,4 +36,19 @@ export function accountVariables(account: Account): Readonly<Record<string, stri
     extra_args: lines(account.args),
     extra_env: lines(Object.entries(account.env).map(([name, value]) => `${name}=${value}`)),
   };
+}
+
+/** The real paths of the existing directories that a unit writes to. Any of them may be a link to another disk. */
+export async function writableDirectories(account: Account, supervisors: string): Promise<string[]> {
+  const paths = [
+    dirname(supervisors),
+    supervisors,
+    account.home,
+    ...account.directories.flatMap(({ path }) => [dirname(path), path]),
+    ...account.logs.map(({ path }) => dirname(path)),
+  ];
+  const real = await Promise.all(paths.map((path) => realpath(path).catch(() => null)));
+  const existing = [...new Set(real.filter((path) => path !== null))];
+  // systemd mounts each path, and a nested mount point could get in the way of a rename.
+  return existing.filter((path) => !existing.some((parent) => path.startsWith(`${parent}/`)));
 }

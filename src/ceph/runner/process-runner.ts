@@ -5,6 +5,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "pino";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import { writableDirectories } from "./account.ts";
 import { isAlive, type ProcessRecord } from "./processes.ts";
 import type { EnsureResult, Runner, UnitSpec, UnitStatus } from "./runner.ts";
 import { type StartSupervisor, startDetached } from "./start-supervisor.ts";
@@ -185,7 +186,10 @@ export class ProcessRunner implements Runner {
       argv: ["/bin/sh", script, folder.path, specHash(spec), ...times.map(String)],
       stopSeconds: (stopMs + stopMarginMs) / 1000,
       ...(account && {
-        sandbox: { state: dirname(this.#options.folder), needsDevices: account.store !== null },
+        sandbox: {
+          writable: await writableDirectories(account, this.#options.folder),
+          needsDevices: account.store !== null,
+        },
       }),
     });
     const end = performance.now() + startDeadlineMs;

@@ -1,5 +1,6 @@
 import { spawn } from "node:child_process";
 import { setTimeout as delay } from "node:timers/promises";
+import type { Logger } from "pino";
 import { isMicrocephError } from "../../errors/microceph-error.ts";
 import { runProgram } from "../../process/run-program.ts";
 
@@ -14,8 +15,8 @@ export interface Supervisor {
 }
 
 export interface Sandbox {
-  /** The state directory, which stays writable wherever it is. */
-  readonly state: string;
+  /** The real paths of the directories that stay writable, even below /home or /usr. */
+  readonly writable: readonly string[];
   readonly needsDevices: boolean;
 }
 
@@ -44,7 +45,10 @@ const nameTaken = /already (?:loaded|exists)/;
  * whose supervisor was killed runs on and is taken over, as everywhere. When the machine goes down, the daemon goes
  * first, so that it starts nothing anew. See systemd-run(1), systemd.service(5), systemd.exec(5).
  */
-export function startInSystemd(run: typeof runProgram = runProgram): StartSupervisor {
+export function startInSystemd(
+  run: typeof runProgram = runProgram,
+  log?: Pick<Logger, "warn">,
+): StartSupervisor {
   return async (supervisor) => {
     if (supervisor.sandbox === undefined) return startService(run, supervisor, []);
     try {
@@ -53,6 +57,7 @@ export function startInSystemd(run: typeof runProgram = runProgram): StartSuperv
       // Some containers refuse systemd the namespaces for these settings. The program still changes its user.
       if (!isMicrocephError(error, "PROGRAM_FAILED")) throw error;
       await startService(run, supervisor, []);
+      log?.warn({ unit: supervisor.unit, error: error.message }, "the daemon runs without systemd's sandbox");
     }
   };
 }
@@ -61,14 +66,14 @@ export function startInSystemd(run: typeof runProgram = runProgram): StartSuperv
  * The settings of Ceph's own units, as far as they suit a supervisor that starts as root. PrivateTmp is omitted: systemd
  * deletes that directory when a supervisor is killed, although its program keeps running.
  */
-function hardening({ state, needsDevices }: Sandbox): string[] {
+function hardening({ writable, needsDevices }: Sandbox): string[] {
   return [
     "NoNewPrivileges=yes",
     "LockPersonality=yes",
     "RestrictRealtime=yes",
     "ProtectSystem=full",
     "ProtectHome=read-only",
-    `ReadWritePaths=${JSON.stringify(state)}`,
+    `ReadWritePaths=${writable.map((path) => JSON.stringify(path)).join(" ")}`,
     "ProtectControlGroups=yes",
     "ProtectKernelLogs=yes",
     "ProtectKernelModules=yes",

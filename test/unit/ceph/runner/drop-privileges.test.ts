@@ -17,6 +17,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { writableDirectories } from "../../../../src/ceph/runner/account.ts";
 import { ProcessRunner } from "../../../../src/ceph/runner/process-runner.ts";
 import { unitsRunningAsRoot } from "../../../../src/ceph/runner/root-units.ts";
 import type { Account, UnitSpec } from "../../../../src/ceph/runner/runner.ts";
@@ -137,6 +138,14 @@ describe.skipIf(!canChangeUser)("a unit with an account", () => {
     expect(await runOnce("id -u")).toBe(String(nobody));
     expect([owner("store/left"), owner("../secret"), owner("..")]).toEqual([nobody, 0, 0]);
     expect(await readUntrustedFile(join(home, "block.db"))).toBeUndefined();
+  });
+
+  it("keeps a home writable in the sandbox if it is a link to another place", async () => {
+    const inner = join(state, "inner");
+    mkdirSync(join(inner, "supervisors"), { recursive: true });
+    symlinkSync(home, join(inner, "home"));
+    const linked = account({ home: join(inner, "home") });
+    expect(await writableDirectories(linked, join(inner, "supervisors"))).toEqual([inner, home]);
   });
 
   it("completes a migration that was interrupted", async () => {

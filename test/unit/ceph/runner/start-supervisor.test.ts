@@ -1,4 +1,4 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { serviceName, startInSystemd } from "../../../../src/ceph/runner/start-supervisor.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import type { runProgram } from "../../../../src/process/run-program.ts";
@@ -47,10 +47,13 @@ describe("supervisors as services of systemd", () => {
 
   it("are sandboxed if their program is unprivileged, unless systemd cannot set the sandbox up", async () => {
     const { run, calls } = systemd("Job for microceph-osd@3.service failed.");
-    await startInSystemd(run)({ ...supervisor, sandbox: { state: "/home/my state", needsDevices: true } });
+    const warn = vi.fn();
+    const sandbox = { writable: ["/home/my state", "/root/osd"], needsDevices: true };
+    await startInSystemd(run, { warn })({ ...supervisor, sandbox });
+    expect(warn).toHaveBeenCalledOnce();
     const [sandboxed, plain] = calls;
     expect(sandboxed).toContain("--property=ProtectSystem=full");
-    expect(sandboxed).toContain('--property=ReadWritePaths="/home/my state"');
+    expect(sandboxed).toContain('--property=ReadWritePaths="/home/my state" "/root/osd"');
     expect(sandboxed).not.toContain("--property=PrivateDevices=yes");
     expect(plain).toContain("--unit=microceph-osd@3.service");
     expect(plain).not.toContain("--property=ProtectSystem=full");
