@@ -36,6 +36,8 @@ labSuite("Ceph's orchestrator", () => {
     cluster = new LabCluster(lab);
     await cluster.formedWithDisks(three);
     await cluster.settled("n1");
+    // The monitors know the commands only after the first manager has loaded its modules.
+    await lab.waitFor("the orchestrator's commands", () => orch("status"), minutes(2));
   });
   afterAll(async () => {
     await lab?.down();
