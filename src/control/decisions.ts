@@ -188,7 +188,7 @@ export const kinds = {
   osdPurge: "ceph.osd-purge",
 } as const;
 
-/** The lanes of the quorum. `seats` includes both the lane of the voters and that of the monitors. */
+/** The lanes of the quorum. `seats` includes both the voters' lane and the monitors' lane. */
 export const lanes = {
   seats: "seats",
   votes: "seats/votes",

@@ -54,7 +54,7 @@ export function isCephKey(text: unknown): text is string {
 }
 
 /**
- * The capabilities of Ceph's core entities. Those of the daemons are the ones that cephadm grants. The capabilities of
+ * The capabilities of Ceph's core entities. The daemons get the same capabilities as under cephadm. The capabilities of
  * gateways and mirrors are in their service descriptors.
  */
 export const adminCapabilities = {

@@ -44,7 +44,7 @@ const notice = z.object({
   since: time.describe("when the incident began"),
   at: time.describe("when the event happened"),
   recurring: z.boolean().describe("true if the incident returned soon after it had been resolved"),
-  recipients: z.array(channelId).max(64).describe("channels that are told when the incident is resolved"),
+  recipients: z.array(channelId).max(64).describe("channels that are notified when the incident is resolved"),
   delivered: z.array(channelId).max(64),
   unconfirmed: z
     .record(channelId, z.int().min(1))

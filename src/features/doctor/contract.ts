@@ -37,7 +37,12 @@ export const nodeExamination = z.object({
   failing: z.array(z.string()).optional().describe("disks that SMART reports as failing"),
   as_root: z
     .array(
-      z.object({ unit: z.string(), reason: text.nullable().describe("null if a restart changes its user") }),
+      z.object({
+        unit: z.string(),
+        reason: text
+          .nullable()
+          .describe("why the daemon runs as root; null if it will drop root at its next restart"),
+      }),
     )
     .optional()
     .describe("daemons that run as root although they should run unprivileged"),

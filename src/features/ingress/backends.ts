@@ -49,7 +49,7 @@ export function frontOf({ services, entries, virtualIp, addressOf }: ClusterStat
     backends,
     s3: isFronted(s3Kind.type),
     ranks: servesNfs ? nfsRanks(new Set(backends.flatMap(({ rank }) => rank ?? [])), nfsCount) : [],
-    // Only the common certificate is used, because that of a single gateway may not cover the virtual IP.
+    // Only the common certificate is used, because a gateway's own certificate may not cover the virtual IP.
     certificate: hasTls ? (desiredSpec(s3Kind, services)?.tls?.certificate ?? null) : null,
   };
 }

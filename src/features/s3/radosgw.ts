@@ -22,7 +22,7 @@ import { type GatewayConfig, gatewayConfig, portsOf } from "./spec.ts";
 const storedSettings = gatewayConfig.extend({ address: ipAddress.optional() });
 export type KeptGateway = z.infer<typeof storedSettings>;
 
-/** The gateway also listens on this address, where its node checks whether it serves. */
+/** The gateway also listens on this address, so that the local microcephd can probe the gateway. */
 export const loopback = "127.0.0.1";
 
 /**

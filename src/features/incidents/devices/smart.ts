@@ -2,7 +2,7 @@ import { z } from "zod";
 import { counted } from "../../../ids/counted.ts";
 import type { runProgram } from "../../../process/run-program.ts";
 
-/** The parts of `smartctl --json` (format version 1) that matter here. A disk reports only those of its protocol. */
+/** The parts of `smartctl --json` (format version 1) that matter here. A disk reports only its own protocol's fields. */
 const reportSchema = z.object({
   model_name: z.string().optional(),
   serial_number: z.string().optional(),
