@@ -2,7 +2,7 @@
 
 By default both modules listen on every address of the host. Their option server_addr would restrict them, but it is
 stored in the monitors, and after a change of address the manager would start with the old value and fail to bind.
-The address is therefore read from ceph.conf whenever the manager starts. An explicit server_addr still takes precedence.
+The address is therefore read from ceph.conf whenever the manager starts. An explicit server_addr takes precedence.
 """
 
 import importlib.machinery as _machinery
@@ -13,7 +13,7 @@ import sys as _sys
 _here = _os.path.dirname(_os.path.realpath(__file__))
 _elsewhere = [path for path in _sys.path if _os.path.realpath(path) != _here]
 _spec = _machinery.PathFinder.find_spec("mgr_util", _elsewhere)
-if _spec is None:
+if _spec is None or _spec.loader is None:
     raise ModuleNotFoundError("No module named 'mgr_util'", name="mgr_util")
 _spec.loader.exec_module(_sys.modules[__name__])
 
