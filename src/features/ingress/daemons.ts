@@ -25,13 +25,13 @@ import {
 import { haproxyDescription } from "./haproxy-socket.ts";
 import { type IngressConfig, ingressConfig } from "./spec.ts";
 
-const keptSchema = ingressConfig.extend({ interface: interfaceName });
-export type KeptIngress = z.infer<typeof keptSchema>;
+const storedSchema = ingressConfig.extend({ interface: interfaceName });
+export type KeptIngress = z.infer<typeof storedSchema>;
 
-const programMs = 20_000;
-/** Milliseconds that haproxy gets to take over another configuration, and after which it is told once more. */
-const takingOverMs = 30_000;
-const askAgainMs = 2_000;
+const programTimeoutMs = 20_000;
+/** The time that haproxy gets to load a new configuration. The signal is repeated at the interval below. */
+const reloadTimeoutMs = 30_000;
+const signalIntervalMs = 2_000;
 
 /** Throws MISSING_PROGRAM. */
 export async function checkIngressPrograms(deps: Pick<DaemonDeps, "run">): Promise<void> {
@@ -39,32 +39,32 @@ export async function checkIngressPrograms(deps: Pick<DaemonDeps, "run">): Promi
     ["haproxy", "-v"],
     ["keepalived", "--version"],
   ] as const) {
-    await deps.run(program, [option], { deadlineMs: programMs });
+    await deps.run(program, [option], { deadlineMs: programTimeoutMs });
   }
 }
 
-/** What the ingress of this node was told; null when it has none. Throws STATE_CORRUPT. */
+/** The stored settings of this node's ingress; null if the node has no ingress. Throws STATE_CORRUPT. */
 export async function ingressSettings(
   deps: Pick<DaemonDeps, "paths">,
   handle: Handle,
 ): Promise<KeptIngress | null> {
-  return readKept(files(deps.paths, handle).settings, keptSchema);
+  return readKept(files(deps.paths, handle).settings, storedSchema);
 }
 
-/** Keep what this node's ingress is to be. Idempotent. */
+/** Stores the settings of this node's ingress. Idempotent. */
 export async function prepareIngress(
   deps: DaemonDeps,
   handle: Handle,
   settings: IngressConfig & { readonly interface: string },
 ): Promise<void> {
-  const { folder, settings: path } = files(deps.paths, handle);
-  await mkdir(folder, { recursive: true, mode: 0o700 });
+  const { directory, settings: path } = files(deps.paths, handle);
+  await mkdir(directory, { recursive: true, mode: 0o700 });
   const { vip, prefix, port, tlsPort, nfsPort } = settings;
-  const kept = { vip, prefix, port, tlsPort, nfsPort, interface: settings.interface };
-  await writeFileAtomic(path, `${JSON.stringify(kept)}\n`);
+  const stored = { vip, prefix, port, tlsPort, nfsPort, interface: settings.interface };
+  await writeFileAtomic(path, `${JSON.stringify(stored)}\n`);
 }
 
-/** Path of the certificate of this digest, with its key, if it is here. */
+/** The path of the file that holds the certificate with this digest and its key; null if this node does not have it. */
 export async function ingressCertificate(
   deps: Pick<DaemonDeps, "paths">,
   handle: Handle,
@@ -74,85 +74,86 @@ export async function ingressCertificate(
   return (await readFileIfPresent(path)) === undefined ? null : path;
 }
 
-/** Keep a certificate and its key for haproxy, if that takes it. Idempotent. Throws PROGRAM_FAILED when it does not. */
+/** Stores a certificate and its key for haproxy. Idempotent. Throws PROGRAM_FAILED if haproxy rejects them. */
 export async function keepIngressCertificate(
   deps: DaemonDeps,
   handle: Handle,
   digest: string,
   pair: { readonly certificate: string; readonly key: string },
 ): Promise<string> {
-  const { folder } = files(deps.paths, handle);
+  const { directory } = files(deps.paths, handle);
   const path = certificatePath(deps.paths, handle, digest);
-  const tried = join(folder, "tried.pem");
-  const trial = join(folder, "tried.cfg");
+  const trialCertificate = join(directory, "tried.pem");
+  const trialConfig = join(directory, "tried.cfg");
   try {
-    await writeFileAtomic(tried, `${pair.certificate}${pair.key}`);
+    await writeFileAtomic(trialCertificate, `${pair.certificate}${pair.key}`);
     await writeFileAtomic(
-      trial,
-      configText(["frontend tried", `  bind unix@${folder}/tried ssl crt ${tried}`]),
+      trialConfig,
+      configText(["frontend tried", `  bind unix@${directory}/tried ssl crt ${trialCertificate}`]),
     );
-    await deps.run("haproxy", ["-c", "-q", "-f", trial], { deadlineMs: programMs });
+    await deps.run("haproxy", ["-c", "-q", "-f", trialConfig], { deadlineMs: programTimeoutMs });
   } finally {
-    for (const file of [tried, trial]) await rm(file, { force: true });
+    for (const file of [trialCertificate, trialConfig]) await rm(file, { force: true });
   }
   await writeFileAtomic(path, `${pair.certificate}${pair.key}`);
   return path;
 }
 
-/** Certificates that haproxy no longer shows, and their keys, go. */
+/** Deletes the certificates that haproxy no longer uses, and their keys. */
 export async function forgetOtherIngressCertificates(
   deps: Pick<DaemonDeps, "paths">,
   handle: Handle,
   digest: string | null,
 ): Promise<void> {
-  const { folder } = files(deps.paths, handle);
-  const kept = digest === null ? undefined : certificatePath(deps.paths, handle, digest);
-  for (const name of await readdir(folder)) {
-    const path = join(folder, name);
-    if (name.endsWith(".pem") && path !== kept) await rm(path, { force: true });
+  const { directory } = files(deps.paths, handle);
+  const current = digest === null ? undefined : certificatePath(deps.paths, handle, digest);
+  for (const name of await readdir(directory)) {
+    const path = join(directory, name);
+    if (name.endsWith(".pem") && path !== current) await rm(path, { force: true });
   }
 }
 
 /**
- * haproxy before these gateways, with the certificate at that path, and keepalived: started, or adopted; other settings
- * restart them, other gateways and another certificate are taken over without a connection lost. Idempotent. Throws
- * DEADLINE_EXCEEDED.
+ * Starts haproxy and keepalived, or adopts the running ones. `certificate` is a path here. keepalived restarts if the
+ * virtual IP or its interface has changed. haproxy reloads a changed configuration without dropping connections.
+ * Idempotent. Throws DEADLINE_EXCEEDED.
  */
 export async function startIngress(
   deps: DaemonDeps,
   handle: Handle,
-  { certificate, ...behind }: Front,
+  { certificate, ...backends }: Front,
 ): Promise<void> {
   const settings = await ingressSettings(deps, handle);
   if (settings === null) return;
   const { haproxy, keepalived, check } = files(deps.paths, handle);
   const paths = ingressPaths(deps.paths, handle);
-  const text = haproxyConfig(settings, behind, { ...paths, certificate }, await mayBecomeNobody());
-  // All of them, each time: an earlier version may have written others.
+  const text = haproxyConfig(settings, backends, { ...paths, certificate }, await mayBecomeNobody());
+  // All files are compared at every start, because an earlier version may have written different contents.
   await replaceFile(check, checkScript(paths), 0o700);
   await replaceFile(keepalived, keepalivedConfig(settings, handle, settings.interface, paths));
   await replaceFile(haproxy, text);
   const unit = unitName("ingress", handle);
   const { status, action } = await orDiskFull(unit, () =>
     deps.runner.ensure(unit, {
-      // -W: a master that reloads, -db: in the foreground.
+      // -W starts a master process that can reload, and -db keeps it in the foreground.
       argv: ["haproxy", "-W", "-db", "-f", haproxy, "-p", paths.pid],
       env: daemonEnvironment(),
       cwd: "/",
       stopSeconds: 30,
     }),
   );
-  if (action === "unchanged" && status.pid !== null) await untilRuns(paths.socket, status.pid, text);
+  if (action === "unchanged" && status.pid !== null) await reloadHaproxy(paths.socket, status.pid, text);
   const vipUnit = addressUnit(handle);
-  // What it is told is part of what it runs with: other settings restart it. An IPv4 address that an earlier version
-  // took with the bits of its network stays so until then: seldom is that worth an interruption.
+  // The settings are part of the unit's environment, so that a change restarts keepalived. An IPv4 address that an
+  // earlier version assigned with its network's prefix length keeps that prefix until then, because correcting it is
+  // rarely worth an interruption.
   const { vip, prefix, interface: link } = settings;
-  const told = `${vip}/${isIPv6(vip) ? heldPrefix(vip) : prefix} ${link}`;
+  const vipSettings = `${vip}/${isIPv6(vip) ? heldPrefix(vip) : prefix} ${link}`;
   await deps.runner.ensure(
     vipUnit,
     {
       argv: ["keepalived", "-n", "-l", "-f", keepalived, "-p", `${paths.pid}.vip`, "-r", `${paths.pid}.vrrp`],
-      env: { ...daemonEnvironment(), MICROCEPH_VIP: told },
+      env: { ...daemonEnvironment(), MICROCEPH_VIP: vipSettings },
       cwd: "/",
       stopSeconds: 10,
     },
@@ -165,26 +166,27 @@ async function replaceFile(path: string, text: string, mode?: number): Promise<v
 }
 
 /**
- * Have the running haproxy take over what its file says. Its master forgets a signal that comes while it takes over
- * something already: it is asked what it runs with. Throws DEADLINE_EXCEEDED, as when it does not like what it reads.
+ * Makes the running haproxy load its configuration file. The master ignores a signal that arrives during another
+ * reload, so the signal is repeated until haproxy reports the new description. Throws DEADLINE_EXCEEDED, for example if
+ * haproxy rejects the file.
  */
-async function untilRuns(socket: string, master: number, text: string): Promise<void> {
-  const wanted = descriptionOf(text);
-  let asked = Number.NEGATIVE_INFINITY;
+async function reloadHaproxy(socket: string, master: number, text: string): Promise<void> {
+  const expected = descriptionOf(text);
+  let signalledAt = Number.NEGATIVE_INFINITY;
   await waitUntil(
-    "haproxy to take over other gateways",
+    "haproxy to reload its configuration",
     async () => {
-      if ((await haproxyDescription(socket)) === wanted) return true;
-      if (performance.now() - asked < askAgainMs) return undefined;
-      asked = performance.now();
+      if ((await haproxyDescription(socket)) === expected) return true;
+      if (performance.now() - signalledAt < signalIntervalMs) return undefined;
+      signalledAt = performance.now();
       process.kill(master, "SIGUSR2");
       return undefined;
     },
-    { deadlineMs: takingOverMs, intervalMs: 100 },
+    { deadlineMs: reloadTimeoutMs, intervalMs: 100 },
   );
 }
 
-/** Wait until haproxy listens: it answers on its own socket then, too. Throws DEADLINE_EXCEEDED. */
+/** Waits until haproxy listens, which is when its admin socket accepts connections. Throws DEADLINE_EXCEEDED. */
 export async function waitIngressServing(deps: Pick<DaemonDeps, "paths">, wait: WaitOptions): Promise<void> {
   const path = socketOf(deps.paths);
   await waitUntil("haproxy to listen", async () => ((await listens({ path })) ? true : undefined), {
@@ -211,41 +213,41 @@ export async function restartIngress(deps: DaemonDeps, handle: Handle, wait: Wai
   await waitIngressServing(deps, wait);
 }
 
-/** Stop both and remove what they were told. Idempotent. */
+/** Stops haproxy and keepalived, and deletes their files. Idempotent. */
 export async function removeIngress(deps: DaemonDeps, handle: Handle): Promise<void> {
-  const told = await ingressSettings(deps, handle);
-  // The address goes first: nobody is sent to a balancer that is gone.
+  const settings = await ingressSettings(deps, handle);
+  // The virtual IP is released first, so that no client reaches a host whose haproxy has stopped.
   await deps.runner.stop(addressUnit(handle), { removeAlso: true });
-  if (told !== null) {
-    // One that had to be killed leaves the address behind, and one of an earlier version with the prefix of the network;
-    // 2: it is not there.
-    for (const prefix of new Set([heldPrefix(told.vip), told.prefix])) {
-      const del = ["addr", "del", `${told.vip}/${prefix}`, "dev", told.interface];
-      await deps.run("ip", del, { deadlineMs: programMs, okCodes: [0, 1, 2] });
+  if (settings !== null) {
+    // A keepalived that had to be killed leaves the address assigned, and an earlier version assigned it with the
+    // prefix length of the network. `ip` exits with 2 if the address is not assigned.
+    for (const prefix of new Set([heldPrefix(settings.vip), settings.prefix])) {
+      const del = ["addr", "del", `${settings.vip}/${prefix}`, "dev", settings.interface];
+      await deps.run("ip", del, { deadlineMs: programTimeoutMs, okCodes: [0, 1, 2] });
     }
   }
   await deps.runner.stop(unitName("ingress", handle), { removeAlso: true });
-  await rm(files(deps.paths, handle).folder, { recursive: true, force: true });
+  await rm(files(deps.paths, handle).directory, { recursive: true, force: true });
 }
 
-/** Unit of keepalived, beside that of haproxy. */
+/** The name of keepalived's unit. haproxy has a unit of its own. */
 function addressUnit(handle: Handle): string {
   return `ingress-vip.${handle}`;
 }
 
 function files(paths: CephPaths, handle: Handle) {
-  const folder = paths.dataDir("ingress", handle);
+  const directory = paths.dataDir("ingress", handle);
   return {
-    folder,
-    settings: join(folder, "settings.json"),
-    haproxy: join(folder, "haproxy.cfg"),
-    keepalived: join(folder, "keepalived.conf"),
-    check: join(folder, "check-haproxy"),
+    directory,
+    settings: join(directory, "settings.json"),
+    haproxy: join(directory, "haproxy.cfg"),
+    keepalived: join(directory, "keepalived.conf"),
+    check: join(directory, "check-haproxy"),
   };
 }
 
 function certificatePath(paths: CephPaths, handle: Handle, digest: string): string {
-  return join(files(paths, handle).folder, `${digest.slice(0, 16)}.pem`);
+  return join(files(paths, handle).directory, `${digest.slice(0, 16)}.pem`);
 }
 
 function socketOf(paths: CephPaths): string {
@@ -261,8 +263,8 @@ function ingressPaths(paths: CephPaths, handle: Handle): IngressPaths {
 }
 
 /**
- * Whether a program may become user 65534: in a user namespace that may not exist, and snapd lets none of a snap become
- * another user than root (interfaces/seccomp/template.go of snapcore/snapd).
+ * Whether a process can switch to the user 65534. That user may not be mapped in a user namespace, and snapd lets the
+ * processes of a snap run only as root (interfaces/seccomp/template.go in snapcore/snapd).
  */
 async function mayBecomeNobody(): Promise<boolean> {
   if (process.env.MICROCEPH_PROGRAMS === "inherit") return false;

@@ -36,10 +36,8 @@ const certificateKey = "ceph/ingress-certificate";
 
 const keys = [virtualAddressesKey, backendsKey, s3Key, ranksKey, certificateKey];
 
-/** Milliseconds for a question to the monitors' key store. */
-const secretMs = 20_000;
-/** Milliseconds that haproxy gets to listen. */
-const servingMs = 30_000;
+const keyStoreTimeoutMs = 20_000;
+const startTimeoutMs = 30_000;
 const restartTimeoutMs = 120_000;
 
 /** haproxy and keepalived of this node. */
@@ -72,25 +70,25 @@ export class LocalIngress implements LocalDaemon<IngressConfig> {
       await prepareIngress(deps, this.#node.handle, { ...config, interface: link });
       await deps.rebindAll();
       await this.#apply(frontOf(cluster));
-      await waitIngressServing(deps, { deadlineMs: servingMs, signal });
+      await waitIngressServing(deps, { deadlineMs: startTimeoutMs, signal });
       deps.memory.put(virtualAddressesKey, [vip]);
     });
   }
 
-  /** Whether a placing has not begun here: what it has written since is in effect. */
+  /** A deployment has taken effect as soon as it has stored its settings. */
   undo(config: IngressConfig): Promise<boolean> {
     return this.#here.inOrder(async () => {
-      const kept = await ingressSettings(this.#node, this.#node.handle);
-      return kept === null || ingressFingerprint(kept) !== ingressFingerprint(config);
+      const stored = await ingressSettings(this.#node, this.#node.handle);
+      return stored === null || ingressFingerprint(stored) !== ingressFingerprint(config);
     });
   }
 
-  /** Whether this node has one: most have none, and need not know the gateways. */
+  /** Whether this node runs the ingress. Most nodes do not, and need not track the backends. */
   get isHere(): boolean {
     return this.#here.isHere;
   }
 
-  /** The gateways, and the certificate that they show, are these now. Throws what the monitors say of the latter. */
+  /** Applies the current backends and their certificate. Throws if the certificate cannot be read from the monitors. */
   updateBackends(front: Front): Promise<void> {
     return this.#here.inOrder(() => this.#apply(front));
   }
@@ -111,21 +109,24 @@ export class LocalIngress implements LocalDaemon<IngressConfig> {
     deps.memory.put(certificateKey, certificate);
     let path: string | null = null;
     try {
-      path = certificate === null ? null : await this.#kept(certificate);
+      path = certificate === null ? null : await this.#certificatePath(certificate);
     } finally {
-      // Without it TLS goes on to the gateways as it is: better than nothing.
+      // haproxy starts even if the certificate could not be read. It then passes TLS through to the gateways.
       await startIngress(deps, this.#node.handle, { backends, s3, ranks, certificate: path });
     }
     await forgetOtherIngressCertificates(deps, this.#node.handle, certificate);
   }
 
-  /** Path of that certificate; null when nobody has it, or haproxy does not take it. */
-  async #kept(digest: string): Promise<string | null> {
-    const here = await ingressCertificate(this.#node, this.#node.handle, digest);
-    if (here !== null) return here;
+  /**
+   * The local path of a certificate, which is fetched if necessary. It is null if the certificate is unavailable or
+   * haproxy rejects it.
+   */
+  async #certificatePath(digest: string): Promise<string | null> {
+    const localPath = await ingressCertificate(this.#node, this.#node.handle, digest);
+    if (localPath !== null) return localPath;
     const commands = this.#node.commands();
     if (commands === null) return null;
-    const pair = await readCertificate(commands, digest, { deadlineMs: secretMs });
+    const pair = await readCertificate(commands, digest, { deadlineMs: keyStoreTimeoutMs });
     if (pair === undefined) return null;
     try {
       return await keepIngressCertificate(this.#node, this.#node.handle, digest, pair);
@@ -136,7 +137,7 @@ export class LocalIngress implements LocalDaemon<IngressConfig> {
     }
   }
 
-  /** Start it, or adopt it, at boot, before what was known last. */
+  /** Starts or adopts the ingress at boot, with the backends that were stored last. */
   start(): Promise<void> {
     const { memory } = this.#node;
     const [backends, s3, ranks, digest] = keys.slice(1).map((key) => memory.get(key));
@@ -152,7 +153,6 @@ export class LocalIngress implements LocalDaemon<IngressConfig> {
     });
   }
 
-  /** It was removed from this node by that decision. @returns whether it was there */
   remove(by: DecisionNumber): Promise<boolean> {
     return this.#here.drop(by, async () => {
       await removeIngress(this.#node, this.#node.handle);

@@ -49,9 +49,9 @@ export async function keptNfs(deps: Pick<DaemonDeps, "paths">, handle: Handle): 
 /** Writes the gateway's data directory, keyring, settings and exports. Idempotent. */
 export async function prepareNfs(
   deps: DaemonDeps,
-  gateway: { readonly handle: Handle; readonly key: string; readonly told: KeptNfs },
+  gateway: { readonly handle: Handle; readonly key: string; readonly stored: KeptNfs },
 ): Promise<void> {
-  const { handle, key, told: stored } = gateway;
+  const { handle, key, stored } = gateway;
   await prepareHostedDaemon(deps, "nfs", { handle, key, entity: entityOf(stored) });
   await storeNfs(deps, handle, stored);
 }

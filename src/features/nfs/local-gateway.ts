@@ -36,12 +36,15 @@ import { probeNfs } from "./probe.ts";
 import { type NfsConfig, nfsFingerprint } from "./spec.ts";
 import { shownExports } from "./stored-exports.ts";
 
-/** Milliseconds that metadata servers get to serve what it exports; after a boot the whole cluster may be starting. */
-const servedMs = { placed: 180_000, booted: 600_000 };
-/** Milliseconds that it gets then to mount that and listen. */
-const servingMs = 120_000;
-/** Milliseconds for claims: ganesha itself ends its grace period after 90 s. */
-const claimMs = 150_000;
+/**
+ * The time that metadata servers get to serve the exported file systems. After a boot, the whole cluster may be
+ * starting.
+ */
+const mdsTimeoutMs = { placed: 180_000, booted: 600_000 };
+/** The time that the gateway then gets to mount its exports and to listen. */
+const startTimeoutMs = 120_000;
+/** ganesha itself ends its grace period after 90 seconds. */
+const reclaimTimeoutMs = 150_000;
 
 const userOf = ({ settings, rank }: KeptNfs): string => nfsUser({ cluster: settings.cluster, rank });
 const exportedBy = ({ exports }: KeptNfs): ReadonlySet<string> => new Set(exports.map(({ fs }) => fs));
@@ -71,53 +74,53 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
       const handle = this.#node.handle;
       await checkNfsProgram(deps);
       const before = await keptNfs(deps, handle);
-      const own = before !== null && (await runsNfs(deps, handle)) ? before.settings.port : null;
-      if (settings.port !== own) await assertPortFreeOn(handle, settings.port);
+      const ownPort = before !== null && (await runsNfs(deps, handle)) ? before.settings.port : null;
+      if (settings.port !== ownPort) await assertPortFreeOn(handle, settings.port);
       await confirm();
       this.#here.placed(by, before !== null && nfsFingerprint(before.settings) !== nfsFingerprint(settings));
-      await prepareNfs(deps, { handle, key, told: { settings, rank, exports } });
-      // No other one still has this rank: a decision took it off first.
-      await this.#untilServed("all", { deadlineMs: servedMs.placed, signal });
-      // That may have taken minutes.
+      await prepareNfs(deps, { handle, key, stored: { settings, rank, exports } });
+      // No other gateway has this rank any more, because a decision has removed the previous one.
+      await this.#untilServed("all", { deadlineMs: mdsTimeoutMs.placed, signal });
+      // The wait may have taken minutes, so the decision is confirmed again.
       await confirm();
       await startNfs(deps, handle);
-      await waitNfsServing(settings, handle, { deadlineMs: servingMs, signal });
+      await waitNfsServing(settings, handle, { deadlineMs: startTimeoutMs, signal });
       this.#here.serves(by);
     });
   }
 
   /**
-   * Restart it, with the program that is installed now; it serves once it listens and its former clients have claimed
-   * their locks again, or ganesha stops waiting for them. Throws NOT_FOUND, DEADLINE_EXCEEDED, CANCELLED.
+   * Restarts the gateway with the installed binaries. Resolves when the gateway listens and its clients have reclaimed
+   * their locks, or ganesha has stopped waiting for them. Throws NOT_FOUND, DEADLINE_EXCEEDED, CANCELLED.
    */
   async restart({ report, signal }: Restart): Promise<void> {
     const deps = this.#node;
     const handle = this.#node.handle;
     let since = 0;
     await this.#here.inOrder(async () => {
-      const kept = await keptNfs(deps, handle);
-      if (kept === null) throw new MicrocephError("NOT_FOUND", `${handle} has no NFS gateway`);
-      // What is installed now may need another one, and the pool of the gateways may be a new one.
-      await configureNfs(deps, handle, kept, { rejoin: true });
+      const stored = await keptNfs(deps, handle);
+      if (stored === null) throw new MicrocephError("NOT_FOUND", `${handle} has no NFS gateway`);
+      // The installed version may need another configuration, and the gateways' pool may have been created again.
+      await configureNfs(deps, handle, stored, { rejoin: true });
       since = Date.now();
       await deps.runner.restart(unitName("nfs", handle));
-      await waitNfsServing(kept.settings, handle, { deadlineMs: servingMs, signal });
-      await this.#endFormerSessions(kept, signal);
+      await waitNfsServing(stored.settings, handle, { deadlineMs: startTimeoutMs, signal });
+      await this.#endFormerSessions(stored, signal);
     });
     report("waiting for clients to reclaim their locks");
-    await waitNfsClaimed(deps, handle, since, { deadlineMs: claimMs, signal });
+    await waitNfsClaimed(deps, handle, since, { deadlineMs: reclaimTimeoutMs, signal });
   }
 
   /**
    * ganesha 9 identifies its CephFS sessions differently from ganesha 6, so it does not reclaim them. The metadata
    * server would keep their capabilities for five minutes, and block every client that needs one.
    */
-  async #endFormerSessions(kept: KeptNfs, signal: AbortSignal): Promise<void> {
+  async #endFormerSessions(stored: KeptNfs, signal: AbortSignal): Promise<void> {
     const ceph = this.#node.commands();
     const pid = (await this.#node.runner.status(unitName("nfs", this.#node.handle)))?.pid ?? null;
     if (ceph === null || pid === null) return;
     const wait = { deadlineMs: this.#sessionsMs, signal };
-    await endSessions(ceph, userOf(kept), exportedBy(kept), wait, pid).catch((error: unknown) => {
+    await endSessions(ceph, userOf(stored), exportedBy(stored), wait, pid).catch((error: unknown) => {
       signal.throwIfAborted();
       this.#node.log.warn(
         { error: messageOf(error) },
@@ -126,12 +129,12 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
     });
   }
 
-  /** Take back a placing that does not work out; one that runs already, or changed another, has taken effect. */
+  /** A deployment has taken effect if its gateway runs, or if it has replaced the settings of an earlier one. */
   undo(config: NfsConfig): Promise<boolean> {
     return this.#here.inOrder(async () => {
-      const kept = await keptNfs(this.#node, this.#node.handle);
-      if (kept === null || kept.rank !== config.rank) return true;
-      if (nfsFingerprint(kept.settings) !== nfsFingerprint(config)) return true;
+      const stored = await keptNfs(this.#node, this.#node.handle);
+      if (stored === null || stored.rank !== config.rank) return true;
+      if (nfsFingerprint(stored.settings) !== nfsFingerprint(config)) return true;
       if (this.#here.isChanged || (await runsNfs(this.#node, this.#node.handle))) return false;
       await removeNfs(this.#node, this.#node.handle);
       this.#here.forget();
@@ -139,24 +142,23 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
     });
   }
 
-  /** Whether this node has one. */
+  /** Whether this node has an NFS gateway. */
   get isHere(): boolean {
     return this.#here.isHere;
   }
 
-  /** The exports are these now. @returns whether that was news */
+  /** Applies the current exports. @returns whether they have changed */
   updateExports(exports: readonly NfsExport[]): Promise<boolean> {
     return this.#here.inOrder(() => followExports(this.#node, this.#node.handle, exports));
   }
 
-  /** It was removed from this node by that decision. @returns whether it was there */
   remove(by: DecisionNumber): Promise<boolean> {
     return this.#here.drop(by, async () => {
-      const kept = await keptNfs(this.#node, this.#node.handle);
+      const stored = await keptNfs(this.#node, this.#node.handle);
       await removeNfs(this.#node, this.#node.handle);
       const ceph = this.#node.commands();
-      if (ceph === null || kept === null) return;
-      await endSessions(ceph, userOf(kept), exportedBy(kept), { deadlineMs: this.#sessionsMs }).catch(
+      if (ceph === null || stored === null) return;
+      await endSessions(ceph, userOf(stored), exportedBy(stored), { deadlineMs: this.#sessionsMs }).catch(
         (error: unknown) =>
           this.#node.log.warn(
             { error: messageOf(error) },
@@ -166,24 +168,30 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
     });
   }
 
-  /** Adopt it at boot, or start it once it can serve: it may have been removed until then. */
+  /**
+   * Adopts the gateway at boot, or starts it once its file systems are served. The gateway may be removed during that
+   * wait.
+   */
   async start(signal: AbortSignal): Promise<void> {
-    // Another one may have its rank, and this node not know it yet.
-    await this.#untilServed("own", { deadlineMs: servedMs.booted, signal });
+    // The rank may have moved to another host without this node knowing yet, so only this host's sessions are closed.
+    await this.#untilServed("own", { deadlineMs: mdsTimeoutMs.booted, signal });
     if (signal.aborted) return;
     await this.#here.inOrder(() => startNfs(this.#node, this.#node.handle));
   }
 
-  /** One that runs has nothing to wait for; one file system that nobody serves does not keep it from the others. */
-  async #untilServed(of: "own" | "all", wait: WaitOptions): Promise<void> {
-    const kept = await keptNfs(this.#node, this.#node.handle);
-    if (kept === null || (await runsNfs(this.#node, this.#node.handle))) return;
-    this.#node.log.info({ rank: kept.rank }, "the NFS gateway starts once its file systems are served");
+  /**
+   * Waits until metadata servers serve the exported file systems, unless the gateway already runs. A timeout is only
+   * logged, so that one unserved file system does not take the other exports offline.
+   */
+  async #untilServed(evicted: "own" | "all", wait: WaitOptions): Promise<void> {
+    const stored = await keptNfs(this.#node, this.#node.handle);
+    if (stored === null || (await runsNfs(this.#node, this.#node.handle))) return;
+    this.#node.log.info({ rank: stored.rank }, "the NFS gateway starts once its file systems are served");
     const exported = async (): Promise<ReadonlySet<string>> => {
-      const now = await keptNfs(this.#node, this.#node.handle);
-      return now?.rank === kept.rank ? exportedBy(now) : new Set();
+      const current = await keptNfs(this.#node, this.#node.handle);
+      return current?.rank === stored.rank ? exportedBy(current) : new Set();
     };
-    await untilServed(this.#node.commands, userOf(kept), of, exported, wait).catch((error: unknown) =>
+    await untilServed(this.#node.commands, userOf(stored), evicted, exported, wait).catch((error: unknown) =>
       this.#node.log.warn(
         { error: messageOf(error) },
         "stopped waiting for the file systems of the NFS gateway",

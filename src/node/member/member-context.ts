@@ -45,7 +45,7 @@ export interface ClusterOptions {
   readonly handle: Handle;
   /** Set on a founder until it is a member. */
   readonly founded: Founded | null;
-  /** Where to find fellow members before the journal and the document are here. */
+  /** Where to find the other members until the journal and the document have arrived. */
   readonly contacts: readonly Contact[];
 }
 
@@ -58,22 +58,25 @@ export interface ClusterDeps {
   readonly versions: ProgramVersions;
   readonly interfaces: () => readonly InterfaceFact[];
   readonly disks: () => Json;
-  /** Look at this node's disks again: something of ours is gone from them. */
+  /** Scans this node's disks again, because one of our OSDs has been removed from them. */
   readonly onDisks: () => Promise<unknown>;
-  /** Hands a request that another member forwarded to the own API. */
+  /** Passes a request that another member has forwarded to this node's own API. */
   readonly inject: (request: ForwardRequest) => Promise<Json>;
-  /** The time of day: for what people read, and for what they asked for until when. */
+  /** The wall clock, for times that people read or specify. */
   readonly now: () => number;
-  /** A clock that nobody sets: for everything that lasts or is waited for. */
+  /** A monotonic clock, for durations and deadlines. */
   readonly steadyNow: () => number;
-  /** What the daemon's features see to on a member. */
+  /** The features' reconcilers. */
   readonly upkeep: readonly Upkeep[];
-  /** What they decide while it holds the lease. */
+  /** The features' planners and executors. */
   readonly decisions: readonly Decisions[];
   readonly log: Logger;
 }
 
-/** What handlers, jobs and planners have of a member. `ClusterRuntime` makes it, and is named by none of them. */
+/**
+ * What handlers, jobs and planners may use of a member. `ClusterRuntime` implements it, and none of them imports that
+ * class.
+ */
 export interface MemberContext {
   readonly self: PeerId;
   readonly handle: Handle;
@@ -95,81 +98,84 @@ export interface MemberContext {
   readonly clusterEvents: ClusterEvents;
   readonly voter: VoterContext;
   readonly upkeep: UpkeepContext;
-  /** Voters that told of the loss of their etcd's data, until they vote again. */
+  /** The voters that have reported the loss of their etcd data, until they vote again. */
   readonly lostVoters: ReadonlySet<PeerId>;
-  /** Grows with every change in Ceph's maps that this node hears of. */
+  /** A counter that increases with every change of Ceph's maps that this node learns of. */
   readonly cephChanges: number;
-  /** Whether this node's monitor is to join the others, as far as is known here. */
+  /** Whether this node's monitor should join the others, as far as this node knows. */
   readonly mayHaveMonitor: boolean;
-  /** Something changed that a decision may follow from. */
+  /** Wakes the controller, because something has changed that may lead to a decision. */
   wake(reason: string): void;
-  /** Tell every member whether this voter has lost its etcd's data. */
+  /** Publishes whether this voter has lost its etcd data. */
   tellVote(lost: boolean): void;
-  /** Voters by the journal; before it is here, nobody but a founder itself. */
+  /** The voters according to the journal. Until the journal has arrived, only a founder lists itself. */
   voters(): PeerId[];
   publicNetwork(): string | null;
-  /** Address of a member in the public network; null when it has not said any. */
+  /** A member's address in the public network; null if it has published none. */
   publicAddress(peer: PeerId): string | null;
-  /** All addresses that a member says are its own. */
+  /** All addresses that a member has published. */
   addressesOf(peer: PeerId): readonly string[];
-  /** Whether a member does not answer, and not because it is maintained. */
+  /** Whether a member is unreachable for a reason other than maintenance. */
   isGone(peer: PeerId): boolean;
-  /** Whether the mesh lets it in. */
+  /** Whether the mesh admits a peer. */
   isMember(peer: PeerId): boolean;
-  /** Someone proved itself in a lobby by certificate. */
+  /** Reports a node that has presented a certificate of this cluster in a lobby. */
   introduce(fellow: Fellow): void;
   /** Resolves with Ceph's UUID once its monitors answer. `onWait` is called before each wait, and may end it by throwing. */
   whenCephAnswers(onWait: () => void, signal: AbortSignal): Promise<Fsid>;
-  /** Hand a request of the API to another member. */
+  /** Forwards an API request to another member. */
   forward(peer: PeerId, request: ForwardRequest, options: RequestContext): Promise<ForwardReply>;
-  /** How to reach Ceph, from the holder of the secrets; asked by members that have none yet. */
+  /** The access data for Ceph, from etcd's secrets if possible. Members that have none yet request it. */
   cephAccess(signal: AbortSignal): Promise<CephAccess | null>;
 }
 
-/** What others have of this member's vote. */
+/** What other code may use of this member's voter role. */
 export interface VoterContext {
-  /** Whether this member has a vote, and its etcd runs. */
+  /** Whether this member is a voter and its etcd is running. */
   readonly votes: boolean;
-  /** Generation in which this voter decides at least: above 1 since a recovery. */
+  /** The lowest generation in which this voter decides. It is above 1 after a recovery. */
   readonly generation: number;
-  /** Why this voter runs without its etcd; null when it does not. */
+  /** Why this voter runs without its etcd; null if its etcd is intact. */
   readonly lost: string | null;
-  /** Why this voter's etcd waits for another version of it. */
+  /** Why this voter's etcd waits for another version of etcd to be installed. */
   readonly refused: string | null;
-  /** Why what this voter has planned is as it is, by subject. */
+  /** The reasons of this voter's planners, by subject. */
   reasons(): ReadonlyMap<string, readonly string[]>;
-  /** Why decisions that are open are not done yet, by what their last try said. */
+  /** The error of the last attempt of each open decision. */
   troubles(): ReadonlyMap<EntryId, string>;
   /** Whether etcd lacks the newest decision in this member's copy of the journal, as it does after a rollback. */
   lacksDecisions(signal: AbortSignal): Promise<boolean>;
-  /** Decide something at once. Throws NO_QUORUM, LEASE_LOST where this member does not decide. */
+  /** Records a decision at once. Throws NO_QUORUM or LEASE_LOST if this member is not the leader. */
   decide(draft: Draft): Promise<void>;
-  /** Whether a decision is open under this number. Throws NO_QUORUM on a member that is no voter, as the next two. */
+  /**
+   * Whether a decision is open under this number. This method and the next two throw NO_QUORUM unless this member is a
+   * voter.
+   */
   confirm(question: { entry: string; number: DecisionNumber }): Promise<boolean>;
-  /** A new certificate for a member. */
+  /** Issues a new certificate for a member. */
   certify(peer: PeerId, signal: AbortSignal): Promise<MemberCertificate>;
-  /** What only voters have, for a backup. */
+  /** The cluster's key and a snapshot of etcd, for a backup. Only voters have them. */
   secrets(signal: AbortSignal): Promise<{ readonly key: ClusterKey; readonly snapshot: Buffer }>;
-  /** Go on alone with the data of this voter, as the only member of etcd. Throws NOT_READY. */
+  /** Continues with this voter's data as the only member of etcd. Throws NOT_READY. */
   recover(generation: number): Promise<void>;
 }
 
-/** What others have of the work that each member does on itself. */
+/** What other code may use of a member's reconcilers. */
 export interface UpkeepContext {
-  /** Tell the others again what this node is and carries. */
+  /** Publishes this node's facts again. */
   publishFacts(): void;
-  /** The same, and resolves once it is said. */
+  /** Like `publishFacts`, but resolves once the facts have been published. */
   settleFacts(): Promise<void>;
   /** Publishes that a local service fails its probe; null withdraws that. */
   reportProbe(service: string, failure: Omit<FailedProbe, "service"> | null): void;
 }
 
-/** What planners and executors have of the voter that holds the lease. */
+/** What planners and executors may use of the leader. */
 export interface HolderContext extends PlannerDeps {
-  /** Handles of etcd's members by a linearizable read, learners too. */
+  /** The handles of etcd's members, including learners, from a linearizable read. */
   readonly etcd: () => Promise<readonly string[]>;
   readonly key: () => ClusterKey;
-  /** Milliseconds that a command of Ceph may take now, to end within the lease. */
+  /** The time in milliseconds that a Ceph command may take now, so that it ends within the lease. */
   readonly callMs: () => number;
 }
 

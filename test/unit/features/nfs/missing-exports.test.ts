@@ -29,7 +29,11 @@ beforeEach(async () => {
     },
   }));
   const told = { settings: { cluster: "share", port: 2049, bind: null, minVersion: 1 }, rank: 0, exports };
-  await prepareNfs(fake.deps, { handle: self, key: makeCephKey((size) => new Uint8Array(size), 0), told });
+  await prepareNfs(fake.deps, {
+    handle: self,
+    key: makeCephKey((size) => new Uint8Array(size), 0),
+    stored: told,
+  });
 });
 afterEach(() => fake.remove());
 
