@@ -1,4 +1,4 @@
-import type { MeshStatus } from "../../src/features/mesh/contract.ts";
+import type { MeshStatus } from "../../src/api/contract/mesh-status.ts";
 import type { StatusReport } from "../../src/features/status/contract.ts";
 import type { LabHosts } from "../lab/lab-hosts.ts";
 import { jsonOn, runOn } from "../lab/node-exec.ts";

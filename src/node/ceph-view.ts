@@ -1,4 +1,5 @@
 import type { Logger } from "pino";
+import type { CephHealth, Recovery } from "../api/contract/health.ts";
 import type {
   CallOptions,
   CephCommands,
@@ -11,7 +12,6 @@ import { type OlderKeyHealth, olderKeyChecks, olderKeyHealth } from "../ceph/com
 import { type SharedHosts, sharedHosts } from "../ceph/plan/shared-hosts.ts";
 import { liveOsds, poolDefault } from "../control/crush/crush-facts.ts";
 import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
-import type { CephHealth, Recovery } from "../features/status/contract.ts";
 import type { OsdId } from "../ids/ids.ts";
 import type { CephSnapshot } from "./events/ceph-events.ts";
 import { placesOf } from "./pool-places.ts";

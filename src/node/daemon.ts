@@ -1,4 +1,7 @@
 import type { Logger } from "pino";
+import type { AvailableDisk } from "../api/contract/disks.ts";
+import type { Condition } from "../api/contract/health.ts";
+import type { MeshStatus } from "../api/contract/mesh-status.ts";
 import { CephAhead } from "../ceph/command/ceph-ahead.ts";
 import { startCephAhead } from "../ceph/command/ceph-runner.ts";
 import { cephPaths } from "../ceph/config/ceph-paths.ts";
@@ -7,10 +10,7 @@ import type { DeviceOwner } from "../ceph/disks/device-owners.ts";
 import { Exclusive } from "../ceph/disks/exclusive.ts";
 import type { CephNode } from "../control/ceph-node.ts";
 import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
-import type { AvailableDisk } from "../features/disks/contract.ts";
 import { features } from "../features/features.ts";
-import type { MeshStatus } from "../features/mesh/contract.ts";
-import type { Condition } from "../features/status/contract.ts";
 import { removeTemporaries } from "../files/atomic-file.ts";
 import type { Handle } from "../ids/ids.ts";
 import type { NodeIdentity } from "../mesh/identity/node-identity.ts";

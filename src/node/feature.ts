@@ -1,9 +1,9 @@
 import type { Endpoint, InputOf } from "../api/contract/endpoint.ts";
+import type { Condition } from "../api/contract/health.ts";
+import type { MeshStatus } from "../api/contract/mesh-status.ts";
 import { KindRegistry } from "../control/services/registry.ts";
 import type { ServiceKind } from "../control/services/service-kind.ts";
-import type { MeshStatus } from "../features/mesh/contract.ts";
 import type { Endpoints } from "../features/routes.ts";
-import type { Condition } from "../features/status/contract.ts";
 import type { Call, HandlersOf } from "./call.ts";
 import type { JobKind } from "./define-job.ts";
 import type { Decisions } from "./member/member-context.ts";

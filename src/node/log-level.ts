@@ -1,5 +1,5 @@
+import type { LogLevel } from "../api/contract/log-level.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
-import type { LogLevel } from "../features/log/contract.ts";
 import type { Json } from "../ids/json.ts";
 
 /** MicroCeph's names with its numbers, and what the log itself calls them. */

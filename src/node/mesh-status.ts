@@ -1,4 +1,4 @@
-import type { MeshStatus } from "../features/mesh/contract.ts";
+import type { MeshStatus } from "../api/contract/mesh-status.ts";
 import { interfaceProblem } from "./chosen-interfaces.ts";
 import { startupObstacle } from "./duplicates/duplicate-text.ts";
 import { clusterFacts } from "./member/cluster-report.ts";

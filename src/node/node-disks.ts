@@ -1,9 +1,9 @@
 import type { Logger } from "pino";
+import type { AvailableDisk, InventoryDisk } from "../api/contract/disks.ts";
 import type { DeviceOwner } from "../ceph/disks/device-owners.ts";
 import { DiskWatch } from "../ceph/disks/disk-watch.ts";
 import { type SurveyedDisk, surveyDisks } from "../ceph/disks/disks.ts";
 import { messageOf } from "../errors/microceph-error.ts";
-import type { AvailableDisk, InventoryDisk } from "../features/disks/contract.ts";
 import { sharedLook } from "../process/shared-look.ts";
 
 export interface NodeDisksDeps {

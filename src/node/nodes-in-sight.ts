@@ -1,5 +1,5 @@
+import type { PendingNode } from "../api/contract/mesh-status.ts";
 import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
-import type { PendingNode } from "../features/mesh/contract.ts";
 import { fingerprintWords } from "../mesh/identity/fingerprint.ts";
 import { admissionInSight } from "./member/cluster-report.ts";
 import type { MemberContext } from "./member/member-context.ts";

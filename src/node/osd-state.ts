@@ -1,4 +1,4 @@
-import type { ConfiguredDisk } from "../features/disks/contract.ts";
+import type { ConfiguredDisk } from "../api/contract/disks.ts";
 
 type Said = Pick<ConfiguredDisk, "state" | "reason">;
 

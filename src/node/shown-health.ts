@@ -1,4 +1,4 @@
-import type { CephHealth, Condition } from "../features/status/contract.ts";
+import type { CephHealth, Condition } from "../api/contract/health.ts";
 
 /** Conditions under which writes wait or lose a copy, and which Ceph tells of later or never; with a check's words. */
 const beforeCeph = new Map([

@@ -1,7 +1,7 @@
 // Disks that go and come back: drained, called off, replaced, lost with their host. Real Ceph on block devices.
 import { afterAll, beforeAll, expect, it } from "vitest";
+import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
 import type { Job } from "../../src/api/contract/jobs.ts";
-import type { ConfiguredDisk } from "../../src/features/disks/contract.ts";
 import type { DiskList } from "../../src/features/disks/disk-lists.ts";
 import { LabCluster, minutes } from "./support/cluster.ts";
 import { Lab } from "./support/lab.ts";

@@ -3,10 +3,11 @@
 import { truncateSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { capture } from "../../scripts/lab/run.ts";
+import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
+import type { Condition } from "../../src/api/contract/health.ts";
 import type { Job } from "../../src/api/contract/jobs.ts";
-import type { ConfiguredDisk, DiskReport } from "../../src/features/disks/contract.ts";
+import type { DiskReport } from "../../src/features/disks/contract.ts";
 import type { DiskList } from "../../src/features/disks/disk-lists.ts";
-import type { Condition } from "../../src/features/status/contract.ts";
 import { LabCluster, minutes } from "./support/cluster.ts";
 import { EventReader } from "./support/event-reader.ts";
 import { Lab } from "./support/lab.ts";

@@ -1,6 +1,6 @@
 // An operator uses Ceph's own commands to remove what the cluster has created.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { ConfiguredDisk } from "../../src/features/disks/contract.ts";
+import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
 import { healthyTrio } from "../lab/support/healthy-trio.ts";
 import type { Lab } from "../lab/support/lab.ts";

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { RunResult } from "../../scripts/lab/run.ts";
-import type { ConfiguredDisk } from "../../src/features/disks/contract.ts";
+import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
 import type { DiskList } from "../../src/features/disks/disk-lists.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { trio } from "../lab/support/healthy-trio.ts";

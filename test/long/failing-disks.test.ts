@@ -1,7 +1,7 @@
 // OSDs on disks that are slow, that stall, and that make them crash.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { isRootless } from "../../scripts/lab/machine.ts";
-import type { ConfiguredDisk } from "../../src/features/disks/contract.ts";
+import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { makeHealthy } from "../lab/support/healthy-trio.ts";
 import { Lab } from "../lab/support/lab.ts";

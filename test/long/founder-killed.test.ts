@@ -1,6 +1,6 @@
 // Founders that are killed, or stay away. Real daemons and Ceph, no disks.
 import { afterEach, expect, it } from "vitest";
-import type { MeshStatus } from "../../src/features/mesh/contract.ts";
+import type { MeshStatus } from "../../src/api/contract/mesh-status.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { trio } from "../lab/support/healthy-trio.ts";
 import { Lab } from "../lab/support/lab.ts";

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { basename } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { isRootless } from "../../scripts/lab/machine.ts";
-import type { ConfiguredDisk } from "../../src/features/disks/contract.ts";
+import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
 import { healthyTrio } from "../lab/support/healthy-trio.ts";
 import { LabIncidents } from "../lab/support/incidents.ts";

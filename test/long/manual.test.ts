@@ -1,7 +1,7 @@
 // Every command on the manual's pages is typed, in the page's order, on hosts that have what the page expects. Real Ceph.
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { ConfiguredDisk } from "../../src/features/disks/contract.ts";
+import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
 import { trio } from "../lab/support/healthy-trio.ts";
 import type { Lab } from "../lab/support/lab.ts";

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { processesOf } from "../../scripts/lab/processes.ts";
-import type { Condition } from "../../src/features/status/contract.ts";
+import type { Condition } from "../../src/api/contract/health.ts";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
 import { configWithDashboard } from "../lab/support/dashboard.ts";
 import { healthyTrio } from "../lab/support/healthy-trio.ts";

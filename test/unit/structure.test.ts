@@ -48,12 +48,14 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** Where what a program can do is listed, and who reads the list. All others have only plain data of a feature. */
-const lists: Readonly<Record<string, string>> = {
-  "features/commands.ts": "cli/program.ts",
-  "features/features.ts": "node/daemon.ts",
+/** The lists of all features, and the files that read them. */
+const lists: Readonly<Record<string, readonly string[]>> = {
+  "features/commands.ts": ["cli/program.ts"],
+  "features/features.ts": ["node/daemon.ts"],
+  "features/routes.ts": ["api/application.ts", "api/client.ts", "api/handlers.ts", "node/feature.ts"],
 };
-const plainRooms = ["api", "errors", "features", "ids"];
+/** These translate between MicroCeph's API and the contracts of our features. */
+const translators = ["api/microceph-replies.ts", "api/microcluster.ts"];
 
 /** Modules that a pure core must not touch: time, files, network and processes are handed in. */
 const impure = /^node:(fs|net|dgram|http|child_process|timers|process|worker_threads)/;
@@ -116,10 +118,12 @@ describe("the structure of src", () => {
       // The version is kept in one place, the package's own file.
       if (room === other || target === resolve(source, "../package.json")) return false;
       const may = allowed[room] ?? [];
-      if (other === "features" && lists[relative(source, target)] !== relative(source, file)) {
-        return loadedWith(target).some((name) => !plainRooms.includes(name.split("/")[0] ?? ""));
+      if (other === "features") {
+        const [from, to] = [relative(source, file), relative(source, target)];
+        return (
+          !lists[to]?.includes(from) && !(translators.includes(from) && /\/(?:contract|routes)\.ts$/.test(to))
+        );
       }
-      if (other === "features") return false;
       return !may.includes(other) && !(typeOnly && may.includes(`types:${other}`));
     });
     expect(wrong.map(({ file, from }) => `${relative(source, file)} imports ${from}`)).toEqual([]);

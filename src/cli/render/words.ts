@@ -1,4 +1,4 @@
-import type { MemberStatus } from "../../features/mesh/contract.ts";
+import type { MemberStatus } from "../../api/contract/mesh-status.ts";
 import { formatBytes } from "../../ids/byte-size.ts";
 
 /** A length of time for people, at most two units: `45 s`, `3 min`, `23 h 12 min`, `5 d 2 h`. */

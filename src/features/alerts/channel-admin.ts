@@ -1,10 +1,10 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
+import type { Condition } from "../../api/contract/health.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import { info, warning } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 import { type Channel, channelSetting, channelsIn, silencedUntil, silenceSetting } from "./channels.ts";
 import {
   type AlertStatus,

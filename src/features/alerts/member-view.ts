@@ -1,5 +1,5 @@
+import type { MemberStatus, MeshStatus } from "../../api/contract/mesh-status.ts";
 import type { PeerId } from "../../ids/ids.ts";
-import type { MemberStatus, MeshStatus } from "../mesh/contract.ts";
 import type { ShutdownRecord } from "../shutdown/records.ts";
 
 /** Senders exchange ledgers with each other, so their number is limited in a large cluster. */

@@ -1,4 +1,5 @@
 import { z } from "zod";
+import type { Condition } from "../../api/contract/health.ts";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { applyEncryption, readEncryption } from "../../ceph/command/network-encryption.ts";
 import { parseAnswer } from "../../ceph/command/schemas.ts";
@@ -9,7 +10,6 @@ import { defineJob } from "../../node/define-job.ts";
 import type { Handler } from "../../node/feature.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { warning } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 import { rollingKinds, untilTurn } from "../upgrade/restart-turn.ts";
 import { restartInTurn } from "../upgrade/upgrade.ts";
 import { type EncryptionReply, encryptionRequest } from "./contract.ts";

@@ -1,3 +1,4 @@
+import type { Condition } from "../../api/contract/health.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import type { Call } from "../../node/call.ts";
 import type { Guards } from "../../node/feature.ts";
@@ -6,7 +7,6 @@ import type { MemberContext } from "../../node/member/member-context.ts";
 import { plannedMembers } from "../../node/member/planned-members.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import { warning } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 import type { ClientRow } from "./contract.ts";
 import { knownMonitors, type MonitorFacts, wouldStrand } from "./monitor-list.ts";
 import { type ClientRecord, clientRecords, entityOf } from "./records.ts";

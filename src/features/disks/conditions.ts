@@ -1,7 +1,7 @@
+import type { Condition } from "../../api/contract/health.ts";
 import { configuredDisks } from "../../node/member/cluster-report.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { info, warning } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 import { pausedDrains } from "./osd-removal.ts";
 
 /** Of OSDs in these states there is nothing to say, or Ceph says it itself. */

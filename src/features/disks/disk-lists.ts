@@ -1,12 +1,7 @@
+import type { ConfiguredDisk, InventoryDisk, NodeInventory } from "../../api/contract/disks.ts";
 import { borderedTable, type Table } from "../../cli/render/table.ts";
 import { bytes, naturally } from "../../cli/render/words.ts";
-import type {
-  ConfiguredDisk,
-  DiskReport,
-  InventoryDisk,
-  NodeInventory,
-  PlannedPartition,
-} from "./contract.ts";
+import type { DiskReport, PlannedPartition } from "./contract.ts";
 
 interface ListedDisk {
   readonly Model: string;

@@ -1,3 +1,4 @@
+import type { Condition } from "../../api/contract/health.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { isActiveMember } from "../../mesh/duplicates/key-holder.ts";
 import type { Call } from "../../node/call.ts";
@@ -11,7 +12,6 @@ import type { Feature, Handler } from "../../node/feature.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { assertStarted } from "../../node/runtime-of.ts";
 import { fault, warning } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 import { duplicateEndpoints } from "./contract.ts";
 
 function conditions({ duplicates: guard }: NodeContext): Condition[] {

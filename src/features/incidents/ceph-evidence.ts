@@ -1,10 +1,10 @@
 import { z } from "zod";
+import type { CephHealth } from "../../api/contract/health.ts";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { parseAnswer } from "../../ceph/command/schemas.ts";
 import { overfullOsds } from "../../ceph/placement/obstacles.ts";
 import type { PlacementModel } from "../../ceph/placement/placement-model.ts";
 import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
-import type { CephHealth } from "../status/contract.ts";
 import { inconsistentGroups } from "./rules/disks.ts";
 
 export interface EvidenceDeps {

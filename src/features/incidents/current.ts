@@ -1,10 +1,10 @@
+import type { Condition } from "../../api/contract/health.ts";
+import type { MeshStatus } from "../../api/contract/mesh-status.ts";
 import { inventories, namedMembers, osdHosts } from "../../node/member/cluster-report.ts";
 import { graceOf, graceSettings } from "../../node/member/losses.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { meshStatusOf } from "../../node/mesh-status.ts";
 import type { NodeContext } from "../../node/node-context.ts";
-import type { MeshStatus } from "../mesh/contract.ts";
-import type { Condition } from "../status/contract.ts";
 import type { CephEvidence } from "./ceph-evidence.ts";
 import type { Incident } from "./contract.ts";
 import { deriveIncidents } from "./derive.ts";

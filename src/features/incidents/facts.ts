@@ -1,8 +1,8 @@
+import type { CephHealth, Condition } from "../../api/contract/health.ts";
+import type { MeshStatus } from "../../api/contract/mesh-status.ts";
 import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
 import type { OsdDevice } from "../../state/document/cluster-document.ts";
 import type { Finding } from "../doctor/contract.ts";
-import type { MeshStatus } from "../mesh/contract.ts";
-import type { CephHealth, Condition } from "../status/contract.ts";
 
 /** An OSD, as its host and Ceph last reported it. */
 export interface DiskFacts {

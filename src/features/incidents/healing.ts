@@ -1,4 +1,4 @@
-import type { CephHealth } from "../status/contract.ts";
+import type { CephHealth } from "../../api/contract/health.ts";
 import type { DiskFacts } from "./facts.ts";
 import type { Situation } from "./situation.ts";
 import { roughly } from "./words.ts";

@@ -1,8 +1,8 @@
+import type { Condition } from "../../api/contract/health.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { placedOn, specOf } from "../../node/services/placed-report.ts";
 import { info } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 import type { ServiceFacts } from "./facts.ts";
 
 /** The services that are enabled, as the journal and the document have them. */

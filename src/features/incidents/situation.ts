@@ -1,4 +1,4 @@
-import type { MemberStatus } from "../mesh/contract.ts";
+import type { MemberStatus } from "../../api/contract/mesh-status.ts";
 import type { DataEffect, Incident } from "./contract.ts";
 import { dataEffect } from "./data-effect.ts";
 import type { DiskFacts, IncidentFacts } from "./facts.ts";

@@ -1,4 +1,4 @@
-import type { Condition } from "../status/contract.ts";
+import type { Condition } from "../../api/contract/health.ts";
 import type { IncidentFacts } from "./facts.ts";
 
 /** One of our conditions, one of Ceph's health checks, or the part of a check that concerns one daemon. */

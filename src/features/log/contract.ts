@@ -1,9 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
-import type { Shape } from "../../api/contract/shape.ts";
-
-export const logLevel = z.object({ level: z.int().min(0).max(6) });
-export type LogLevel = Shape<typeof logLevel>;
+import { logLevel } from "../../api/contract/log-level.ts";
 
 export const logEndpoints = {
   logLevel: {

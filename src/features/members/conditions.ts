@@ -1,10 +1,10 @@
+import type { Condition } from "../../api/contract/health.ts";
+import type { MeshStatus } from "../../api/contract/mesh-status.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { NodeContext } from "../../node/node-context.ts";
-import type { MeshStatus } from "../mesh/contract.ts";
 import { isMaintainedByShutdown } from "../shutdown/records.ts";
 import { warning } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 import { leftOutConditions } from "./left-out-conditions.ts";
 import { linkConditions } from "./link-conditions.ts";
 import { quorumConditions } from "./quorum-conditions.ts";

@@ -1,10 +1,11 @@
+import type { AvailableDisk } from "../../api/contract/disks.ts";
+import type { MeshStatus } from "../../api/contract/mesh-status.ts";
 import { command } from "../../cli/command.ts";
 import { printable } from "../../cli/render/sanitize.ts";
 import { line } from "../../cli/render/words.ts";
 import type { Session } from "../../cli/session.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import type { AvailableDisk, DiskReport } from "../disks/contract.ts";
-import type { MeshStatus } from "../mesh/contract.ts";
+import type { DiskReport } from "../disks/contract.ts";
 
 /** Milliseconds between two looks at whether the cluster has taken this node. */
 const lookMs = 1_000;

@@ -1,5 +1,5 @@
+import type { Condition } from "../../api/contract/health.ts";
 import { warning } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 
 /** Members of which not everything is known to the others: there was no room for it. */
 export function leftOutConditions(

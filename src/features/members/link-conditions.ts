@@ -1,6 +1,6 @@
-import type { MemberStatus } from "../mesh/contract.ts";
+import type { Condition } from "../../api/contract/health.ts";
+import type { MemberStatus } from "../../api/contract/mesh-status.ts";
 import { warning } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 
 /** `unreached`: ids of those that it does not reach, as it last said. */
 type Linked = Pick<MemberStatus, "id" | "name" | "presence"> & { readonly unreached: readonly string[] };

@@ -1,7 +1,7 @@
+import type { Condition } from "../../api/contract/health.ts";
+import type { MeshStatus, MonitorCounts } from "../../api/contract/mesh-status.ts";
 import { shellWord } from "../../ids/shell-word.ts";
-import type { MeshStatus, MonitorCounts } from "../mesh/contract.ts";
 import { info, warning } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 
 /** Milliseconds in which a monitor that is started is in quorum. */
 export const monitorStartMs = 60_000;

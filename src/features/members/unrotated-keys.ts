@@ -1,7 +1,7 @@
+import type { Condition } from "../../api/contract/health.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { warning } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 
 /** The document has one such setting for each revoked member, until the keys of all daemons have been replaced. */
 const prefix = "unrotated-keys.";

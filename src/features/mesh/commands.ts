@@ -1,3 +1,4 @@
+import type { AdmissionMode, SelfStatus } from "../../api/contract/mesh-status.ts";
 import { type CliCommand, command } from "../../cli/command.ts";
 import { parseDuration } from "../../cli/duration.ts";
 import { nodeHelp, watchOption } from "../../cli/option-values.ts";
@@ -7,13 +8,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import { hostPort } from "../../ids/host-port.ts";
 import type { Settings } from "../status/contract.ts";
 import { admissionText } from "./admission-text.ts";
-import type {
-  AdmissionMode,
-  FingerprintReport,
-  NamedNodes,
-  SelfStatus,
-  StaticPeerReply,
-} from "./contract.ts";
+import type { FingerprintReport, NamedNodes, StaticPeerReply } from "./contract.ts";
 import { meshStatusText } from "./status-text.ts";
 
 export const commands: CliCommand[] = [

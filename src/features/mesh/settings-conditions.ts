@@ -1,7 +1,7 @@
+import type { Condition } from "../../api/contract/health.ts";
 import { interfaceProblem } from "../../node/chosen-interfaces.ts";
 import type { DaemonSettings } from "../../node/settings.ts";
 import { warning } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 
 /** Mistakes in this node's own settings. */
 export function settingsConditions({ name, mistakes = [], interfaces }: DaemonSettings): Condition[] {

@@ -1,8 +1,14 @@
+import type {
+  MemberStatus,
+  MeshStatus,
+  MonitorCounts,
+  PendingNode,
+  Presence,
+} from "../../api/contract/mesh-status.ts";
 import type { Paint, Style } from "../../cli/render/paint.ts";
 import { alignedTable, type Cell } from "../../cli/render/table.ts";
 import { ago, counted, left, naturally, presenceText, serviceOrder } from "../../cli/render/words.ts";
 import { admissionText } from "./admission-text.ts";
-import type { MemberStatus, MeshStatus, MonitorCounts, PendingNode, Presence } from "./contract.ts";
 import { isElecting } from "./election.ts";
 
 const presenceStyles: Readonly<Record<Presence, Style>> = {

@@ -1,3 +1,5 @@
+import type { Condition } from "../../api/contract/health.ts";
+import type { MeshStatus } from "../../api/contract/mesh-status.ts";
 import { hostOf } from "../../ceph/plan/moves.ts";
 import { placedMonitors } from "../../control/monitors/ceph-planner.ts";
 import type { PeerId } from "../../ids/ids.ts";
@@ -5,9 +7,7 @@ import { addressIn } from "../../node/interface-facts.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { NodeContext } from "../../node/node-context.ts";
-import type { MeshStatus } from "../mesh/contract.ts";
 import { warning } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 import { areMonitorsStranded } from "./monitor-move.ts";
 import { virtualIpConflicts } from "./virtual-ip-conflicts.ts";
 

@@ -1,6 +1,6 @@
+import type { Condition } from "../../api/contract/health.ts";
 import type { HeldVirtualIp } from "../../state/document/cluster-document.ts";
 import { fault } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 
 export interface VirtualIpHolder {
   readonly name: string;

@@ -1,7 +1,7 @@
+import type { Condition } from "../../api/contract/health.ts";
+import type { MemberStatus } from "../../api/contract/mesh-status.ts";
 import type { NodeFacts } from "../../state/document/cluster-document.ts";
-import type { MemberStatus } from "../mesh/contract.ts";
 import { warning } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 
 /** Gateways that run without some of their exports. */
 export function missingConditions(

@@ -1,5 +1,6 @@
 import { constants } from "node:os";
 import { z } from "zod";
+import type { Condition } from "../../api/contract/health.ts";
 import type { Shape } from "../../api/contract/shape.ts";
 import type { CephCommands } from "../../ceph/command/commands.ts";
 import { isRefusal } from "../../ceph/command/words.ts";
@@ -18,7 +19,6 @@ import { disablePlaced, putSpec, targetsOf, zoneOf } from "../../node/services/p
 import type { FileSystemRow } from "../file-systems/contract.ts";
 import { listFileSystems } from "../file-systems/file-systems.ts";
 import { warning } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 import type { disableNfsRequest, enableNfsRequest, NfsExportRow, nfsExportRequest } from "./contract.ts";
 import type { NfsExport } from "./ganesha-config.ts";
 import { nfsKind } from "./kind.ts";

@@ -1,6 +1,6 @@
+import type { Condition } from "../../api/contract/health.ts";
 import type { SharedHosts } from "../../ceph/plan/shared-hosts.ts";
 import { warning } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 
 /** Pools that are named; more are counted. */
 const named = 3;

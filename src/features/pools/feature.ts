@@ -1,10 +1,10 @@
+import type { Condition } from "../../api/contract/health.ts";
 import { stayingOsds } from "../../control/crush/crush-facts.ts";
 import { layoutPools } from "../../control/crush/pool-layout.ts";
 import { kinds } from "../../control/decisions.ts";
 import type { Feature } from "../../node/feature.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { refusalOf } from "../../node/refusal.ts";
-import type { Condition } from "../status/contract.ts";
 import { poolEndpoints } from "./contract.ts";
 import { checkConversion, convertPoolsJob, previewConversion } from "./conversion.ts";
 import { copyConditions } from "./copy-conditions.ts";

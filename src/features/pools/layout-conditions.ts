@@ -1,3 +1,4 @@
+import type { Condition } from "../../api/contract/health.ts";
 import { fewestPlaces } from "../../ceph/plan/failure-domain.ts";
 import { fullSize } from "../../ceph/plan/pool-profile.ts";
 import {
@@ -8,7 +9,6 @@ import {
   twoHostTarget,
 } from "../../ceph/plan/two-hosts.ts";
 import { info, warning } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 import { listedPools } from "./copy-conditions.ts";
 
 /** Reports pools whose layout does not suit the hosts that have disks. Ceph's own pools alone are not worth a report. */

@@ -1,12 +1,12 @@
 import { createHash } from "node:crypto";
 import { join } from "node:path";
+import type { Condition } from "../../api/contract/health.ts";
 import { adminCapabilities, renderKeyring } from "../../ceph/config/keyring.ts";
 import { monState } from "../../ceph/daemons/mon.ts";
 import { isGuest } from "../../control/monitors/origin.ts";
 import type { Upkeep } from "../../node/member/upkeep-task.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { warning } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 
 const callTimeoutMs = 15_000;
 /** The exit statuses of `ceph` for ENOENT and EEXIST. */

@@ -1,7 +1,7 @@
+import type { Condition } from "../../api/contract/health.ts";
 import { counted } from "../../ids/counted.ts";
 import type { RollbackFacts } from "../../state/document/cluster-document.ts";
 import { fault } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 import type { RollbackPlan } from "./contract.ts";
 
 export interface RollbackMember {

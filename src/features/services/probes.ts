@@ -1,3 +1,5 @@
+import type { Condition } from "../../api/contract/health.ts";
+import type { MemberStatus } from "../../api/contract/mesh-status.ts";
 import { lastComplaint } from "../../ceph/daemons/complaint.ts";
 import { unitName } from "../../ceph/daemons/deps.ts";
 import { panels } from "../../ceph/plan/panels.ts";
@@ -7,10 +9,8 @@ import { isMaintained } from "../../node/member/maintained.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { Upkeep, UpkeepTask } from "../../node/member/upkeep-task.ts";
 import type { NodeFacts } from "../../state/document/cluster-document.ts";
-import type { MemberStatus } from "../mesh/contract.ts";
 import { probePanel } from "../panels/probe.ts";
 import { warning } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 import { type Observation, ServiceWatch } from "./service-watch.ts";
 
 type Member = Pick<MemberContext, "handle" | "deps" | "document" | "journal" | "cephView" | "upkeep">;

@@ -1,7 +1,7 @@
+import type { Condition } from "../../api/contract/health.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { warning } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 import { returnTimeoutMinutes } from "./member-return.ts";
 import { shutdownRecords } from "./records.ts";
 

@@ -1,4 +1,4 @@
-import type { Condition } from "./contract.ts";
+import type { Condition } from "../../api/contract/health.ts";
 
 export const info = (code: string, text: string): Condition => ({ code, severity: "info", text });
 export const warning = (code: string, text: string): Condition => ({ code, severity: "warning", text });

@@ -1,9 +1,9 @@
+import type { Condition } from "../../api/contract/health.ts";
+import type { MeshStatus } from "../../api/contract/mesh-status.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import type { NodeContext } from "../../node/node-context.ts";
-import type { MeshStatus } from "../mesh/contract.ts";
 import { isElecting } from "../mesh/election.ts";
 import { fault, warning } from "./condition.ts";
-import type { Condition } from "./contract.ts";
 
 /** Askings of Ceph in a row without an answer: an election ends sooner. */
 const missesShown = 4;

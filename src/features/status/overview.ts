@@ -1,3 +1,4 @@
+import type { CephHealth, Condition } from "../../api/contract/health.ts";
 import type { Paint, Style } from "../../cli/render/paint.ts";
 import { alignedTable, type Cell } from "../../cli/render/table.ts";
 import { ago, bytes, counted, presenceText, serviceOrder } from "../../cli/render/words.ts";
@@ -6,7 +7,7 @@ import { incidentLines } from "../incidents/incident-lines.ts";
 import { besidesIncidents } from "../incidents/incident-text.ts";
 import { admissionText, openAdmissionWarning } from "../mesh/admission-text.ts";
 import { decisionsText, labelled, memberTable, quorumAlarm } from "../mesh/status-text.ts";
-import type { CephHealth, Condition, StatusReport } from "./contract.ts";
+import type { StatusReport } from "./contract.ts";
 import { recoveryText } from "./recovery-text.ts";
 
 const healthStyles: Readonly<Record<CephHealth["status"], Style>> = {

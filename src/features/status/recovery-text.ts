@@ -1,5 +1,5 @@
+import type { Recovery } from "../../api/contract/health.ts";
 import { counted, duration } from "../../cli/render/words.ts";
-import type { Recovery } from "./contract.ts";
 
 /** What Ceph has left to do, and how long that takes at its present pace. */
 export function recoveryText({ degraded, misplaced, secondsLeft }: Recovery): string {

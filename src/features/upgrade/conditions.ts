@@ -1,10 +1,10 @@
+import type { Condition } from "../../api/contract/health.ts";
 import { cephKeyKind } from "../../ceph/config/keyring.ts";
 import { newerKind } from "../../ceph/plan/key-renewal.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { placedKeys } from "../../node/services/placed-keys.ts";
 import { chosenOlderKeys } from "../config/older-keys.ts";
 import { info } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 import { keyConditions } from "./key-conditions.ts";
 import { publishedPrograms } from "./member-programs.ts";
 import { mixedReleaseConditions } from "./mixed-releases.ts";

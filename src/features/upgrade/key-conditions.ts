@@ -1,9 +1,9 @@
+import type { Condition } from "../../api/contract/health.ts";
 import type { OlderKeyHealth } from "../../ceph/command/key-health.ts";
 import { olderClientChecks } from "../../ceph/plan/key-mutes.ts";
 import { type KeyedMember, olderClients } from "../../ceph/plan/key-renewal.ts";
 import { shortList } from "../../ceph/plan/key-users.ts";
 import { info, warning } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 
 const namedClients = 5;
 const weakType = "the older, weaker type (CVE-2025-30156)";

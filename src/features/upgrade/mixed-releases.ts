@@ -1,7 +1,7 @@
+import type { Condition } from "../../api/contract/health.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { longestLeap, majorOf } from "../../version/runtime-choice.ts";
 import { warning } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 import type { MemberPrograms } from "./version-conditions.ts";
 
 /** Warn if members start their daemons from different Ceph releases, which Ceph supports only during an upgrade. */

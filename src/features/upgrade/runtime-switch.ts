@@ -1,4 +1,5 @@
 import { readlink } from "node:fs/promises";
+import type { Condition } from "../../api/contract/health.ts";
 import type { DaemonDeps } from "../../ceph/daemons/deps.ts";
 import { UnitFolder } from "../../ceph/runner/unit-folder.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
@@ -7,7 +8,6 @@ import { removeUnusedRuntimes } from "../../node/unused-runtimes.ts";
 import { activeRuntime, runtimeOfExecutable } from "../../process/runtime.ts";
 import { majorOf } from "../../version/runtime-choice.ts";
 import { info } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 
 /** The setting that holds the newest Ceph release, such as `20`, that `cluster upgrade run` has approved. */
 export const approvedReleaseSetting = "upgrade.approved-release";

@@ -1,7 +1,7 @@
+import type { Condition } from "../../api/contract/health.ts";
 import { knowsNewerKeys, newerKeyVersions } from "../../ceph/plan/rolling.ts";
 import { gatewayFault, supportProblem, untestedNote } from "../../version/program-support.ts";
 import { info, warning } from "../status/condition.ts";
-import type { Condition } from "../status/contract.ts";
 
 /** What one member has installed; empty where it has not said so. */
 export interface MemberPrograms {

@@ -1,3 +1,4 @@
+import type { ConfiguredDisk } from "../../api/contract/disks.ts";
 import type { CrushRule, Pool } from "../../ceph/command/commands.ts";
 import { twoHostRule } from "../../ceph/plan/failure-domain.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
@@ -13,7 +14,6 @@ import type { MemberContext } from "../../node/member/member-context.ts";
 import { readFrom } from "../../node/member-job.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import type { Entry } from "../../state/journal/types.ts";
-import type { ConfiguredDisk } from "../disks/contract.ts";
 import { type Explanation, explanation } from "./contract.ts";
 import { daemonDecisions, isOfOsd, lastDecisions, partOf, told } from "./decisions-about.ts";
 import { shownSubject } from "./shown-subject.ts";

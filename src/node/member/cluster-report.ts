@@ -1,6 +1,6 @@
 import { z } from "zod";
-import { type ConfiguredDisk, inventoryDisk, type NodeInventory } from "../../features/disks/contract.ts";
-import type { Admission, MemberStatus, MeshStatus, MonitorCounts } from "../../features/mesh/contract.ts";
+import { type ConfiguredDisk, inventoryDisk, type NodeInventory } from "../../api/contract/disks.ts";
+import type { Admission, MemberStatus, MeshStatus, MonitorCounts } from "../../api/contract/mesh-status.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import { shellWord } from "../../ids/shell-word.ts";
 import { fingerprintWords } from "../../mesh/identity/fingerprint.ts";

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { expect } from "vitest";
 import { run } from "../../../scripts/lab/run.ts";
-import type { Condition } from "../../../src/features/status/contract.ts";
+import type { Condition } from "../../../src/api/contract/health.ts";
 import { minutes } from "./cluster.ts";
 import type { Lab } from "./lab.ts";
 

@@ -1,7 +1,7 @@
 import { basename } from "node:path";
 import type { ExecOptions } from "../../../scripts/lab/node-exec.ts";
 import type { RunResult } from "../../../scripts/lab/run.ts";
-import type { MeshStatus } from "../../../src/features/mesh/contract.ts";
+import type { MeshStatus } from "../../../src/api/contract/mesh-status.ts";
 import type { JournalEntry } from "../../../src/features/status/contract.ts";
 import type { Lab } from "./lab.ts";
 

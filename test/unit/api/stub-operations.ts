@@ -1,3 +1,4 @@
+import type { InventoryDisk } from "../../../src/api/contract/disks.ts";
 import type { EventData, EventType, MeshEvent } from "../../../src/api/contract/events.ts";
 import type { Job } from "../../../src/api/contract/jobs.ts";
 import type { PlacedReport } from "../../../src/api/contract/services.ts";
@@ -5,7 +6,6 @@ import type { Refusal } from "../../../src/api/contract/shape.ts";
 import type { ForwardReply, ForwardRequest, Handlers, Served } from "../../../src/api/handlers.ts";
 import { notInitialized } from "../../../src/api/not-initialized.ts";
 import { MicrocephError } from "../../../src/errors/microceph-error.ts";
-import type { InventoryDisk } from "../../../src/features/disks/contract.ts";
 import { features } from "../../../src/features/features.ts";
 import type { FileSystemRow } from "../../../src/features/file-systems/contract.ts";
 import type { NfsExportRow } from "../../../src/features/nfs/contract.ts";

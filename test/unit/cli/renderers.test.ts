@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import type { MeshStatus } from "../../../src/api/contract/mesh-status.ts";
 import { coloured, paintFor, plain } from "../../../src/cli/render/paint.ts";
 import { printable, printableData, printableJson } from "../../../src/cli/render/sanitize.ts";
 import { borderedTable, compactTable, csvTable, fitted } from "../../../src/cli/render/table.ts";
@@ -13,7 +14,6 @@ import {
 import { eventLine } from "../../../src/features/events/event-line.ts";
 import { clusterTable } from "../../../src/features/members/member-table.ts";
 import { admissionText } from "../../../src/features/mesh/admission-text.ts";
-import type { MeshStatus } from "../../../src/features/mesh/contract.ts";
 import { meshStatusText, referenceOf } from "../../../src/features/mesh/status-text.ts";
 import type { StatusReport } from "../../../src/features/status/contract.ts";
 import { deploymentSummary, healthSummary } from "../../../src/features/status/deployment-summary.ts";

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
+import type { CephHealth } from "../../../src/api/contract/health.ts";
 import { warning } from "../../../src/features/status/condition.ts";
-import type { CephHealth } from "../../../src/features/status/contract.ts";
 import { shownHealth } from "../../../src/node/shown-health.ts";
 
 it.each([

@@ -1,6 +1,6 @@
+import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 import { listed } from "../../capacity/words.ts";
-import type { MemberStatus } from "../../mesh/contract.ts";
 import { isElecting } from "../../mesh/election.ts";
 import { healingOf } from "../healing.ts";
 import {

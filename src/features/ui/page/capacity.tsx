@@ -1,9 +1,9 @@
 import type { VNode } from "preact";
+import type { CephHealth } from "../../../api/contract/health.ts";
 import { ago, bytes } from "../../../cli/render/words.ts";
 import type { Capacity, Space } from "../../capacity/contract.ts";
 import { listed } from "../../capacity/words.ts";
 import { sentence } from "../../incidents/words.ts";
-import type { CephHealth } from "../../status/contract.ts";
 import { spreadOf } from "../sentences.ts";
 import { Fill, Why } from "./parts.tsx";
 

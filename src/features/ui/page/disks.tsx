@@ -1,7 +1,8 @@
 import type { VNode } from "preact";
+import type { InventoryDisk } from "../../../api/contract/disks.ts";
+import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
 import { bytes, naturally } from "../../../cli/render/words.ts";
-import type { DiskReport, InventoryDisk } from "../../disks/contract.ts";
-import type { MemberStatus } from "../../mesh/contract.ts";
+import type { DiskReport } from "../../disks/contract.ts";
 import type { StatusReport } from "../../status/contract.ts";
 import { call, finish, Refusal } from "./api.ts";
 import { type Tell, useAction, useAnswer } from "./hooks.ts";

@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import type { PendingNode } from "../../mesh/contract.ts";
+import type { PendingNode } from "../../../api/contract/mesh-status.ts";
 import type { StatusReport } from "../../status/contract.ts";
 import { call, finish } from "./api.ts";
 import { useAction, useAnswer } from "./hooks.ts";

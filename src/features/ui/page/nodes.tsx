@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
+import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
 import { bytes, naturally, presenceText, serviceOrder } from "../../../cli/render/words.ts";
 import type { Capacity } from "../../capacity/contract.ts";
-import type { MemberStatus } from "../../mesh/contract.ts";
 import type { StatusReport } from "../../status/contract.ts";
 import { Fill, Section, Why } from "./parts.tsx";
 

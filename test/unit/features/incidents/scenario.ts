@@ -1,8 +1,9 @@
 // A healthy cluster of three hosts as incident facts, and the changes that faults make to them.
+
+import type { CephHealth, Condition } from "../../../../src/api/contract/health.ts";
+import type { MemberStatus } from "../../../../src/api/contract/mesh-status.ts";
 import type { PlacementSnapshot } from "../../../../src/ceph/placement/snapshot.ts";
 import type { DiskFacts, IncidentFacts } from "../../../../src/features/incidents/facts.ts";
-import type { MemberStatus } from "../../../../src/features/mesh/contract.ts";
-import type { CephHealth, Condition } from "../../../../src/features/status/contract.ts";
 import { gib, snapshotOf } from "../../../support/placement.ts";
 import { healthyStatus } from "../../api/stub-operations.ts";
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
+import type { MeshStatus } from "../../../../src/api/contract/mesh-status.ts";
 import { kinds } from "../../../../src/control/decisions.ts";
 import { monitorStartMs, quorumConditions } from "../../../../src/features/members/quorum-conditions.ts";
-import type { MeshStatus } from "../../../../src/features/mesh/contract.ts";
 import { MonitorWatch } from "../../../../src/node/member/monitor-watch.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
 

@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
+import type { CephHealth } from "../../../../src/api/contract/health.ts";
 import { deriveIncidents } from "../../../../src/features/incidents/derive.ts";
-import type { CephHealth, StatusReport } from "../../../../src/features/status/contract.ts";
+import type { StatusReport } from "../../../../src/features/status/contract.ts";
 import { refusalSentence, spreadOf, verdictOf } from "../../../../src/features/ui/sentences.ts";
 import { healthyStatus } from "../../api/stub-operations.ts";
 import { check, factsAfter } from "../incidents/scenario.ts";

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { CephHealth, Condition, StatusReport } from "../../../../src/features/status/contract.ts";
+import type { CephHealth, Condition } from "../../../../src/api/contract/health.ts";
+import type { StatusReport } from "../../../../src/features/status/contract.ts";
 import { refreshObstacles } from "../../../../src/features/upgrade/refresh-obstacles.ts";
 
 function report(

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from "vitest";
+import type { CephHealth } from "../../../../src/api/contract/health.ts";
 import type { CrushRule, Pool } from "../../../../src/ceph/command/commands.ts";
 import { kinds } from "../../../../src/control/decisions.ts";
-import type { CephHealth } from "../../../../src/features/status/contract.ts";
 import { decisionsOf, explain, reasonsOfPool } from "../../../../src/features/why/explain.ts";
 import { planOf } from "../../../../src/features/why/plan.ts";
 import { type PeerId, peerId } from "../../../../src/ids/ids.ts";

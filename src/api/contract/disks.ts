@@ -1,0 +1,49 @@
+import { z } from "zod";
+import { name, type Shape, text, time } from "./shape.ts";
+
+/** An OSD of the cluster; the first three keys are MicroCeph's. */
+export const configuredDisk = z.object({
+  osd: z.int().min(0),
+  path: z.string(),
+  location: z.string().describe("name of its node"),
+  state: z
+    .string()
+    .optional()
+    .describe("running, starting, waiting (exited and will be restarted), stopped …"),
+  reason: text.optional().describe("why the OSD is not running or not healthy"),
+});
+export type ConfiguredDisk = Shape<typeof configuredDisk>;
+
+/** An empty block device of the asked node. */
+export const availableDisk = z.object({
+  model: z.string(),
+  sizeBytes: z.int().min(0),
+  type: z.string(),
+  path: z.string(),
+});
+export type AvailableDisk = Shape<typeof availableDisk>;
+
+/** A whole disk of a member, whether it can be an OSD or not. */
+export const inventoryDisk = z.object({
+  path: z.string().describe("stable path: by-id if available, then by-path, then the kernel name"),
+  device: z.string().describe("kernel name, for example /dev/sda"),
+  byId: z.string().nullable(),
+  byPath: z.string().nullable(),
+  model: z.string(),
+  vendor: z.string(),
+  sizeBytes: z.int().min(0),
+  type: z.string().describe("nvme, scsi, sata, usb, virtio, mmc, loop, multipath or other"),
+  rotational: z.boolean(),
+  available: z.boolean(),
+  reasons: z.array(text).describe("why the disk is unavailable; empty if it is available"),
+  wipeable: z.boolean().describe("true if --wipe would make the disk available"),
+});
+export type InventoryDisk = Shape<typeof inventoryDisk>;
+
+/** The disks of one member, as it said itself. */
+export const nodeInventory = z.object({
+  location: name,
+  asOf: time,
+  disks: z.array(inventoryDisk),
+});
+export type NodeInventory = Shape<typeof nodeInventory>;

@@ -1,0 +1,46 @@
+import { z } from "zod";
+import { type Shape, text, time } from "./shape.ts";
+
+/** A declared condition of the mesh that a person should know of. */
+export const condition = z.object({
+  code: z.string(),
+  severity: z.enum(["error", "warning", "info"]),
+  text,
+  subject: z
+    .object({
+      node: z.string().optional().describe("name of a member"),
+      service: z.string().optional().describe("kind of service or daemon"),
+    })
+    .optional()
+    .describe("what the condition is about"),
+});
+export type Condition = Shape<typeof condition>;
+
+const recovery = z.object({
+  degraded: z.number().describe("number of missing object replicas"),
+  misplaced: z.number().describe("number of object replicas that must move"),
+  percent: z.number().describe("percentage of replicas that are correctly placed"),
+  secondsLeft: z.number().nullable().describe("estimate at the current rate; null while no data is moving"),
+});
+export type Recovery = Shape<typeof recovery>;
+
+/** What Ceph says of itself, with the time of its saying. */
+export const cephHealth = z.object({
+  status: z
+    .enum(["HEALTH_OK", "HEALTH_WARN", "HEALTH_ERR"])
+    .describe("Ceph's health status, or a worse one if the members detect a fault before Ceph does"),
+  checks: z.array(z.object({ code: z.string(), severity: z.string(), summary: text })),
+  asOf: time,
+  answers: z
+    .boolean()
+    .optional()
+    .describe(
+      "false if the monitors do not respond to this node; the numbers are then the last known values",
+    ),
+  monitors: z.object({ total: z.int(), inQuorum: z.int() }),
+  osds: z.object({ total: z.int(), up: z.int(), in: z.int() }),
+  pools: z.int(),
+  usage: z.object({ totalBytes: z.int(), usedBytes: z.int(), availableBytes: z.int() }),
+  recovery: recovery.optional().describe("omitted while all replicas are correctly placed"),
+});
+export type CephHealth = Shape<typeof cephHealth>;

@@ -1,0 +1,98 @@
+import { z } from "zod";
+import { name, type Shape, text, time } from "./shape.ts";
+
+export const admissionMode = z.enum(["auto", "approve", "closed"]);
+export type AdmissionMode = Shape<typeof admissionMode>;
+
+/** How a cluster takes fresh nodes; `until`: when `auto` turns to `approve`, null when it does not end. */
+export const admission = z.object({ mode: admissionMode, until: time.nullable() });
+export type Admission = Shape<typeof admission>;
+
+/** Whether this node takes a claim, and until when; null: no end known. */
+const claimWindow = z.object({ open: z.boolean(), until: time.nullable() });
+
+export const nodeState = z.enum(["fresh", "claimed", "member", "removed"]);
+export type NodeState = Shape<typeof nodeState>;
+
+export const selfStatus = z.object({
+  id: z.string(),
+  name,
+  handle: z.string().nullable(),
+  state: nodeState,
+  window: claimWindow,
+  /** Whom it sees and what it waits for, for people; null when it waits for nothing. */
+  waitingFor: text.nullable(),
+});
+export type SelfStatus = Shape<typeof selfStatus>;
+
+export const presence = z.enum(["alive", "suspect", "failed", "left"]);
+export type Presence = Shape<typeof presence>;
+
+const memberStatus = z.object({
+  id: z.string(),
+  name,
+  handle: z.string(),
+  addresses: z.array(z.string()),
+  presence,
+  lastSeen: time.nullable(),
+  voter: z.boolean(),
+  /** mon, mgr, mds, osd, rgw, nfs.<group> … */
+  services: z.array(z.string()),
+  zone: z.string().nullable(),
+  maintenance: z.boolean().optional().describe("true if the member is in maintenance mode"),
+  leaving: z
+    .boolean()
+    .optional()
+    .describe("true if the member is being removed and its data and roles are moving to other members"),
+});
+export type MemberStatus = Shape<typeof memberStatus>;
+
+const pendingNode = z.object({
+  id: z.string(),
+  name,
+  address: z.string(),
+  /** Four words, the same on both sides. */
+  fingerprint: z.string(),
+  windowOpen: z.boolean(),
+  /** PeerIds of the members that see it. */
+  seenBy: z.array(z.string()),
+  firstSeen: time,
+});
+export type PendingNode = Shape<typeof pendingNode>;
+
+export const leaseStatus = z.object({
+  /** PeerId of the voter that may decide now. */
+  holder: z.string().nullable(),
+  epoch: z.int().nullable(),
+  /** `none`: this node has no cluster. */
+  quorum: z.enum(["ok", "lost", "none"]),
+  /** When this node found the quorum lost; absent while there is one. */
+  lostSince: time.optional(),
+  /** Journal number and time of the newest decision known here. */
+  lastDecision: z.object({ number: z.int(), at: time }).nullable(),
+});
+
+/** Ceph's monitors: those that so many members want, those in its map, those in quorum. */
+const monitorCounts = z.object({
+  wanted: z.int(),
+  total: z.int(),
+  inQuorum: z.int(),
+  missing: z.array(name).describe("members whose assigned monitor is not in quorum"),
+});
+export type MonitorCounts = Shape<typeof monitorCounts>;
+
+/** `microceph mesh status --format json`: these keys are public and stable. */
+export const meshStatus = z.object({
+  asOf: time,
+  cluster: z.object({ id: z.string(), name, fsid: z.string().nullable(), admission }).nullable(),
+  self: selfStatus,
+  lease: leaseStatus,
+  monitors: monitorCounts
+    .nullable()
+    .optional()
+    .describe("null if there are no monitors or they do not respond to this node"),
+  members: z.array(memberStatus),
+  pending: z.array(pendingNode),
+  conflicts: z.array(z.object({ kind: z.string(), detail: text })),
+});
+export type MeshStatus = Shape<typeof meshStatus>;
