@@ -2,6 +2,7 @@ import { MicrocephError } from "../errors/microceph-error.ts";
 import type { Fsid } from "../ids/ids.ts";
 import type { JobTools } from "./jobs.ts";
 import type { MemberContext } from "./member/member-context.ts";
+import type { HasClocks } from "./member/member-roles.ts";
 
 /** Milliseconds that a job waits for Ceph's monitors before it has done anything: longer than hosts take to start. */
 export const patienceMs = 300_000;
@@ -12,7 +13,7 @@ const help = "to see which nodes are offline, run: microceph mesh status";
  * helps, and does not wait without end. Throws CEPH_UNREACHABLE.
  */
 export async function untilCephAnswers(
-  cluster: Pick<MemberContext, "whenCephAnswers" | "deps">,
+  cluster: HasClocks & Pick<MemberContext, "whenCephAnswers">,
   { memory, report, signal }: Pick<JobTools, "memory" | "report" | "signal">,
 ): Promise<void> {
   const isLate = after(cluster, patienceMs);
@@ -30,7 +31,7 @@ export async function untilCephAnswers(
 
 /** For a new cluster: says what keeps its first monitor from starting. Throws CEPH_UNREACHABLE. */
 export async function untilFirstMonitor(
-  cluster: Pick<MemberContext, "whenCephAnswers" | "deps" | "voter">,
+  cluster: HasClocks & Pick<MemberContext, "voter" | "whenCephAnswers">,
   { report, signal }: Pick<JobTools, "report" | "signal">,
 ): Promise<Fsid> {
   const isLate = after(cluster, patienceMs);
@@ -50,7 +51,7 @@ export async function untilFirstMonitor(
 }
 
 /** Whether so much time has passed since the first look. */
-function after({ deps }: Pick<MemberContext, "deps">, ms: number): () => boolean {
+function after({ deps }: HasClocks, ms: number): () => boolean {
   let since: number | undefined;
   return () => {
     since ??= deps.steadyNow();

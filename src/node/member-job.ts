@@ -5,7 +5,7 @@ import type { ForwardRequest, RequestContext } from "../api/handlers.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import type { PeerId } from "../ids/ids.ts";
 import type { Json } from "../ids/json.ts";
-import type { MemberContext } from "./member/member-context.ts";
+import type { CallsMembers } from "./member/member-roles.ts";
 
 const begun = z.object({ id: z.string() });
 const looked = z.object({
@@ -23,7 +23,7 @@ const envelope = z.object({
 
 /** Ask a member's API, this one's too. Throws what it refuses with, PEER_UNREACHABLE, DEADLINE_EXCEEDED. */
 export async function askMember(
-  cluster: MemberContext,
+  cluster: CallsMembers,
   peer: PeerId,
   asked: ForwardRequest,
   context: RequestContext,
@@ -36,7 +36,7 @@ export async function askMember(
 }
 
 /** GET of a member. Throws as `askMember`. */
-export function readFrom(cluster: MemberContext, peer: PeerId, path: string, context: RequestContext) {
+export function readFrom(cluster: CallsMembers, peer: PeerId, path: string, context: RequestContext) {
   return askMember(cluster, peer, { method: "GET", path, body: null }, context);
 }
 
@@ -49,7 +49,7 @@ const lookSeconds = 20;
  * a job that is still running, and may end the wait by throwing.
  */
 export async function finishOn(
-  cluster: MemberContext,
+  cluster: CallsMembers,
   peer: PeerId,
   start: string,
   { deadlineMs, signal }: RequestContext,

@@ -15,7 +15,7 @@ import type { InterfaceFact } from "../mesh/membership/cidr.ts";
 import { runProgram } from "../process/run-program.ts";
 import type { LocalStore } from "../state/store/local-store.ts";
 import { addressIn, reachableAddresses } from "./interface-facts.ts";
-import type { MemberContext } from "./member/member-context.ts";
+import type { KnowsMembers } from "./member/member-roles.ts";
 import type { DaemonSettings } from "./settings.ts";
 
 /** The time that the monitors get to list the OSDs before a disk is erased. */
@@ -66,7 +66,7 @@ export function makeCephNode(handle: Handle, parts: CephNodeParts): CephNode {
 }
 
 /** The OSDs that own, or may own, a disk of this node: its own OSDs, and those that other members have published. */
-export async function diskOwnersOf(stateDir: string, member: MemberContext | null): Promise<DeviceOwner[]> {
+export async function diskOwnersOf(stateDir: string, member: KnowsMembers | null): Promise<DeviceOwner[]> {
   const here = await diskOwners({ paths: cephPaths(stateDir) });
   if (member === null) return here;
   const purged = purgedOsds(member.journal.entries());

@@ -9,7 +9,7 @@ import type { PeerId } from "../../ids/ids.ts";
 import type { Call } from "../../node/call.ts";
 import type { Guards } from "../../node/feature.ts";
 import { namedMembers, osdHosts } from "../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 
@@ -31,7 +31,7 @@ const ownOsd = asGuest<{ readonly osdid: number }>(async ({ osdid }, { cluster, 
 });
 
 /** Only the member can give back a manager or metadata server that has moved in: it has the daemon's directory. */
-function movedIn({ journal, document }: MemberContext, peer: PeerId, handle: string): string | false {
+function movedIn({ journal, document }: KnowsMembers, peer: PeerId, handle: string): string | false {
   const placed = placedDaemons(journal.entries()).filter((one) => one.handle === handle);
   const moved = document
     .view()

@@ -11,7 +11,7 @@ import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { DecisionWait } from "../../node/decision-wait.ts";
 import { type CephWork, defineJob } from "../../node/define-job.ts";
 import { namedMembers, osdHosts } from "../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers, KnowsServices, RunsCephCommands } from "../../node/member/member-roles.ts";
 import { finishOn } from "../../node/member-job.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { enableOrchestrator } from "../panels/panels.ts";
@@ -26,7 +26,7 @@ const standbyTypes = ["mgr", "mds"] as const;
 const mgrMap = z.object({ active_name: z.string(), standbys: z.array(z.object({ name: z.string() })) });
 
 /** Finds out from Ceph's maps and the members' facts which member runs which daemon, and what prevents a take-over. */
-async function inspect(cluster: MemberContext, signal: AbortSignal) {
+async function inspect(cluster: KnowsMembers & RunsCephCommands, signal: AbortSignal) {
   const ceph = commandsOf(cluster);
   const call = { deadlineMs: callTimeoutMs, signal };
   const { quorum, monMap } = await ceph.quorumStatus(call);
@@ -62,7 +62,10 @@ async function inspect(cluster: MemberContext, signal: AbortSignal) {
   return { members, obstacles, monitors: monMap.monitors };
 }
 
-export async function planTakeOver(cluster: MemberContext, signal: AbortSignal): Promise<TakeOverPlan> {
+export async function planTakeOver(
+  cluster: KnowsMembers & KnowsServices & RunsCephCommands,
+  signal: AbortSignal,
+): Promise<TakeOverPlan> {
   if (!isGuest(cluster.journal.entries())) return { obstacles: [], steps: [] };
   const { members, obstacles, monitors } = await inspect(cluster, signal);
   const map = await commandsOf(cluster).run(["service", "dump"], { deadlineMs: callTimeoutMs, signal });

@@ -7,6 +7,7 @@ import type { Handler } from "../../node/feature.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import { relayedFor } from "../../node/member/electorate.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import { productVersion } from "../../version/version.ts";
 import { configDump } from "../config/ceph-config.ts";
 import { type CephRecords, type Contents, cephRecords, pack } from "./contents.ts";
@@ -45,7 +46,7 @@ export const makeBackup: Handler<"backup"> = async ({ path, passphrase }, { clus
 };
 
 /** A backup contains the cluster's key, which is replaced only when a voter is removed. So only voters may request one. */
-function requireVoters(cluster: MemberContext): void {
+function requireVoters(cluster: KnowsMembers & Pick<MemberContext, "voter">): void {
   const voting = cluster.voters();
   const requester = relayedFor.getStore();
   if (cluster.voter.votes && (requester === undefined || voting.includes(requester))) return;
@@ -104,7 +105,7 @@ export async function readRecords(ceph: CephCommands, call: CallOptions): Promis
 
 /** Null, with the reason in the log, while Ceph does not answer: the rest is worth keeping without. */
 async function recordsOf(
-  cluster: MemberContext,
+  cluster: Pick<MemberContext, "deps">,
   ceph: CephCommands,
   call: CallOptions,
 ): Promise<CephRecords | null> {

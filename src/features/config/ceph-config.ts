@@ -9,6 +9,7 @@ import { untilCephAnswers } from "../../node/ceph-wait.ts";
 import { defineJob } from "../../node/define-job.ts";
 import type { Handler } from "../../node/feature.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers, RunsCephCommands } from "../../node/member/member-roles.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { changeNetworks, checkNetworksChange, showNetworks } from "../networks/ceph-networks.ts";
 import { rollingKinds } from "../upgrade/restart-turn.ts";
@@ -43,7 +44,7 @@ type Reset = Shape<typeof configReset>;
 const clusterNetworkKey = "cluster_network";
 
 /** The configured networks, as rows beside Ceph's own options. */
-function networkRows(cluster: MemberContext): ConfigRow[] {
+function networkRows(cluster: KnowsMembers & Pick<MemberContext, "addressesOf">): ConfigRow[] {
   const { publicNetwork, clusterNetwork } = showNetworks(cluster);
   return Object.entries({ public_network: publicNetwork, [clusterNetworkKey]: clusterNetwork }).flatMap(
     ([key, value]) => (value === null ? [] : [{ key, value, section: "global" }]),
@@ -51,7 +52,10 @@ function networkRows(cluster: MemberContext): ConfigRow[] {
 }
 
 /** The options that are set in the monitors' database, with their sections. */
-async function rowsOf(cluster: MemberContext, signal: AbortSignal): Promise<ConfigRow[]> {
+async function rowsOf(
+  cluster: KnowsMembers & RunsCephCommands & Pick<MemberContext, "addressesOf">,
+  signal: AbortSignal,
+): Promise<ConfigRow[]> {
   const dump = await commandsOf(cluster).run(["config", "dump"], { deadlineMs: callTimeoutMs, signal });
   const rows = configDump
     .parse(dump)
@@ -60,7 +64,10 @@ async function rowsOf(cluster: MemberContext, signal: AbortSignal): Promise<Conf
 }
 
 /** Lists the options and hides secret values. Requesting a single option by name shows its value. */
-export async function listConfig(cluster: MemberContext, signal: AbortSignal): Promise<ConfigRow[]> {
+export async function listConfig(
+  cluster: KnowsMembers & RunsCephCommands & Pick<MemberContext, "addressesOf">,
+  signal: AbortSignal,
+): Promise<ConfigRow[]> {
   return (await rowsOf(cluster, signal))
     .map((row) => (/(?:password|secret|token)$/.test(row.key) ? { ...row, value: "(hidden)" } : row))
     .sort((a, b) => (a.key < b.key ? -1 : a.key > b.key ? 1 : a.section < b.section ? -1 : 1));
@@ -83,7 +90,7 @@ export const showOption: Handler<"configOption"> = async ({ key }, { cluster, si
   };
 };
 
-async function helpOf(cluster: MemberContext, key: string, signal: AbortSignal) {
+async function helpOf(cluster: RunsCephCommands, key: string, signal: AbortSignal) {
   const call = { deadlineMs: callTimeoutMs, signal };
   try {
     return helpSchema.parse(await commandsOf(cluster).run(["config", "help", key], call));

@@ -1,12 +1,12 @@
 import type { Shape } from "../../api/contract/shape.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers, WritesDocument } from "../../node/member/member-roles.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import { allHosts, clientOptionPrefix, clientOptions } from "./client-options.ts";
 import type { ClientConfigRow, clientConfigRequest } from "./contract.ts";
 
 /** What librbd is told on members' hosts, as the document says. */
-export function listClientConfig(cluster: MemberContext): ClientConfigRow[] {
+export function listClientConfig(cluster: KnowsMembers): ClientConfigRow[] {
   const names = new Map(namedMembers(cluster).map(({ handle, name }): [string, string] => [handle, name]));
   return clientOptions(cluster.document.view().settings)
     .flatMap(({ host, key, value }) => {
@@ -18,7 +18,7 @@ export function listClientConfig(cluster: MemberContext): ClientConfigRow[] {
 
 /** Null unsets it. Throws NOT_FOUND, AMBIGUOUS_NODE. */
 export function setClientConfig(
-  cluster: MemberContext,
+  cluster: KnowsMembers & WritesDocument,
   key: string,
   value: string | null,
   host: Shape<typeof clientConfigRequest>["host"],

@@ -6,7 +6,7 @@ import { newerKeyVersions } from "../../ceph/plan/rolling.ts";
 import { authKey, renewEntity } from "../../control/renew-key.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Handler } from "../../node/feature.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers, KnowsServices } from "../../node/member/member-roles.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { placedKeys } from "../../node/services/placed-keys.ts";
 import { checkUnused, connectedClients } from "./connected-clients.ts";
@@ -22,7 +22,7 @@ import {
 const callMs = 30_000;
 
 /** Throws USAGE for the cluster's own keys. */
-function clientEntity(cluster: MemberContext, client: string, older: boolean): string {
+function clientEntity(cluster: KnowsMembers & KnowsServices, client: string, older: boolean): string {
   const entity = client.startsWith("client.") ? client : `client.${client}`;
   if (isClientEntity(cluster, entity)) return entity;
   throw new MicrocephError(

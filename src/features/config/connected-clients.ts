@@ -6,6 +6,7 @@ import { type KeyUser, keyUsers, shortList } from "../../ceph/plan/key-users.ts"
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { type NamedMember, namedMembers, osdsOf } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { CallsMembers, KnowsMembers } from "../../node/member/member-roles.ts";
 import { readFrom } from "../../node/member-job.ts";
 import { accessOf, commandsOf } from "../../node/runtime-of.ts";
 import { type LocalClients, localClients } from "./contract.ts";
@@ -16,7 +17,10 @@ const tellTimeoutMs = 10_000;
 const namedClients = 10;
 
 /** Lists the clients of this member's daemons and the Ceph clients in its kernel. */
-export async function listLocalClients(cluster: MemberContext, signal: AbortSignal): Promise<LocalClients> {
+export async function listLocalClients(
+  cluster: KnowsMembers & Pick<MemberContext, "addressesOf" | "deps">,
+  signal: AbortSignal,
+): Promise<LocalClients> {
   const { paths } = cluster.deps.cephNode.deps;
   const ask: AskDaemon = (type, id, prefix) =>
     askAdminSocket(paths.adminSocket(type, id), { prefix }, { signal });
@@ -42,7 +46,7 @@ export interface ConnectedClients {
  * @param revoked the handle of a member that is not trusted. It is not asked, and the clients on it are left out.
  */
 export async function connectedClients(
-  cluster: MemberContext,
+  cluster: KnowsMembers & CallsMembers & Pick<MemberContext, "addressesOf" | "cephView" | "deps">,
   signal: AbortSignal,
   revoked?: string,
 ): Promise<ConnectedClients> {
@@ -108,7 +112,7 @@ export async function connectedClients(
 }
 
 async function askMember(
-  cluster: MemberContext,
+  cluster: CallsMembers,
   { id, alive }: NamedMember,
   signal: AbortSignal,
 ): Promise<LocalClients | null> {

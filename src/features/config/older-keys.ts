@@ -10,6 +10,13 @@ import { newerKind, olderClients, olderKind } from "../../ceph/plan/key-renewal.
 import { acceptOlderKeys, authKey } from "../../control/renew-key.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type {
+  KnowsMembers,
+  KnowsServices,
+  ReadsDocument,
+  RunsCephCommands,
+  WritesDocument,
+} from "../../node/member/member-roles.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { placedKeys } from "../../node/services/placed-keys.ts";
 
@@ -28,14 +35,14 @@ const choicePrefix = "older-key.";
 const allowTimeoutMs = 30_000;
 
 /** The clients for which the operator chose an older key. */
-export function chosenOlderKeys({ document }: Pick<MemberContext, "document">): string[] {
+export function chosenOlderKeys({ document }: ReadsDocument): string[] {
   return Object.entries(document.view().settings)
     .flatMap(([name, entity]) => (name.startsWith(choicePrefix) ? [entity] : []))
     .sort();
 }
 
 /** Records or withdraws the operator's choice of an older key for a client. Idempotent. */
-export function recordOlderKey(cluster: MemberContext, entity: string, isChosen: boolean): void {
+export function recordOlderKey(cluster: WritesDocument, entity: string, isChosen: boolean): void {
   if (chosenOlderKeys(cluster).includes(entity) === isChosen) return;
   const hash = createHash("sha256").update(entity).digest("hex").slice(0, 32);
   cluster.document.setSetting(`${choicePrefix}${hash}`, isChosen ? entity : null);
@@ -43,7 +50,7 @@ export function recordOlderKey(cluster: MemberContext, entity: string, isChosen:
 
 /** Records the choice of an older key, and mutes Ceph's warnings about it before they are raised. */
 export async function chooseOlderKey(
-  cluster: MemberContext,
+  cluster: KnowsMembers & WritesDocument & Pick<MemberContext, "cephView" | "deps">,
   entity: string,
   call: CallOptions,
 ): Promise<void> {
@@ -52,7 +59,10 @@ export async function chooseOlderKey(
 }
 
 /** Mutes Ceph's warnings about older keys while the operator has chosen all of them, and unmutes them otherwise. */
-export async function reconcileMutes(cluster: MemberContext, call: CallOptions): Promise<void> {
+export async function reconcileMutes(
+  cluster: KnowsMembers & Pick<MemberContext, "cephView" | "deps">,
+  call: CallOptions,
+): Promise<void> {
   const ceph = commandsOf(cluster);
   const ciphers = await ciphersOf(ceph, call);
   if (ciphers === null) return;
@@ -68,13 +78,13 @@ export async function reconcileMutes(cluster: MemberContext, call: CallOptions):
 }
 
 /** True if the entity is a client's, and not a key of the cluster itself or of one of its daemons. */
-export function isClientEntity(cluster: MemberContext, entity: string): boolean {
+export function isClientEntity(cluster: KnowsMembers & KnowsServices, entity: string): boolean {
   return (
     entity.startsWith("client.") && olderClients({ older: [entity], daemons: placedKeys(cluster) }).length > 0
   );
 }
 
-function checkClientEntity(cluster: MemberContext, entity: string): void {
+function checkClientEntity(cluster: KnowsMembers & KnowsServices, entity: string): void {
   if (isClientEntity(cluster, entity)) return;
   throw new MicrocephError("USAGE", `${entity} is one of the cluster's own keys. Choose another name.`);
 }
@@ -107,7 +117,7 @@ export async function runWithOlderKeyType(
  * Throws USAGE for one of the cluster's own entities, and if `older` is requested for an existing key of the newer type.
  */
 export async function createClientKey(
-  cluster: MemberContext,
+  cluster: KnowsMembers & WritesDocument & Pick<MemberContext, "cephView" | "deps">,
   { entity, caps, older }: ClientKeySpec,
   call: CallOptions,
 ): Promise<string> {
@@ -135,7 +145,7 @@ export async function createClientKey(
 
 /** Removes a client's key. When the last older key is gone, the monitors stop accepting that type. Idempotent. */
 export async function removeClientKey(
-  cluster: MemberContext,
+  cluster: KnowsMembers & WritesDocument & Pick<MemberContext, "cephView" | "deps">,
   entity: string,
   call: CallOptions,
 ): Promise<void> {
@@ -151,7 +161,7 @@ export async function removeClientKey(
  * Turns the older key type off if no entity has such a key.
  * @returns the entities that still have an older key; none on a Ceph that has only one key type
  */
-export async function refuseUnusedOlderKeys(cluster: MemberContext, call: CallOptions): Promise<string[]> {
+export async function refuseUnusedOlderKeys(cluster: RunsCephCommands, call: CallOptions): Promise<string[]> {
   const ceph = commandsOf(cluster);
   const ciphers = await ciphersOf(ceph, call);
   if (ciphers === null) return [];

@@ -4,6 +4,7 @@ import type { Call } from "../../node/call.ts";
 import type { Guards } from "../../node/feature.ts";
 import { type NamedMember, namedMembers, presenceOf } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsAddresses, KnowsMembers } from "../../node/member/member-roles.ts";
 import { plannedMembers } from "../../node/member/planned-members.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import { warning } from "../status/condition.ts";
@@ -14,7 +15,9 @@ import { type ClientRecord, clientRecords, entityOf } from "./records.ts";
 const seatOrder = { preferred: 0, none: 1, away: 2 } as const;
 
 /** From local knowledge: this node's copy of the monitor map, and the members in the order that the planner prefers. */
-export function monitorFacts(cluster: MemberContext): MonitorFacts {
+export function monitorFacts(
+  cluster: KnowsMembers & KnowsAddresses & Pick<MemberContext, "deps" | "losses" | "presence">,
+): MonitorFacts {
   const candidates = plannedMembers(cluster)
     .filter(({ leaving }) => leaving === null)
     .sort((a, b) => seatOrder[a.seats ?? "none"] - seatOrder[b.seats ?? "none"] || a.admitted - b.admitted)
@@ -31,7 +34,7 @@ export function clientRow(record: ClientRecord, monitors: MonitorFacts["monitors
   };
 }
 
-export function listClients(cluster: MemberContext): ClientRow[] {
+export function listClients(cluster: Pick<MemberContext, "deps" | "document">): ClientRow[] {
   const monitors = cluster.deps.cephNode.access?.monitors ?? [];
   return clientRecords(cluster).map((record) => clientRow(record, monitors));
 }
@@ -58,7 +61,7 @@ export function clientConditions(clients: readonly ClientRow[]): Condition[] {
 }
 
 /** Undefined for an unknown or ambiguous name, which the guarded request reports in its own words. */
-function findMember(cluster: MemberContext, node: string): NamedMember | undefined {
+function findMember(cluster: KnowsMembers, node: string): NamedMember | undefined {
   try {
     return resolveNode(node, namedMembers(cluster));
   } catch (error) {

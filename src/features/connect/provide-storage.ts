@@ -8,6 +8,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import { formatBytes } from "../../ids/byte-size.ts";
 import type { Json } from "../../ids/json.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { createFolder } from "../file-systems/create-folder.ts";
 import { createFileSystem, fileSystemsOf } from "../file-systems/file-systems.ts";
@@ -44,7 +45,7 @@ export interface ProvidedStorage {
  * exists is changed. Throws what `planStorage` throws, OSD_NEEDED, MDS_NEEDED, CEPH_REFUSED.
  */
 export async function provideStorage(
-  cluster: MemberContext,
+  cluster: KnowsMembers & Pick<MemberContext, "deps" | "document">,
   request: ConnectRequest,
   record: ClientRecord | undefined,
   call: Call,

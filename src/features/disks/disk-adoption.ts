@@ -18,6 +18,7 @@ import type { OsdId } from "../../ids/ids.ts";
 import { defineJob } from "../../node/define-job.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { WritesDocument } from "../../node/member/member-roles.ts";
 import { accessOf, commandsOf, commandsOnceKnown } from "../../node/runtime-of.ts";
 import { runProgram } from "../../process/run-program.ts";
 import type { AdoptedDisk } from "./contract.ts";
@@ -109,7 +110,7 @@ export const adoptDisksJob = defineJob({
 });
 
 async function adopt(
-  cluster: MemberContext,
+  cluster: WritesDocument & Pick<MemberContext, "deps">,
   found: FoundOsd,
   { devices, withoutMonitors }: { devices: readonly BlockDevice[]; withoutMonitors: boolean },
   call: CallOptions,

@@ -12,6 +12,7 @@ import { type OsdId, osdId } from "../../ids/ids.ts";
 import { untilCephAnswers } from "../../node/ceph-wait.ts";
 import { defineJob, type JobKind, type MemberWork } from "../../node/define-job.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { RunsCephCommands } from "../../node/member/member-roles.ts";
 import { commandsOf, commandsOnceKnown } from "../../node/runtime-of.ts";
 import { runProgram } from "../../process/run-program.ts";
 import { addDisks } from "./add-disks.ts";
@@ -64,12 +65,12 @@ export const addDisksJob = defineJob({
 });
 
 /** Who asks once the job has ended sees what it did, by the word of this node and of Ceph. */
-async function shown({ upkeep, cephView }: MemberContext): Promise<void> {
+async function shown({ upkeep, cephView }: Pick<MemberContext, "cephView" | "upkeep">): Promise<void> {
   await Promise.all([upkeep.settleFacts(), cephView.renewed(lookMs)]);
 }
 
 /** Whether data is out of reach while this one is stopped; it is stopped all the same, also where Ceph cannot say. */
-async function isNeeded(cluster: MemberContext, osd: OsdId, signal: AbortSignal): Promise<boolean> {
+async function isNeeded(cluster: RunsCephCommands, osd: OsdId, signal: AbortSignal): Promise<boolean> {
   const { commands } = cluster.deps.cephNode;
   const mayStop = await commands?.okToStop([osd], { deadlineMs: okMs, signal }).catch(() => null);
   return mayStop === false;

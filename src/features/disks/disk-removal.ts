@@ -5,7 +5,12 @@ import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.t
 import { DecisionWait } from "../../node/decision-wait.ts";
 import { defineJob } from "../../node/define-job.ts";
 import { isAlive } from "../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
+import type {
+  KnowsMembers,
+  ReadsJournal,
+  RunsCephCommands,
+  WritesDocument,
+} from "../../node/member/member-roles.ts";
 import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
 import { DrainProgress } from "./drain-progress.ts";
 import { checkSpare, spareConsent } from "./removal-check.ts";
@@ -99,7 +104,7 @@ export const removeDiskJob = defineJob({
 });
 
 /** An OSD that was purged with Ceph's own commands still occupies a disk of its host. Otherwise throws `error`. */
-function leftOverOsd(cluster: MemberContext, osd: number, error: unknown): { uuid: string; destroyed: true } {
+function leftOverOsd(cluster: KnowsMembers, osd: number, error: unknown): { uuid: string; destroyed: true } {
   const { nodes } = cluster.document.view();
   const purged = purgedOsds(cluster.journal.entries());
   const [only, ...others] = [...cluster.journal.members().keys()]
@@ -110,13 +115,20 @@ function leftOverOsd(cluster: MemberContext, osd: number, error: unknown): { uui
 }
 
 /** Whether Ceph has it: the end of the request may be heard of before that of the decision. */
-export async function isThere(cluster: MemberContext, uuid: string, signal: AbortSignal): Promise<boolean> {
+export async function isThere(
+  cluster: RunsCephCommands,
+  uuid: string,
+  signal: AbortSignal,
+): Promise<boolean> {
   const dump = await commandsOf(cluster).osdDump({ deadlineMs: callMs, signal });
   return dump.osds.some((one) => one.uuid === uuid);
 }
 
 /** Call a removal off: the OSD gets its data back. Throws REMOVAL_TOO_LATE once it is out of Ceph. */
-export async function cancelDiskRemoval(cluster: MemberContext, osd: number): Promise<{ osd: number }> {
+export async function cancelDiskRemoval(
+  cluster: WritesDocument & ReadsJournal,
+  osd: number,
+): Promise<{ osd: number }> {
   const { removals } = cluster.document.view();
   const requests = Object.entries(removals).filter(([, request]) => request.osd === osd);
   const purged = purgedOsds(cluster.journal.entries());

@@ -173,7 +173,7 @@ function leavingParts(osd: number, tools: MemberWork): Pick<ReplacementParts, "r
 
 /** Refuse what cannot be while the old OSD still serves. */
 async function check(
-  cluster: MemberContext,
+  cluster: Pick<MemberContext, "deps">,
   request: DiskReplacementRequest,
   signal: AbortSignal,
 ): Promise<Memory> {
@@ -193,7 +193,7 @@ async function check(
 
 /** Changes nothing. Throws if the disk cannot be used. */
 export async function checkNewDisk(
-  cluster: MemberContext,
+  cluster: Pick<MemberContext, "deps">,
   { osd, disk, wipe, encrypt }: DiskReplacementRequest,
 ): Promise<ReplacementQuestion["disk"]> {
   const { deps } = cluster.deps.cephNode;
@@ -211,7 +211,7 @@ export async function checkNewDisk(
 }
 
 export async function predictReplacement(
-  cluster: MemberContext,
+  cluster: Pick<MemberContext, "deps">,
   { osd, bypass, confirmNoRedundancy }: DiskReplacementRequest,
   disk: ReplacementQuestion["disk"],
   call: CallOptions,

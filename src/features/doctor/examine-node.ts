@@ -8,6 +8,7 @@ import { subnetContains, subnetOf } from "../../mesh/membership/cidr.ts";
 import { addressIn } from "../../node/interface-facts.ts";
 import { isAlive } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsAddresses, KnowsMembers } from "../../node/member/member-roles.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { runProgram } from "../../process/run-program.ts";
 import type { NodeExamination } from "./contract.ts";
@@ -38,7 +39,7 @@ type Seen = Pick<NodeExamination, "mtu" | "unreached" | "truncated" | "unheard">
 const alone: Seen = { mtu: null, unreached: [], truncated: [], unheard: [] };
 
 async function seeOthers(
-  cluster: MemberContext,
+  cluster: KnowsMembers & KnowsAddresses & Pick<MemberContext, "cephView" | "deps">,
   heard: ReadonlySet<string>,
   signal: AbortSignal,
 ): Promise<Seen> {
@@ -73,7 +74,7 @@ async function mtuOf(name: string | undefined): Promise<number | null> {
 
 /** Monitors in quorum, and an OSD of each host, that run on these addresses and take no connection from here. */
 async function unreachedDaemons(
-  { deps, cephView }: MemberContext,
+  { deps, cephView }: Pick<MemberContext, "cephView" | "deps">,
   hosts: readonly string[],
   signal: AbortSignal,
 ): Promise<NodeExamination["unreached"]> {

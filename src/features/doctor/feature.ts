@@ -6,6 +6,7 @@ import type { Feature } from "../../node/feature.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { CallsMembers, ReadsJournal } from "../../node/member/member-roles.ts";
 import { readFrom } from "../../node/member-job.ts";
 import { meshStatusOf } from "../../node/mesh-status.ts";
 import type { NodeContext } from "../../node/node-context.ts";
@@ -75,7 +76,7 @@ async function examine(daemon: NodeContext, signal: AbortSignal): Promise<Examin
 
 /** Null where it does not answer, or is of the release before. */
 async function ask(
-  cluster: MemberContext,
+  cluster: CallsMembers,
   { id, name }: { readonly id: PeerId; readonly name: string },
   daemon: NodeContext,
   signal: AbortSignal,
@@ -107,7 +108,7 @@ function hangs(name: string): Finding {
 }
 
 function cephFindings(
-  cluster: MemberContext | null,
+  cluster: (ReadsJournal & Pick<MemberContext, "cephView">) | null,
   ours: readonly Finding[],
   snap: string | undefined,
 ): Finding[] {

@@ -1,7 +1,7 @@
 import { allowedBytes, crushSettings } from "../../ceph/plan/crush-spec.ts";
 import type { MovedData } from "../../control/crush/crush-estimate.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
+import type { HasClocks, ReadsDocument, WritesDocument } from "../../node/member/member-roles.ts";
 import { crushOptions } from "./planner.ts";
 
 /** How long a consent to move data is valid, in milliseconds. */
@@ -11,14 +11,14 @@ const consentMargin = 1.5;
 const consentFloorBytes = 2 ** 30;
 
 /** The bytes that a change of the CRUSH map may move now without a further question. */
-export function allowedMoveBytes(cluster: MemberContext): number {
+export function allowedMoveBytes(cluster: ReadsDocument & HasClocks): number {
   const consent = cluster.document.view().settings[crushSettings.consent];
   return allowedBytes(crushOptions.freeMoveBytes, consent, cluster.deps.now());
 }
 
 /** Throws CONSENT_NEEDED if more would move than is allowed. A given consent is stored, except in a dry run. */
 export function requireConsent(
-  cluster: MemberContext,
+  cluster: WritesDocument & HasClocks,
   moved: MovedData,
   { consent, dryRun }: { readonly consent: boolean; readonly dryRun?: boolean | undefined },
 ): void {

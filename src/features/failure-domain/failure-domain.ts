@@ -12,6 +12,12 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import { defineJob, type JobKind } from "../../node/define-job.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type {
+  KnowsMembers,
+  ReadsDocument,
+  RunsCephCommands,
+  WritesDocument,
+} from "../../node/member/member-roles.ts";
 import { outlookOf } from "../../node/outlook.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
@@ -52,7 +58,7 @@ export const setZoneJob = domainJob("zone.set", zoneRequest, setZone);
 
 /** The job of `cluster failure-domain show` and `plan`: changes nothing. */
 async function planDomain(
-  cluster: MemberContext,
+  cluster: ReadsDocument & Pick<MemberContext, "deps">,
   { level }: Shape<typeof failureDomainPlanRequest>,
   call: CallOptions,
 ): Promise<FailureDomainReport> {
@@ -63,7 +69,7 @@ async function planDomain(
 
 /** The job of `cluster failure-domain set`: the request goes into the document, the holder of the lease acts on it. */
 async function setDomain(
-  cluster: MemberContext,
+  cluster: WritesDocument & Pick<MemberContext, "deps">,
   { level, confirmDowngrade, consent, dryRun }: Shape<typeof failureDomainRequest>,
   call: CallOptions,
 ): Promise<FailureDomainReport> {
@@ -99,7 +105,7 @@ async function setDomain(
 
 /** The job of `cluster zone set` and `unset`. */
 async function setZone(
-  cluster: MemberContext,
+  cluster: KnowsMembers & WritesDocument & Pick<MemberContext, "deps">,
   { node, zone, consent, dryRun }: Shape<typeof zoneRequest>,
   call: CallOptions,
 ): Promise<ZoneReply> {
@@ -114,7 +120,10 @@ async function setZone(
 }
 
 /** Zones are known here; where hosts lie now only Ceph can say, and does not have to. */
-export async function listZones(cluster: MemberContext, signal: AbortSignal): Promise<Zone[]> {
+export async function listZones(
+  cluster: KnowsMembers & RunsCephCommands,
+  signal: AbortSignal,
+): Promise<Zone[]> {
   const ceph = cluster.deps.cephNode.commands;
   const tree = await ceph?.osdTree({ deadlineMs: 1000, signal }).catch(() => null);
   return namedMembers(cluster).map(({ id, name, handle }): Zone => {
@@ -132,7 +141,7 @@ interface Estimate {
 const nothing: Estimate = { moved: { copies: 0, bytes: 0, pools: [] }, obstacles: [] };
 
 async function plan(
-  cluster: MemberContext,
+  cluster: ReadsDocument & Pick<MemberContext, "deps">,
   spec: DomainSpec,
   call: CallOptions,
 ): Promise<FailureDomainReport> {
@@ -157,7 +166,7 @@ async function plan(
 
 /** What is to move when a host goes to a zone, with whatever else is due. */
 async function zoneMoves(
-  cluster: MemberContext,
+  cluster: KnowsMembers & Pick<MemberContext, "deps">,
   { handle, zone }: { readonly handle: string; readonly zone: string | null },
   call: CallOptions,
 ): Promise<Estimate> {
@@ -168,7 +177,7 @@ async function zoneMoves(
 }
 
 async function estimate(
-  cluster: MemberContext,
+  cluster: ReadsDocument & Pick<MemberContext, "deps">,
   change: CrushChange,
   call: CallOptions,
 ): Promise<Required<Estimate>> {

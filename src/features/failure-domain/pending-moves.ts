@@ -1,15 +1,15 @@
 import { type Placement, planTopology, type TopologyFacts } from "../../ceph/plan/topology.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers, ReadsDocument } from "../../node/member/member-roles.ts";
 
-export function zoneOf(cluster: MemberContext, peer: PeerId): string | null {
+export function zoneOf(cluster: ReadsDocument, peer: PeerId): string | null {
   return cluster.document.view().labels[peer]?.zone ?? null;
 }
 
 /** The hosts that the leader has yet to move to the racks of their zones. `changed` overrides the zones of some hosts. */
 export function pendingMoves(
-  cluster: MemberContext,
+  cluster: KnowsMembers,
   buckets: TopologyFacts["buckets"],
   changed: readonly (readonly [string, string | null])[] = [],
 ): readonly Placement[] {

@@ -5,6 +5,7 @@ import { runConfirmed } from "../../ceph/command/confirmed.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { defineJob } from "../../node/define-job.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers, RunsCephCommands } from "../../node/member/member-roles.ts";
 import { daemonLimit } from "../../node/member/voter-control.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { makePools } from "../pools/new-pools.ts";
@@ -62,7 +63,10 @@ export async function fileSystemsOf(ceph: CephCommands, call: CallOptions): Prom
 }
 
 /** File systems as Ceph has them now, in the order of their names. */
-export async function listFileSystems(cluster: MemberContext, signal: AbortSignal): Promise<FileSystemRow[]> {
+export async function listFileSystems(
+  cluster: RunsCephCommands,
+  signal: AbortSignal,
+): Promise<FileSystemRow[]> {
   const ceph = commandsOf(cluster);
   const call = { deadlineMs: callMs, signal };
   const [{ all, standby }, pools, usage] = await Promise.all([
@@ -85,7 +89,7 @@ const poolsFor = (name: string): readonly [string, string] => [`cephfs.${name}.m
  * NAME_TAKEN, MDS_NEEDED, DATA_LOSS_UNCONFIRMED, OSD_NEEDED, what Ceph refuses.
  */
 export async function createFileSystem(
-  cluster: MemberContext,
+  cluster: KnowsMembers & Pick<MemberContext, "deps">,
   { name, size, confirmed }: Shape<typeof fileSystemRequest>,
   signal: AbortSignal,
 ): Promise<FileSystemRow> {
@@ -139,7 +143,7 @@ type DoomedFileSystem = Shape<typeof doomedFileSystem>;
 
 /** Throws NOT_FOUND, DATA_LOSS_UNCONFIRMED: what keeps a file system from being removed. */
 export async function checkFileSystemRemoval(
-  cluster: MemberContext,
+  cluster: RunsCephCommands,
   name: string,
   confirmed: boolean,
   signal: AbortSignal,

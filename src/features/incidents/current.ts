@@ -3,6 +3,7 @@ import type { MeshStatus } from "../../api/contract/mesh-status.ts";
 import { inventories, namedMembers, osdHosts } from "../../node/member/cluster-report.ts";
 import { graceOf, graceSettings } from "../../node/member/losses.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import { meshStatusOf } from "../../node/mesh-status.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import type { CephEvidence } from "./ceph-evidence.ts";
@@ -53,7 +54,10 @@ export function currentIncidents(
 }
 
 /** The OSDs of the members, and those that only Ceph knows, as in an adopted cluster or during a replacement. */
-function diskFacts(cluster: MemberContext, evidence: CephEvidence): DiskFacts[] {
+function diskFacts(
+  cluster: KnowsMembers & Pick<MemberContext, "cephView">,
+  evidence: CephEvidence,
+): DiskFacts[] {
   const { nodes, removals } = cluster.document.view();
   const hosts = osdHosts(cluster);
   const mapped = cluster.cephView.osds;
@@ -90,7 +94,7 @@ function diskFacts(cluster: MemberContext, evidence: CephEvidence): DiskFacts[] 
   return [...reported, ...others].sort((a, b) => a.osd - b.osd);
 }
 
-function spares(cluster: MemberContext): { node: string; path: string; bytes: number }[] {
+function spares(cluster: KnowsMembers): { node: string; path: string; bytes: number }[] {
   return inventories(cluster).flatMap(({ location, disks }) =>
     disks
       .filter(({ available }) => available)
@@ -99,7 +103,7 @@ function spares(cluster: MemberContext): { node: string; path: string; bytes: nu
 }
 
 /** A member of an earlier version reports only which kinds of daemon fail. */
-function exits(cluster: MemberContext): DaemonExit[] {
+function exits(cluster: KnowsMembers): DaemonExit[] {
   const { nodes } = cluster.document.view();
   return namedMembers(cluster).flatMap(({ id, name }) => {
     const known = nodes[id]?.exits ?? nodes[id]?.failing?.map((kind) => ({ kind, error: null })) ?? [];

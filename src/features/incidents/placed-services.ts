@@ -1,12 +1,12 @@
 import type { Condition } from "../../api/contract/health.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers, KnowsServices } from "../../node/member/member-roles.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { placedOn, specOf } from "../../node/services/placed-report.ts";
 import { info } from "../status/condition.ts";
 import type { ServiceFacts } from "./facts.ts";
 
 /** The services that are enabled, as the journal and the document have them. */
-export function placedServices(cluster: MemberContext): ServiceFacts[] {
+export function placedServices(cluster: KnowsMembers & KnowsServices): ServiceFacts[] {
   return cluster.deps.cephNode.kinds.services.flatMap((kind) => {
     const spec = specOf(cluster, kind);
     if (spec === null || spec.count + spec.targets.length === 0) return [];

@@ -15,6 +15,7 @@ import { fsidOf } from "../../node/member/cluster-facts.ts";
 import { osdHosts } from "../../node/member/cluster-report.ts";
 import { withdrawInvitations } from "../../node/member/invitations.ts";
 import type { HolderContext, MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import { callOffRemoval, returnedMembers } from "../../node/member/returned-members.ts";
 import type { ClusterDocument, OsdRemoval } from "../../state/document/cluster-document.ts";
 import { removeKind } from "../../state/journal/members.ts";
@@ -38,7 +39,7 @@ type LeavingOsd = Pick<OsdRemoval, "osd" | "mode"> & { readonly uuid: string };
  * Removes a leaving member once it has no data or roles left, and deletes the document's entries about removed members.
  */
 export function departuresOf(
-  member: MemberContext,
+  member: KnowsMembers & Pick<MemberContext, "deps" | "document" | "wake">,
   deps: DepartureDeps,
 ): { planner: Planner; executor: Executor } {
   const { document, journal, self } = member;

@@ -9,6 +9,7 @@ import { hashOfToken, tokenIdOf, tokenPublicKey } from "../../mesh/identity/toke
 import { nearestFirst } from "../../node/interface-facts.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import { openTokens } from "../../node/member/token-use.ts";
 import { nodeSigner } from "../../node/node-signature.ts";
 import { parsePeer } from "../../node/static-peers.ts";
@@ -59,7 +60,7 @@ export function writeToken(content: TokenContent): string {
  * a member that is away has this name.
  */
 export function issueToken(
-  cluster: MemberContext,
+  cluster: KnowsMembers & Pick<MemberContext, "document" | "options" | "publicNetwork">,
   { name, seconds, now }: { readonly name: string; readonly seconds: number; readonly now: number },
 ): ReplyOf<typeof clusterEndpoints.issueToken> {
   const issued = (secret: string, expires_at: string) => {
@@ -89,7 +90,7 @@ export function issueToken(
 }
 
 /** Only the member that makes a token can make it again: its secret is a signature with the node's own key. */
-function secretOf({ options }: MemberContext, name: string, expiresAt: string): string {
+function secretOf({ options }: Pick<MemberContext, "options">, name: string, expiresAt: string): string {
   const text = `microceph\0join-token\0${options.cluster.id}\0${name}\0${expiresAt}`;
   const signature = nodeSigner(options.identity)(Buffer.from(text));
   return createHash("sha256").update(signature).digest().subarray(0, 24).toString("base64url");
@@ -105,7 +106,7 @@ function forgetOld(document: DocumentStore, now: number): void {
 }
 
 /** Where members answer who knock: this one's addresses, the best one of each other, then whatever has room. */
-function lobbiesOf(cluster: MemberContext): string[] {
+function lobbiesOf(cluster: KnowsMembers & Pick<MemberContext, "publicNetwork">): string[] {
   const { document, self, journal } = cluster;
   const { nodes } = document.view();
   const lobbies = (peer: PeerId): string[] => {
@@ -130,7 +131,7 @@ export function listTokens(document: Pick<DocumentStore, "view">): ShownTokenRep
 }
 
 /** Revoke an unused token. Throws NOT_FOUND. */
-export function revokeToken(cluster: MemberContext, name: string, now: number): void {
+export function revokeToken(cluster: Pick<MemberContext, "document">, name: string, now: number): void {
   const found = openTokens(cluster.document, name, now);
   if (found.length === 0)
     throw new MicrocephError("NOT_FOUND", `there is no token for ${name} to revoke`, {

@@ -12,6 +12,7 @@ import { expelledBy, type Judgement, judge } from "../../node/member/expulsions.
 import { endAutomaticAdmission, withdrawInvitations } from "../../node/member/invitations.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import { leavingNow } from "../../node/member/member-labels.ts";
+import type { KnowsMembers, KnowsServices } from "../../node/member/member-roles.ts";
 import { callOffRemoval, returnedMembers } from "../../node/member/returned-members.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { outlookOf } from "../../node/outlook.ts";
@@ -94,7 +95,10 @@ export async function planRemoval(
 }
 
 /** The plan as far as this member's own state shows it. Throws if that state rules the removal out. */
-function outline(cluster: MemberContext, request: RemovalRequest): RemovalPlan {
+function outline(
+  cluster: KnowsMembers & KnowsServices & Pick<MemberContext, "quorum">,
+  request: RemovalRequest,
+): RemovalPlan {
   const { id, handle, name } = memberNamed(cluster, request.node, request.dead || request.force);
   const { journal, document } = cluster;
   const leaving = leavingNow(cluster);
@@ -154,7 +158,7 @@ function outline(cluster: MemberContext, request: RemovalRequest): RemovalPlan {
 }
 
 /** What happens to the member's gateways. `ceph orch host rm` matches the prefix "the last ". */
-function gatewaySteps(cluster: MemberContext, peer: PeerId): string[] {
+function gatewaySteps(cluster: KnowsMembers & KnowsServices, peer: PeerId): string[] {
   return cluster.deps.cephNode.kinds.services.flatMap((kind) => {
     if (kind.listensAt === undefined) return [];
     const spec = specOf(cluster, kind);
@@ -301,7 +305,7 @@ export async function cancelRemoval(
 }
 
 /** Finds a member by name. If a node was reinstalled, `--dead` and `--force` refer to its former identity. */
-function memberNamed(cluster: MemberContext, text: string, isFormer = false): NamedMember {
+function memberNamed(cluster: KnowsMembers, text: string, isFormer = false): NamedMember {
   try {
     return resolveNode(text, namedMembers(cluster), isFormer ? "dead" : "alive");
   } catch (error) {
@@ -313,7 +317,7 @@ function memberNamed(cluster: MemberContext, text: string, isFormer = false): Na
 
 /** The progress of a removal, from this member's copy of the journal and the members' published facts. */
 async function progressOf(
-  cluster: MemberContext,
+  cluster: KnowsMembers & Pick<MemberContext, "deps">,
   { peer, name, leaving }: Pick<z.infer<typeof memorySchema>, "peer" | "name" | "leaving">,
   drain: DrainProgress,
   signal: AbortSignal,

@@ -8,8 +8,8 @@ import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import { defineJob } from "../../node/define-job.ts";
 import { type NamedMember, namedMembers, presenceOf } from "../../node/member/cluster-report.ts";
 import { requireElectable } from "../../node/member/electorate.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
 import { leavingNow } from "../../node/member/member-labels.ts";
+import type { KnowsMembers, ReadsDocument } from "../../node/member/member-roles.ts";
 import { daemonLimit } from "../../node/member/voter-control.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import { type MigrationReply, migrationRequest } from "./contract.ts";
@@ -32,7 +32,7 @@ const memorySchema = z.object({
 type Part = (typeof parts)[number];
 
 /** Throws NOT_FOUND, AMBIGUOUS_NODE, USAGE, MEMBER_DEAD, NOTHING_TO_MOVE, WISH_CONFLICT. */
-export function checkMigration(cluster: MemberContext, asked: Shape<typeof migrationRequest>): void {
+export function checkMigration(cluster: KnowsMembers, asked: Shape<typeof migrationRequest>): void {
   const [from, to] = both(cluster, asked);
   if (from.id === to.id) throw new MicrocephError("USAGE", "source and destination are the same member");
   const leaving = leavingNow(cluster);
@@ -61,7 +61,7 @@ export function checkMigration(cluster: MemberContext, asked: Shape<typeof migra
 }
 
 /** Throws WISH_CONFLICT: what was said by name for good would move it back, or keep it. */
-function refuseAgainstRequest(cluster: MemberContext, part: Part, from: NamedMember, to: NamedMember): void {
+function refuseAgainstRequest(cluster: ReadsDocument, part: Part, from: NamedMember, to: NamedMember): void {
   const daemon = part === "voter" ? "mon" : part;
   const { targets, off } = countedSpec(daemon, cluster.document.view().services);
   const isOff = off.includes(to.id);
@@ -74,13 +74,13 @@ function refuseAgainstRequest(cluster: MemberContext, part: Part, from: NamedMem
   );
 }
 
-function both(cluster: MemberContext, asked: Shape<typeof migrationRequest>): [NamedMember, NamedMember] {
+function both(cluster: KnowsMembers, asked: Shape<typeof migrationRequest>): [NamedMember, NamedMember] {
   const members = namedMembers(cluster);
   return [resolveNode(asked.source, members), resolveNode(asked.destination, members)];
 }
 
 /** What a member carries, by the journal. */
-function carried(cluster: MemberContext, { id, handle }: NamedMember): Set<Part> {
+function carried(cluster: KnowsMembers, { id, handle }: NamedMember): Set<Part> {
   const entries = cluster.journal.entries();
   const has = new Set<Part>();
   if (cluster.voters().includes(id)) has.add("voter");
@@ -92,7 +92,7 @@ function carried(cluster: MemberContext, { id, handle }: NamedMember): Set<Part>
 }
 
 /** What one has that the other has not, and that is not wanted of every member. */
-function movable(cluster: MemberContext, from: NamedMember, to: NamedMember): Part[] {
+function movable(cluster: KnowsMembers, from: NamedMember, to: NamedMember): Part[] {
   const [has, other] = [carried(cluster, from), carried(cluster, to)];
   const everywhere = cluster.journal.members().size <= daemonLimit;
   const isQuorum = (part: Part): boolean => part === "voter" || part === "mon";

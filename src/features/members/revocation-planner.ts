@@ -4,10 +4,10 @@ import { rekeyedFor, renewSetting, revokePrefix } from "../../control/monitors/r
 import { isPeerId } from "../../ids/ids.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import { expelledBy } from "../../node/member/expulsions.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
+import type { ReadsJournal, WritesDocument } from "../../node/member/member-roles.ts";
 
 /** What a member that is gone knew, or what is of an older kind, is replaced where that was asked for; the request goes then. */
-export function revocationPlanner(runtime: MemberContext): Planner {
+export function revocationPlanner(runtime: WritesDocument & ReadsJournal): Planner {
   return async () => {
     const { document, journal } = runtime;
     const entries = journal.entries();

@@ -7,6 +7,7 @@ import { fsidOf } from "../../node/member/cluster-facts.ts";
 import { namedMembers, osdsOf } from "../../node/member/cluster-report.ts";
 import { endAutomaticAdmission } from "../../node/member/invitations.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { CallsMembers, KnowsMembers } from "../../node/member/member-roles.ts";
 import { finishOn } from "../../node/member-job.ts";
 import { refusalOf } from "../../node/refusal.ts";
 import { runtimeOf } from "../../node/runtime-of.ts";
@@ -29,7 +30,7 @@ export const revokeSetting = (handle: string): string => `${revokePrefix}${handl
  * allowed. Clients on the revoked member itself are not counted.
  */
 export async function withRevokedClients(
-  cluster: MemberContext,
+  cluster: KnowsMembers & CallsMembers & Pick<MemberContext, "addressesOf" | "cephView" | "deps">,
   plan: RemovalPlan,
   mayDisconnect: boolean,
   signal: AbortSignal,

@@ -7,6 +7,7 @@ import { defineJob, type NodeWork } from "../../node/define-job.ts";
 import { assertOwnAddress, interfaceFacts } from "../../node/interface-facts.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import type { StaticPeer } from "../../node/static-peers.ts";
 import { checkFresh } from "./bootstrap.ts";
@@ -35,7 +36,10 @@ export function checkTokenJoin(daemon: NodeContext, { token, microcephIp }: Toke
   checkFresh(daemon);
 }
 
-function isMemberBy({ cluster, name }: TokenContent, runtime: MemberContext): boolean {
+function isMemberBy(
+  { cluster, name }: TokenContent,
+  runtime: KnowsMembers & Pick<MemberContext, "options">,
+): boolean {
   const own = namedMembers(runtime).find(({ id }) => id === runtime.self);
   return cluster === runtime.options.cluster.id && (own?.name === name || own?.handle === name);
 }

@@ -1,6 +1,6 @@
 import type { Condition } from "../../api/contract/health.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
+import type { WritesDocument } from "../../node/member/member-roles.ts";
 import { warning } from "../status/condition.ts";
 
 /** The document has one such setting for each revoked member, until the keys of all daemons have been replaced. */
@@ -12,11 +12,7 @@ interface RevocationFacts {
 }
 
 /** Records that the member with this handle knows the daemons' keys. With null, the record is deleted. */
-export function recordUnrotated(
-  { document }: Pick<MemberContext, "document">,
-  handle: string,
-  peer: PeerId | null,
-): void {
+export function recordUnrotated({ document }: WritesDocument, handle: string, peer: PeerId | null): void {
   const name = `${prefix}${handle}`;
   if ((document.view().settings[name] ?? null) !== peer) document.setSetting(name, peer);
 }

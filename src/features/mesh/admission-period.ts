@@ -3,7 +3,10 @@ import type { MemberContext } from "../../node/member/member-context.ts";
 import { correctedAdmissionEnd } from "../../state/document/admission-policy.ts";
 
 /** Restarts a period of automatic admission that was dated by a clock that ran ahead. Only the leader admits nodes. */
-export function admissionPeriodPlanner({ document, deps }: MemberContext): Planner {
+export function admissionPeriodPlanner({
+  document,
+  deps,
+}: Pick<MemberContext, "deps" | "document">): Planner {
   return async () => {
     const until = correctedAdmissionEnd(document.view().admission, deps.now());
     if (until === null) return [];

@@ -12,6 +12,7 @@ import { readFileIfPresent } from "../../files/atomic-file.ts";
 import { exists } from "../../files/exists.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers, ReadsJournal, RunsCephCommands } from "../../node/member/member-roles.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import type { PlannedMove } from "./contract.ts";
 import { fencedMarker, type Homes, plainName, refusal, shareStore, storeObstacle } from "./folders.ts";
@@ -35,13 +36,16 @@ export interface Mover extends Homes {
 }
 
 /** Throws MOVE_REFUSED. */
-export function requireGuest({ journal }: MemberContext): void {
+export function requireGuest({ journal }: ReadsJournal): void {
   if (!isGuest(journal.entries()))
     throw refusal("daemons can be moved only after `cluster adopt` and before `cluster take-over`");
 }
 
 /** Throws MOVE_REFUSED unless `from` holds the state of the Ceph that this cluster has adopted. */
-export async function findMovers(cluster: MemberContext, from: string): Promise<Mover[]> {
+export async function findMovers(
+  cluster: ReadsJournal & Pick<MemberContext, "deps">,
+  from: string,
+): Promise<Mover[]> {
   const entries = cluster.journal.entries();
   requireGuest(cluster);
   const conf = join(from, "current", "conf", "ceph.conf");
@@ -77,13 +81,16 @@ export async function findMovers(cluster: MemberContext, from: string): Promise<
 }
 
 /** Where the monitor map has this member's monitor: `10.0.0.1:3300`. */
-export function monitorEndpoint({ deps, handle }: MemberContext): string | undefined {
+export function monitorEndpoint({
+  deps,
+  handle,
+}: Pick<MemberContext, "deps" | "handle">): string | undefined {
   return deps.cephNode.access?.monitors.find(({ name }) => name === handle)?.addresses[0]?.address;
 }
 
 /** What keeps it from moving in; null when nothing does. */
 export async function obstacleOf(
-  cluster: MemberContext,
+  cluster: Pick<MemberContext, "deps" | "handle" | "mayHaveMonitor">,
   mover: Mover,
   call: CallOptions,
 ): Promise<string | null> {
@@ -109,7 +116,7 @@ export async function obstacleOf(
 }
 
 async function releasesOf(
-  cluster: MemberContext,
+  cluster: RunsCephCommands,
   { type, theirs }: Mover,
   call: CallOptions,
 ): Promise<string[]> {
@@ -119,7 +126,11 @@ async function releasesOf(
   return Object.keys(overall).flatMap((text) => /version (\d+)\./.exec(text)?.[1] ?? []);
 }
 
-async function osdObstacle(cluster: MemberContext, mover: Mover, call: CallOptions): Promise<string | null> {
+async function osdObstacle(
+  cluster: RunsCephCommands & Pick<MemberContext, "handle">,
+  mover: Mover,
+  call: CallOptions,
+): Promise<string | null> {
   const { theirs, ours, owner } = mover;
   if (owner === "interrupted" && !(await exists(join(theirs, fencedMarker))))
     return "MicroCeph has not finished creating it";
@@ -142,7 +153,7 @@ async function osdObstacle(cluster: MemberContext, mover: Mover, call: CallOptio
 }
 
 export async function planMoves(
-  cluster: MemberContext,
+  cluster: KnowsMembers & Pick<MemberContext, "deps" | "mayHaveMonitor">,
   from: string,
   signal: AbortSignal,
 ): Promise<PlannedMove[]> {

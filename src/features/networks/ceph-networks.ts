@@ -10,6 +10,7 @@ import { addressIn } from "../../node/interface-facts.ts";
 import { networksOf } from "../../node/member/cluster-facts.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsAddresses, KnowsMembers, ReadsJournal } from "../../node/member/member-roles.ts";
 import { rollingKinds } from "../upgrade/restart-turn.ts";
 import { restartInTurn } from "../upgrade/upgrade.ts";
 import { type NetworksReply, type NetworksShown, networksChange } from "./contract.ts";
@@ -30,7 +31,7 @@ const memorySchema = z.object({
 });
 
 /** The networks of Ceph, and where each member is in them. Throws NOT_READY before a cluster is founded. */
-export function showNetworks(cluster: MemberContext): NetworksShown {
+export function showNetworks(cluster: KnowsMembers & Pick<MemberContext, "addressesOf">): NetworksShown {
   const { publicNetwork, clusterNetwork } = networksNow(cluster);
   const members = namedMembers(cluster)
     .map(({ id, name: node }) => {
@@ -43,14 +44,17 @@ export function showNetworks(cluster: MemberContext): NetworksShown {
   return { publicNetwork, clusterNetwork, members };
 }
 
-function networksNow(cluster: MemberContext): Networks {
+function networksNow(cluster: ReadsJournal): Networks {
   const networks = networksOf(cluster.journal.entries());
   if (networks === null) throw new MicrocephError("NOT_READY", "the cluster is still being created");
   return { publicNetwork: networks.publicNetwork, clusterNetwork: networks.clusterNetwork };
 }
 
 /** What the networks are after a change. Throws USAGE, SETTING_REFUSED. */
-export function checkNetworksChange(cluster: MemberContext, change: Change): Networks {
+export function checkNetworksChange(
+  cluster: KnowsMembers & KnowsAddresses & Pick<MemberContext, "cephView" | "losses" | "presence">,
+  change: Change,
+): Networks {
   const now = networksNow(cluster);
   const publicNetwork = change.publicNetwork ?? now.publicNetwork;
   const clusterNetwork = change.clusterNetwork === undefined ? now.clusterNetwork : change.clusterNetwork;
@@ -92,7 +96,10 @@ export function checkNetworksChange(cluster: MemberContext, change: Change): Net
 }
 
 /** Whether a change gives Ceph's daemons other addresses in the public network. */
-function isMove(cluster: MemberContext, { move, publicNetwork }: Change): boolean {
+function isMove(
+  cluster: KnowsMembers & KnowsAddresses & Pick<MemberContext, "losses" | "presence">,
+  { move, publicNetwork }: Change,
+): boolean {
   if (!move || publicNetwork === undefined) return false;
   const current = networksNow(cluster).publicNetwork;
   const changesAddress = namedMembers(cluster).some(({ id }) => {
@@ -103,7 +110,10 @@ function isMove(cluster: MemberContext, { move, publicNetwork }: Change): boolea
 }
 
 /** Throws SETTING_REFUSED. */
-function assertMovePossible(cluster: MemberContext, publicNetwork: string): void {
+function assertMovePossible(
+  cluster: KnowsMembers & KnowsAddresses & Pick<MemberContext, "cephView" | "losses" | "presence">,
+  publicNetwork: string,
+): void {
   const plan = planMonitorMove(cluster, publicNetwork);
   if ("refusal" in plan) throw new MicrocephError("SETTING_REFUSED", plan.refusal);
 }

@@ -6,6 +6,7 @@ import type { PeerId } from "../../ids/ids.ts";
 import { addressIn } from "../../node/interface-facts.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsAddresses, KnowsMembers, ReadsDocument } from "../../node/member/member-roles.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { warning } from "../status/condition.ts";
 import { areMonitorsStranded } from "./monitor-move.ts";
@@ -34,7 +35,10 @@ export function networkConditions({ cluster }: NodeContext, { members }: MeshSta
   ];
 }
 
-function outsidePublicNetwork(cluster: MemberContext, { id, name }: Member): Condition[] {
+function outsidePublicNetwork(
+  cluster: KnowsMembers & KnowsAddresses & Pick<MemberContext, "losses" | "presence">,
+  { id, name }: Member,
+): Condition[] {
   const network = cluster.publicNetwork();
   const addresses = cluster.addressesOf(id);
   if (network === null || addresses.length === 0 || addressIn(addresses, network) !== null) return [];
@@ -45,7 +49,7 @@ function outsidePublicNetwork(cluster: MemberContext, { id, name }: Member): Con
   return [{ ...warning("OUTSIDE_PUBLIC_NETWORK", text), subject: { node: name } }];
 }
 
-function linkOutages(cluster: MemberContext, { id, name }: Member): Condition[] {
+function linkOutages(cluster: ReadsDocument, { id, name }: Member): Condition[] {
   const links = cluster.document.view().nodes[id]?.cephLinks ?? [];
   return links.flatMap(({ interface: link, address, outage }) => {
     if (outage === undefined) return [];
@@ -58,7 +62,10 @@ function linkOutages(cluster: MemberContext, { id, name }: Member): Condition[] 
   });
 }
 
-function onWifi(cluster: MemberContext, { id, name }: Member): Condition[] {
+function onWifi(
+  cluster: KnowsMembers & Pick<MemberContext, "publicAddress">,
+  { id, name }: Member,
+): Condition[] {
   const wireless = cluster.document.view().nodes[id]?.cephLinks?.filter((link) => link.wireless) ?? [];
   if (wireless.length === 0) return [];
   const monitors = placedMonitors(cluster.journal.entries()).flatMap(({ addresses }) => addresses);

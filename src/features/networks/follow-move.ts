@@ -1,6 +1,7 @@
 import { changedNetworks } from "../../control/monitors/networks.ts";
 import { accessAfter, catchUp, isRenumbering, renumberingOf } from "../../control/monitors/renumber.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { ReadsJournal } from "../../node/member/member-roles.ts";
 import type { Upkeep } from "../../node/member/upkeep-task.ts";
 
 /** Ceph's daemons here follow a new address of this node, or of all monitors. */
@@ -19,7 +20,9 @@ export const followMove: Upkeep = (member) => [
 ];
 
 /** @returns whether anything has moved */
-async function follow(member: MemberContext): Promise<boolean> {
+async function follow(
+  member: ReadsJournal & Pick<MemberContext, "deps" | "mayHaveMonitor">,
+): Promise<boolean> {
   const { journal, deps } = member;
   const { cephNode, log } = deps;
   if (cephNode.access === null) return false;

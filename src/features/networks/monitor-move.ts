@@ -5,12 +5,15 @@ import type { renumberBody } from "../../control/decisions.ts";
 import { placedMonitors } from "../../control/monitors/ceph-planner.ts";
 import { addressIn } from "../../node/interface-facts.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsAddresses, KnowsMembers } from "../../node/member/member-roles.ts";
 import { plannedMembers } from "../../node/member/planned-members.ts";
 
 type Monitors = z.input<typeof renumberBody>["monitors"];
 
 /** Whether so many monitor hosts have lost their monitors' addresses that no quorum is possible. */
-export function areMonitorsStranded(cluster: MemberContext): boolean {
+export function areMonitorsStranded(
+  cluster: KnowsMembers & KnowsAddresses & Pick<MemberContext, "losses" | "presence">,
+): boolean {
   const monitors = placedMonitors(cluster.journal.entries());
   return (
     monitors.length > 0 && movedMonitors(monitors, plannedMembers(cluster)).length * 2 >= monitors.length
@@ -19,7 +22,7 @@ export function areMonitorsStranded(cluster: MemberContext): boolean {
 
 /** The monitor map after an operator's move to this public network, or the reason why the move is not possible. */
 export function planMonitorMove(
-  cluster: MemberContext,
+  cluster: KnowsMembers & KnowsAddresses & Pick<MemberContext, "cephView" | "losses" | "presence">,
   publicNetwork: string,
 ): { readonly monitors: Monitors } | { readonly refusal: string } {
   const placed = placedMonitors(cluster.journal.entries());

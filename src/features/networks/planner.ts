@@ -4,6 +4,7 @@ import type { Planner, Proposal } from "../../control/engine/controller.ts";
 import { jsonIn } from "../../ids/json.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { ReadsJournal, WritesDocument } from "../../node/member/member-roles.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import { planMonitorMove } from "./monitor-move.ts";
 
@@ -15,7 +16,7 @@ const moveKey = "ceph.networks-move";
 
 export type NetworksRequest = z.infer<typeof networksBody>;
 
-export function requestNetworks(runtime: MemberContext, request: NetworksRequest, move = false): void {
+export function requestNetworks(runtime: WritesDocument, request: NetworksRequest, move = false): void {
   runtime.document.setSetting(move ? moveKey : specKey, JSON.stringify(request));
 }
 
@@ -30,7 +31,7 @@ export function networksFor(entries: readonly Entry[], wish: string): Entry | un
 }
 
 /** Withdraws a move that has not been decided, so that it cannot happen later by surprise. */
-export function withdrawMove(runtime: MemberContext): void {
+export function withdrawMove(runtime: WritesDocument): void {
   runtime.document.setSetting(moveKey, null);
 }
 
@@ -51,7 +52,10 @@ export function networksPlanner(runtime: MemberContext): Planner {
 }
 
 /** The request in this setting, unless the journal has it. A request whose decision is closed is removed. */
-function undecidedRequest({ document, journal }: MemberContext, key: string): NetworksRequest | undefined {
+function undecidedRequest(
+  { document, journal }: WritesDocument & ReadsJournal,
+  key: string,
+): NetworksRequest | undefined {
   const text = document.view().settings[key];
   const request = text === undefined ? undefined : networksBody.safeParse(jsonIn(text)).data;
   if (request === undefined) return undefined;

@@ -10,7 +10,9 @@ const callTimeoutMs = 15_000;
  * A gateway stores its list of clients in the pool `.nfs`, and cannot start without it. If that pool was deleted or
  * renamed, it is created again, and the gateway is restarted because it still has the former pool open.
  */
-export function replaceLostPool(member: MemberContext): UpkeepTask {
+export function replaceLostPool(
+  member: Pick<MemberContext, "cephChanges" | "cephView" | "deps">,
+): UpkeepTask {
   const { cephNode, log } = member.deps;
   const gateway = cephNode.daemons.of(nfsKind);
   let checkedChanges: number | null = null;

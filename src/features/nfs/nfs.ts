@@ -9,7 +9,13 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
+import type {
+  KnowsMembers,
+  KnowsServices,
+  ReadsDocument,
+  RunsCephCommands,
+  WritesDocument,
+} from "../../node/member/member-roles.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
@@ -111,14 +117,14 @@ export function disableNfsGateways(
 }
 
 /** The members that a request names, or this node if it names none. */
-function requestedHosts(cluster: MemberContext, named: readonly string[]): PeerId[] {
+function requestedHosts(cluster: KnowsMembers, named: readonly string[]): PeerId[] {
   return named.length === 0
     ? [cluster.self]
     : named.map((node) => resolveNode(node, namedMembers(cluster)).id);
 }
 
 /** As in MicroCeph, a host can run the gateway of only one NFS cluster. Throws NAME_TAKEN. */
-function refuseTakenHosts(cluster: MemberContext, hosts: readonly PeerId[], id: string): void {
+function refuseTakenHosts(cluster: KnowsMembers, hosts: readonly PeerId[], id: string): void {
   for (const [peer, one] of clustersOf(specOf(cluster, nfsKind))) {
     if (hosts.includes(peer)) {
       refuseOthers(
@@ -141,7 +147,7 @@ function refuseOthers(existing: readonly string[], requestedId: string, where: s
 }
 
 /** The exports, sorted by their pseudo paths. All NFS gateways serve the same exports. */
-export function listExports(cluster: MemberContext): NfsExportRow[] {
+export function listExports(cluster: ReadsDocument): NfsExportRow[] {
   return exportsOf(cluster.document.view().services).map(rowOf);
 }
 
@@ -150,7 +156,7 @@ export function listExports(cluster: MemberContext): NfsExportRow[] {
  * NAME_TAKEN, NFS_CLIENTS_HIDDEN.
  */
 export async function createExport(
-  cluster: MemberContext,
+  cluster: WritesDocument & KnowsServices & RunsCephCommands,
   request: Shape<typeof nfsExportRequest>,
   signal: AbortSignal,
 ): Promise<NfsExportRow> {
@@ -213,7 +219,7 @@ async function checkDirectory(
 }
 
 /** Throws NOT_FOUND. @returns the removed export */
-export function removeExport(cluster: MemberContext, pseudo: string): NfsExportRow {
+export function removeExport(cluster: WritesDocument, pseudo: string): NfsExportRow {
   const one = exportsOf(cluster.document.view().services).find((each) => each.pseudo === pseudo);
   if (one === undefined)
     throw new MicrocephError("NOT_FOUND", `there is no NFS export ${pseudo}`, {
@@ -244,7 +250,7 @@ export function exportConditions(state: Pick<ClusterState, "services" | "virtual
 }
 
 /** Throws FILE_SYSTEM_EXPORTED, so that a file system is not removed while NFS clients may have it mounted. */
-export function refuseExported(cluster: MemberContext, fs: string): void {
+export function refuseExported(cluster: ReadsDocument, fs: string): void {
   const exported = listExports(cluster).filter((one) => one.fs === fs);
   if (exported.length === 0) return;
   const paths = exported.map((one) => one.pseudo_path);

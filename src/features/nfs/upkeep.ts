@@ -1,4 +1,5 @@
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import type { Upkeep, UpkeepTask } from "../../node/member/upkeep-task.ts";
 import { clusterState } from "../../node/services/placed-report.ts";
 import { reloadNfs } from "./ganesha.ts";
@@ -19,7 +20,7 @@ export const nfsUpkeep: Upkeep = (member) => [
 ];
 
 /** Applies the current exports to this node's NFS gateway, if there is one. */
-function applyExports(member: MemberContext): UpkeepTask {
+function applyExports(member: KnowsMembers & Pick<MemberContext, "deps" | "publicAddress">): UpkeepTask {
   return {
     follows: ["document"],
     trouble: "could not update the exports of the NFS gateway yet",
@@ -34,7 +35,7 @@ function applyExports(member: MemberContext): UpkeepTask {
 }
 
 /** Retries the exports that the gateway could not mount, and publishes them to the other members in the meantime. */
-function mountMissing(member: MemberContext): UpkeepTask {
+function mountMissing(member: KnowsMembers & Pick<MemberContext, "deps" | "upkeep">): UpkeepTask {
   const { cephNode, log, steadyNow } = member.deps;
   const gateway = cephNode.daemons.of(nfsKind);
   let next = { at: 0, pause: retryDelayMs.first };

@@ -15,6 +15,7 @@ import type { Call } from "../../node/call.ts";
 import type { Handler } from "../../node/feature.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { CallsMembers, KnowsMembers, RunsCephCommands } from "../../node/member/member-roles.ts";
 import { finishOn } from "../../node/member-job.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { activeVirtualIp } from "../../node/services/placed-report.ts";
@@ -149,7 +150,11 @@ export async function managersWithout(
  * Restarts the managers that do not know a module. Throws MISSING_PROGRAM, before anything is changed, if the module is
  * not installed, and DEADLINE_EXCEEDED if a manager does not load it.
  */
-async function ensureModuleKnown(cluster: MemberContext, panel: Panel, signal: AbortSignal): Promise<void> {
+async function ensureModuleKnown(
+  cluster: KnowsMembers & RunsCephCommands & CallsMembers,
+  panel: Panel,
+  signal: AbortSignal,
+): Promise<void> {
   const ceph = commandsOf(cluster);
   const call = { deadlineMs: callTimeoutMs, signal };
   const without = await managersWithout(ceph, panel, call);
@@ -232,7 +237,10 @@ async function ensureUser(
 }
 
 /** The address of the active manager; null while there is none. */
-async function activeAddress(cluster: MemberContext, call: CallOptions): Promise<string | null> {
+async function activeAddress(
+  cluster: KnowsMembers & RunsCephCommands & Pick<MemberContext, "publicAddress">,
+  call: CallOptions,
+): Promise<string | null> {
   const { active } = await managers(commandsOf(cluster), call);
   const host = namedMembers(cluster).find(({ handle }) => handle === active);
   return host === undefined ? null : cluster.publicAddress(host.id);

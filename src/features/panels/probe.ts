@@ -3,11 +3,12 @@ import { type Panel, panelPorts } from "../../ceph/plan/panels.ts";
 import type { ProbeFailure } from "../../control/services/daemon-kind.ts";
 import { probeHttp } from "../../control/services/probes.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { ReadsDocument } from "../../node/member/member-roles.ts";
 
 /** Probes the dashboard or the Prometheus endpoint, if it is enabled and this node runs the active manager. */
 export async function probePanel(
   panel: Panel,
-  { deps, document, handle }: Pick<MemberContext, "deps" | "document" | "handle">,
+  { deps, document, handle }: ReadsDocument & Pick<MemberContext, "deps" | "handle">,
   signal: AbortSignal,
 ): Promise<ProbeFailure | null> {
   const { access, deps: node } = deps.cephNode;

@@ -8,7 +8,7 @@ import { addressIn } from "../../node/interface-facts.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import { type FirstMonitor, firstMonitorService } from "../../node/member/genesis.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import { runtimeOf } from "../../node/runtime-of.ts";
@@ -27,7 +27,7 @@ export function checkCephBootstrap(daemon: NodeContext, request: CephBootstrapRe
   firstMonitorHere(daemon, request);
 }
 
-function refuseRival({ journal, self }: MemberContext): void {
+function refuseRival({ journal, self }: KnowsMembers): void {
   const agent = bootstrapOf(journal.entries())?.agent ?? self;
   if (agent === self) return;
   const other = journal.members().get(agent)?.handle ?? "another member";

@@ -10,7 +10,7 @@ import { defineJob } from "../../node/define-job.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import { type NamedMember, namedMembers } from "../../node/member/cluster-report.ts";
 import { requireElectable } from "../../node/member/electorate.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers, ReadsDocument, WritesDocument } from "../../node/member/member-roles.ts";
 import {
   type FollowedCounted,
   followCounted,
@@ -23,7 +23,7 @@ import { controlDaemons, planControl } from "./control-plan.ts";
 /** The name under which the document stores the policy. */
 export const policyService = "placement";
 
-function policyOf({ document }: MemberContext): PlacementPolicy | undefined {
+function policyOf({ document }: ReadsDocument): PlacementPolicy | undefined {
   return placementPolicy.safeParse(document.view().services[policyService]).data;
 }
 
@@ -31,7 +31,7 @@ function rolesOf(policy: PlacementPolicy | undefined, { name, handle }: NamedMem
   return policy?.members?.[name] ?? policy?.members?.[handle];
 }
 
-function controlMembers(cluster: MemberContext, policy: PlacementPolicy | undefined) {
+function controlMembers(cluster: KnowsMembers, policy: PlacementPolicy | undefined) {
   const monitors: ReadonlySet<string> = decidedMonitors(cluster.journal.entries());
   return namedMembers(cluster)
     .sort((a, b) => (a.name < b.name ? -1 : 1))
@@ -45,7 +45,10 @@ function controlMembers(cluster: MemberContext, policy: PlacementPolicy | undefi
 /**
  * Stores the policy and the desired state that follows from it. Throws PLACEMENT_REFUSED before anything is written.
  */
-export function applyPolicy(cluster: MemberContext, policy: PlacementPolicy): FollowedCounted[] {
+export function applyPolicy(
+  cluster: KnowsMembers & WritesDocument,
+  policy: PlacementPolicy,
+): FollowedCounted[] {
   const { document, journal } = cluster;
   const members = controlMembers(cluster, policy);
   const named = Object.keys(policy.members ?? {});
@@ -83,7 +86,7 @@ export const placementJob = defineJob({
 });
 
 /** Throws PLACEMENT_REFUSED if a policy does not allow this member to add disks. */
-export function requireStorageRole(cluster: MemberContext): void {
+export function requireStorageRole(cluster: KnowsMembers): void {
   const policy = policyOf(cluster);
   if (policy === undefined) return;
   if (namedMembers(cluster).some((one) => one.id === cluster.self && rolesOf(policy, one)?.storage_eligible))
@@ -94,7 +97,7 @@ export function requireStorageRole(cluster: MemberContext): void {
   );
 }
 
-export function placementStatus(cluster: MemberContext): PlacementStatus {
+export function placementStatus(cluster: KnowsMembers): PlacementStatus {
   const entries = cluster.journal.entries();
   const policy = policyOf(cluster);
   const members = controlMembers(cluster, policy);

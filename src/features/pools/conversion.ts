@@ -21,6 +21,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import { counted } from "../../ids/counted.ts";
 import { defineJob } from "../../node/define-job.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import { outlookOf } from "../../node/outlook.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { type ConversionPlan, conversionPlan, type conversionRequest } from "./contract.ts";
@@ -39,7 +40,7 @@ export interface ConversionPreview {
 
 /** What `pool convert` would do. It changes nothing. Throws OSD_NEEDED, NOT_FOUND, NOT_READY, USAGE. */
 export async function previewConversion(
-  cluster: MemberContext,
+  cluster: KnowsMembers & Pick<MemberContext, "deps">,
   request: Shape<typeof conversionRequest>,
   signal: AbortSignal,
 ): Promise<ConversionPreview> {

@@ -4,6 +4,7 @@ import { layoutPools } from "../../control/crush/pool-layout.ts";
 import { kinds } from "../../control/decisions.ts";
 import type { Feature } from "../../node/feature.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import { refusalOf } from "../../node/refusal.ts";
 import { poolEndpoints } from "./contract.ts";
 import { checkConversion, convertPoolsJob, previewConversion } from "./conversion.ts";
@@ -14,7 +15,11 @@ import { createPool, planPool } from "./new-pools.ts";
 import { checkPoolRemoval, listPools, removePoolJob } from "./pools.ts";
 import { checkReplicas, previewReplicas, setReplicasJob } from "./replicas.ts";
 
-function poolConditions({ cephView, journal, document }: MemberContext): Condition[] {
+function poolConditions({
+  cephView,
+  journal,
+  document,
+}: KnowsMembers & Pick<MemberContext, "cephView">): Condition[] {
   const { pools, rules, osds } = cephView.maps;
   const layout = layoutConditions({
     members: journal.members().size,

@@ -40,7 +40,7 @@ export interface LayoutDeps extends LayoutContext, Pick<PlannerDeps, "entries" |
   readonly timeOfDay: () => number;
 }
 
-export function layoutDepsOf(member: MemberContext, planner: PlannerDeps): LayoutDeps {
+export function layoutDepsOf(member: Pick<MemberContext, "deps">, planner: PlannerDeps): LayoutDeps {
   return { ...planner, placement: () => member.deps.cephNode.placement, timeOfDay: () => member.deps.now() };
 }
 

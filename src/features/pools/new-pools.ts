@@ -11,6 +11,7 @@ import { type PoolTarget, planLayout, targetForSize, twoHostTarget } from "../..
 import { isLayoutChanging, readLayoutFacts, ruleChanges } from "../../control/crush/pool-layout.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers, RunsCephCommands } from "../../node/member/member-roles.ts";
 import { outlookOf } from "../../node/outlook.ts";
 import { fittingGroups } from "../../node/pool-places.ts";
 import { refusalOf } from "../../node/refusal.ts";
@@ -36,7 +37,7 @@ export interface DesiredPools {
 
 /** Throws NAME_TAKEN, DATA_LOSS_UNCONFIRMED, OSD_NEEDED, CEPH_REFUSED. */
 export async function createPool(
-  cluster: MemberContext,
+  cluster: KnowsMembers & Pick<MemberContext, "deps">,
   request: PoolRequest,
   signal: AbortSignal,
 ): Promise<PoolRow> {
@@ -52,7 +53,7 @@ export async function createPool(
 
 /** The dry run of `createPool`. It changes nothing. */
 export async function planPool(
-  cluster: MemberContext,
+  cluster: KnowsMembers & Pick<MemberContext, "deps">,
   request: PoolRequest,
   signal: AbortSignal,
 ): Promise<PoolPlan> {
@@ -95,7 +96,7 @@ async function checkRequest(
  * @returns the pools that are new
  */
 export async function makePools(
-  cluster: MemberContext,
+  cluster: KnowsMembers & Pick<MemberContext, "deps">,
   names: readonly string[],
   desired: DesiredPools,
   call: CallOptions,
@@ -136,7 +137,7 @@ export async function makePools(
 }
 
 /** A script creates a pool right after adding the last disk. That pool must get the layout that suits the disks. */
-async function waitForLayout(cluster: MemberContext, call: CallOptions): Promise<void> {
+async function waitForLayout(cluster: KnowsMembers & RunsCephCommands, call: CallOptions): Promise<void> {
   const deadline = performance.now() + layoutTimeoutMs;
   while (performance.now() < deadline) {
     if (!(await isLayoutChanging(commandsOf(cluster), layoutContextOf(cluster), call))) return;
@@ -145,7 +146,7 @@ async function waitForLayout(cluster: MemberContext, call: CallOptions): Promise
 }
 
 async function newPoolTarget(
-  cluster: MemberContext,
+  cluster: KnowsMembers & RunsCephCommands,
   { crush }: PlacementSnapshot,
   size: number | undefined,
   call: CallOptions,
@@ -167,7 +168,7 @@ async function newPoolTarget(
  * operator chose. A pool of the default size may lack a replica, so that a cluster is usable before all disks are added.
  */
 async function checkPlacement(
-  cluster: MemberContext,
+  cluster: Pick<MemberContext, "deps">,
   snapshot: PlacementSnapshot,
   {
     name,

@@ -9,7 +9,7 @@ import {
   layoutPools,
   ruleChanges,
 } from "../../control/crush/pool-layout.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../node/member/member-roles.ts";
 
 /** The monitors apply a configuration option some moments after it was set. */
 const optionDelayMs = 15_000;
@@ -70,7 +70,7 @@ export async function resizePool(
   if (pool !== undefined) await applyTarget(ceph, name, targetForSize(pool.rule, size, tree.osds), call);
 }
 
-export function layoutContextOf({ document, journal }: MemberContext): LayoutContext {
+export function layoutContextOf({ document, journal }: KnowsMembers): LayoutContext {
   return {
     members: () => [...journal.members()],
     setting: (name) => document.view().settings[name],

@@ -5,7 +5,7 @@ import { desiredSpec } from "../../control/services/service-kind.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { defineJob } from "../../node/define-job.ts";
 import type { JobTools } from "../../node/jobs.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsServices, ReadsDocument, RunsCephCommands } from "../../node/member/member-roles.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import type { PoolRow } from "./contract.ts";
 import { oncePermitted } from "./pool-target.ts";
@@ -13,7 +13,7 @@ import { oncePermitted } from "./pool-target.ts";
 const callTimeoutMs = 30_000;
 
 /** Ceph's current pools, sorted by name. */
-export async function listPools(cluster: MemberContext, signal: AbortSignal): Promise<PoolRow[]> {
+export async function listPools(cluster: RunsCephCommands, signal: AbortSignal): Promise<PoolRow[]> {
   const ceph = commandsOf(cluster);
   const call = { deadlineMs: callTimeoutMs, signal };
   const [pools, rules, usage] = await Promise.all([
@@ -76,7 +76,7 @@ export async function deleteCreatedPools(ceph: CephCommands, names: readonly str
  * @returns the pool's ID, which distinguishes it from a later pool with the same name
  */
 export async function checkPoolRemoval(
-  cluster: MemberContext,
+  cluster: ReadsDocument & KnowsServices & RunsCephCommands,
   name: string,
   confirmed: boolean,
   signal: AbortSignal,

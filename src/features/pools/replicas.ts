@@ -7,6 +7,7 @@ import { leaveTwoHostDefaults, readLayoutFacts } from "../../control/crush/pool-
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { defineJob } from "../../node/define-job.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import { outlookOf } from "../../node/outlook.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { type ReplicasPlan, replicasRequest } from "./contract.ts";
@@ -28,7 +29,7 @@ export interface ReplicasPreview {
 
 /** What another number of replicas would mean. It changes nothing. Throws NOT_FOUND, USAGE. */
 export async function previewReplicas(
-  cluster: MemberContext,
+  cluster: KnowsMembers & Pick<MemberContext, "deps">,
   request: ReplicasRequest,
   signal: AbortSignal,
 ): Promise<ReplicasPreview> {

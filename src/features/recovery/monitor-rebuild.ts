@@ -8,6 +8,7 @@ import { jsonIn } from "../../ids/json.ts";
 import { fsidOf, networksOf } from "../../node/member/cluster-facts.ts";
 import { isAlive } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers, WritesDocument } from "../../node/member/member-roles.ts";
 import type { Entry } from "../../state/journal/types.ts";
 
 /** Setting that holds the request until the journal has it. */
@@ -21,7 +22,7 @@ const specSchema = z.object({
 });
 export type RebuildRequest = z.infer<typeof specSchema>;
 
-export function requestRebuild(runtime: MemberContext, request: RebuildRequest): void {
+export function requestRebuild(runtime: WritesDocument, request: RebuildRequest): void {
   runtime.document.setSetting(specKey, JSON.stringify(request));
 }
 
@@ -58,7 +59,7 @@ export function rebuildRefusal(hosts: readonly OsdHost[], lost: readonly PeerId[
 }
 
 /** An OSD that went to another host with its disk counts there, whatever its former host last said. */
-export function osdHosts(runtime: MemberContext): OsdHost[] {
+export function osdHosts(runtime: KnowsMembers): OsdHost[] {
   const { nodes } = runtime.document.view();
   const members = [...runtime.journal.members()].map(([peer, { handle }]) => ({
     ...{ peer, handle },
@@ -73,7 +74,9 @@ export function osdHosts(runtime: MemberContext): OsdHost[] {
 }
 
 /** One decision for each request; the holder of the lease is the one that builds. */
-export function monitorRebuildPlanner(runtime: MemberContext): Planner {
+export function monitorRebuildPlanner(
+  runtime: KnowsMembers & WritesDocument & Pick<MemberContext, "deps" | "publicAddress">,
+): Planner {
   return async () => {
     const { document, journal, self, handle, deps } = runtime;
     const request = rebuildRequestOf(document.view().settings);

@@ -7,6 +7,7 @@ import type { Handler } from "../../node/feature.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import { isAlive, namedMembers, presenceOf } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import type { RebuildReply } from "./contract.ts";
 import { rebuildReply } from "./contract.ts";
@@ -21,7 +22,7 @@ const memorySchema = z.object({ wish: z.string(), wished: z.boolean() });
 const resultSchema = z.object({ hosts: rebuildReply.shape.hosts, fileSystems: z.array(z.string()) });
 
 /** Why it cannot be done, whatever is declared lost; null when it can. Whoever acts on it asks the monitors once more. */
-function refusal(cluster: MemberContext): string | null {
+function refusal(cluster: KnowsMembers & Pick<MemberContext, "cephView" | "quorum">): string | null {
   if (fsidOf(cluster.journal.entries()) === null) return "there is no Ceph yet";
   if (!cluster.quorum.report().ok) {
     return "a majority of the voters is unreachable; recover the voters first: microceph cluster recover --dry-run";
@@ -60,7 +61,7 @@ export const planMonitorRebuild: Handler<"planMonitorRebuild"> = (_, { cluster }
   };
 };
 
-function declared(cluster: MemberContext, names: readonly string[]): PeerId[] {
+function declared(cluster: KnowsMembers, names: readonly string[]): PeerId[] {
   const members = namedMembers(cluster);
   const lost = names.map((name) => resolveNode(name, members, "dead"));
   for (const { id, name } of lost) {

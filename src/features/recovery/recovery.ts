@@ -6,6 +6,7 @@ import type { Handler } from "../../node/feature.ts";
 import { fsidOf, recoveryOf } from "../../node/member/cluster-facts.ts";
 import { type NamedMember, namedMembers, presenceOf } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import { methods } from "../../node/member/member-rpc.ts";
 import {
   dropRecoveryRequest,
@@ -109,12 +110,12 @@ export const planRecovery: Handler<"planRecovery"> = async (_, { cluster, daemon
   };
 };
 
-function calledLost(cluster: MemberContext, names: readonly string[]): PeerId[] {
+function calledLost(cluster: KnowsMembers, names: readonly string[]): PeerId[] {
   return names.map((name) => resolveNode(name, namedMembers(cluster), "dead").id);
 }
 
 /** The members that an operator declares lost. Throws RECOVERY_REFUSED. */
-function declared(cluster: MemberContext, { members, refused }: Survey, names: readonly string[]): PeerId[] {
+function declared(cluster: KnowsMembers, { members, refused }: Survey, names: readonly string[]): PeerId[] {
   if (refused !== null) throw new MicrocephError("RECOVERY_REFUSED", refused);
   const chosen = calledLost(cluster, names);
   const state = new Map(members.map((member) => [member.id, member]));

@@ -12,6 +12,7 @@ import type { PeerId } from "../../ids/ids.ts";
 import type { Handler } from "../../node/feature.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { CallsMembers, KnowsMembers } from "../../node/member/member-roles.ts";
 import { readFrom } from "../../node/member-job.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { type FileSystem, fileSystemsOf } from "../file-systems/file-systems.ts";
@@ -85,7 +86,11 @@ async function volumeOf(ceph: CephCommands, volume: string, call: CallOptions): 
 }
 
 /** Folders of a file system that are mirrored, as the manager keeps them. */
-async function foldersOf(cluster: MemberContext, volume: FileSystem, call: CallOptions): Promise<string[]> {
+async function foldersOf(
+  cluster: Pick<MemberContext, "deps">,
+  volume: FileSystem,
+  call: CallOptions,
+): Promise<string[]> {
   const pools = await commandsOf(cluster).pools(call);
   const pool = pools.find(({ id }) => id === volume.metadata)?.name ?? "";
   const { run, paths } = cluster.deps.cephNode.deps;
@@ -173,7 +178,7 @@ export const enableFileReplication: Handler<"enableFileReplication"> = async (
  * REPLICATION_CONFLICT for a file system with folders that are mirrored, without `force`.
  */
 export async function disableFileReplication(
-  cluster: MemberContext,
+  cluster: KnowsMembers & Pick<MemberContext, "deps" | "forward">,
   asked: Shape<typeof disableFileReplicationRequest>,
   signal: AbortSignal,
 ): Promise<{ volume: string }> {
@@ -204,7 +209,12 @@ export async function disableFileReplication(
 }
 
 /** Stop mirroring a folder: the daemon that copies it lets it go first; where none runs, the manager waits for one. */
-async function release(cluster: MemberContext, name: string, path: string, call: CallOptions): Promise<void> {
+async function release(
+  cluster: Pick<MemberContext, "deps">,
+  name: string,
+  path: string,
+  call: CallOptions,
+): Promise<void> {
   const ceph = commandsOf(cluster);
   const volume = await volumeOf(ceph, name, call);
   await ceph.run(words("remove", name, path), call).catch((error: unknown) => {
@@ -220,7 +230,7 @@ async function release(cluster: MemberContext, name: string, path: string, call:
 
 /** File systems of which folders are mirrored to other sites; where they are copied from, this site does not tell. */
 export async function listFileReplication(
-  cluster: MemberContext,
+  cluster: KnowsMembers & Pick<MemberContext, "deps" | "forward">,
   signal: AbortSignal,
 ): Promise<ReplicatedFileSystem[]> {
   const call = { deadlineMs: callMs, signal };
@@ -245,7 +255,7 @@ export async function listFileReplication(
 
 /** One of them. Throws NOT_FOUND. */
 export async function fileReplicationOf(
-  cluster: MemberContext,
+  cluster: KnowsMembers & Pick<MemberContext, "deps" | "forward">,
   volume: string,
   signal: AbortSignal,
 ): Promise<ReplicatedFileSystem> {
@@ -261,7 +271,7 @@ const unknownOf = (path: string): FolderProgress => ({
 
 /** What the daemons that copy say of a file system's folders, each of its own; who does not answer says nothing. */
 async function progressOf(
-  cluster: MemberContext,
+  cluster: KnowsMembers & CallsMembers,
   volume: string,
   signal: AbortSignal,
 ): Promise<FolderProgress[]> {

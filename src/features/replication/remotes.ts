@@ -10,6 +10,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
 import type { Handler } from "../../node/feature.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { ReadsDocument, RunsCephCommands, WritesDocument } from "../../node/member/member-roles.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { type RemoteRow, siteName } from "./contract.ts";
 
@@ -48,7 +49,7 @@ const encoded = (value: unknown): string => Buffer.from(JSON.stringify(value)).t
 
 /** How another site reaches this one; its key is made when it has none. */
 export async function accessFor(
-  cluster: MemberContext,
+  cluster: Pick<MemberContext, "deps">,
   remote: string,
   call: CallOptions,
 ): Promise<ForeignAccess> {
@@ -123,7 +124,7 @@ export const importRemote: Handler<"importRemote"> = async (
 };
 
 /** The last import of each site, by its name. */
-export function importsOf({ document }: MemberContext): Record<string, Json> {
+export function importsOf({ document }: ReadsDocument): Record<string, Json> {
   return Object.fromEntries(
     Object.entries(document.view().services).flatMap(([key, value]) => {
       const name = key.slice(importPrefix.length);
@@ -134,7 +135,7 @@ export function importsOf({ document }: MemberContext): Record<string, Json> {
 
 /** Let Ceph's tools on this host reach an imported site. Idempotent. */
 export async function writeRemoteFiles(
-  cluster: MemberContext,
+  cluster: Pick<MemberContext, "deps">,
   name: string,
   signal: AbortSignal,
 ): Promise<void> {
@@ -189,7 +190,7 @@ async function exportedTo(ceph: CephCommands, call: CallOptions): Promise<string
 }
 
 /** Sites that this one reaches, or that were given a key of it, in the order of their names. */
-export async function listRemotes(cluster: MemberContext, signal: AbortSignal): Promise<RemoteRow[]> {
+export async function listRemotes(cluster: RunsCephCommands, signal: AbortSignal): Promise<RemoteRow[]> {
   const ceph = commandsOf(cluster);
   const call = { deadlineMs: callMs, signal };
   const [keys, exported] = await Promise.all([
@@ -208,7 +209,11 @@ export async function listRemotes(cluster: MemberContext, signal: AbortSignal): 
 }
 
 /** Disconnect both sites. Nothing may be mirrored with it: that is for the caller to see. Idempotent. */
-export async function forgetRemote(cluster: MemberContext, name: string, call: CallOptions): Promise<void> {
+export async function forgetRemote(
+  cluster: WritesDocument & Pick<MemberContext, "deps">,
+  name: string,
+  call: CallOptions,
+): Promise<void> {
   const ceph = commandsOf(cluster);
   // What lists the site goes last, so that a removal that was cut short can be asked for again.
   cluster.document.setService(`${importPrefix}${name}`, null);

@@ -1,12 +1,13 @@
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import { methods } from "../../node/member/member-rpc.ts";
 import { completeHistory, type OtherHistory, readOtherHistory } from "../../state/journal/rival-history.ts";
 import type { JournalFindings, RollbackMember } from "./rollback-plan.ts";
 
 const requestTimeoutMs = 1_500;
 
-export function rollbackMembers(cluster: MemberContext): RollbackMember[] {
+export function rollbackMembers(cluster: KnowsMembers & Pick<MemberContext, "deps">): RollbackMember[] {
   const { nodes } = cluster.document.view();
   const voters = cluster.voters();
   const generation = cluster.journal.head()?.generation ?? 1;
@@ -27,7 +28,10 @@ export interface JournalSurvey extends JournalFindings {
 }
 
 /** Compares this node's copy of the journal with the copies of all other members. */
-export async function surveyJournal(cluster: MemberContext, signal: AbortSignal): Promise<JournalSurvey> {
+export async function surveyJournal(
+  cluster: KnowsMembers & Pick<MemberContext, "journal" | "mesh">,
+  signal: AbortSignal,
+): Promise<JournalSurvey> {
   const { journal, mesh, self } = cluster;
   const unreachable: string[] = [];
   const others = namedMembers(cluster).filter(({ id }) => id !== self);

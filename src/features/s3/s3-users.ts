@@ -5,6 +5,7 @@ import type { Call } from "../../node/call.ts";
 import { defineJob } from "../../node/define-job.ts";
 import type { JobTools } from "../../node/jobs.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers, KnowsServices } from "../../node/member/member-roles.ts";
 import { activeVirtualIp, placedOn, placedReport } from "../../node/services/placed-report.ts";
 import { runProgram } from "../../process/run-program.ts";
 import type { S3Bucket, S3User, S3UserRow } from "./contract.ts";
@@ -235,7 +236,9 @@ function refusal(error: unknown, user: string): MicrocephError | null {
 }
 
 /** The URLs at which S3 is served: that of the virtual IP if there is one, then those of the gateways. */
-export function endpoints(cluster: MemberContext): string[] {
+export function endpoints(
+  cluster: KnowsMembers & KnowsServices & Pick<MemberContext, "cephView" | "publicAddress">,
+): string[] {
   const nodes = [...(activeVirtualIp(cluster)?.nodes ?? []), ...placedReport(cluster, s3Kind).nodes];
   return [
     ...new Set(nodes.flatMap(({ url, state }) => (url?.startsWith("http") && state === "placed" ? url : []))),

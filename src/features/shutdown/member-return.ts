@@ -1,5 +1,6 @@
 import { namedMembers, osdsOf } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers, WritesDocument } from "../../node/member/member-roles.ts";
 import { clearNoout } from "./noout.ts";
 import { leaveShutdown, recordReturn, shutdownRecords } from "./records.ts";
 
@@ -26,7 +27,10 @@ export class MemberReturn {
   #answeringSince: number | null = null;
 
   /** Call this only while the member itself is not shutting down. */
-  async reconcile(cluster: MemberContext, signal: AbortSignal): Promise<void> {
+  async reconcile(
+    cluster: KnowsMembers & WritesDocument & Pick<MemberContext, "cephView" | "deps">,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { document, cephView, deps } = cluster;
     recordReturn(document, cluster.handle);
     const records = shutdownRecords(document);

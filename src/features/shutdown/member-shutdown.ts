@@ -3,6 +3,7 @@ import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import { namedMembers, presenceOf } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { CallsMembers, KnowsMembers } from "../../node/member/member-roles.ts";
 import { readFrom } from "../../node/member-job.ts";
 import type { NodeContext, Resident } from "../../node/node-context.ts";
 import { runtimeOf } from "../../node/runtime-of.ts";
@@ -35,7 +36,7 @@ interface Participation {
 
 /** Asks a member how far it has come. Throws NOT_FOUND if it runs an earlier version, which lacks the route. */
 export async function stageOf(
-  cluster: MemberContext,
+  cluster: CallsMembers,
   peer: PeerId,
   signal: AbortSignal,
 ): Promise<Stage | null> {
@@ -45,7 +46,7 @@ export async function stageOf(
 
 /** A member that takes no part, or that has failed, is not waited for. */
 async function isBehind(
-  cluster: MemberContext,
+  cluster: KnowsMembers & CallsMembers,
   peer: PeerId,
   wanted: Stage,
   signal: AbortSignal,
@@ -143,7 +144,10 @@ export class MemberShutdown implements Resident {
     await runtimeOf(this.#node).deps.cephNode.deps.runner.resume();
   }
 
-  async #stopInOrder(cluster: MemberContext, current: Participation): Promise<void> {
+  async #stopInOrder(
+    cluster: KnowsMembers & Pick<MemberContext, "deps" | "forward">,
+    current: Participation,
+  ): Promise<void> {
     const { runner } = cluster.deps.cephNode.deps;
     const { signal } = current.abort;
     current.stage = "clients";
@@ -159,7 +163,7 @@ export class MemberShutdown implements Resident {
   }
 
   async #waitForMembers(
-    cluster: MemberContext,
+    cluster: KnowsMembers & CallsMembers,
     stage: Stage,
     timeoutMs: number,
     signal: AbortSignal,

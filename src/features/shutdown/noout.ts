@@ -1,6 +1,6 @@
 import { z } from "zod";
 import { parseAnswer } from "../../ceph/command/schemas.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
+import type { RunsCephCommands, WritesDocument } from "../../node/member/member-roles.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { nooutSetting } from "./records.ts";
 
@@ -8,7 +8,10 @@ const timeoutMs = 10_000;
 const osdFlags = z.object({ flags: z.string() });
 
 /** Sets Ceph's `noout` flag, unless the operator has already set it. Idempotent. */
-export async function setNoout(cluster: MemberContext, signal: AbortSignal): Promise<void> {
+export async function setNoout(
+  cluster: WritesDocument & RunsCephCommands,
+  signal: AbortSignal,
+): Promise<void> {
   const ceph = commandsOf(cluster);
   const call = { deadlineMs: timeoutMs, signal };
   const { flags } = parseAnswer("osd dump", osdFlags, await ceph.run(["osd", "dump"], call));
@@ -18,7 +21,10 @@ export async function setNoout(cluster: MemberContext, signal: AbortSignal): Pro
 }
 
 /** Clears the flag if a shutdown set it. Idempotent. */
-export async function clearNoout(cluster: MemberContext, signal: AbortSignal): Promise<void> {
+export async function clearNoout(
+  cluster: WritesDocument & RunsCephCommands,
+  signal: AbortSignal,
+): Promise<void> {
   if (cluster.document.view().settings[nooutSetting] === undefined) return;
   await commandsOf(cluster).run(["osd", "unset", "noout"], { deadlineMs: timeoutMs, signal });
   cluster.document.setSetting(nooutSetting, null);

@@ -2,7 +2,7 @@ import { z } from "zod";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { defineJob, type MemberWork } from "../../node/define-job.ts";
 import { type NamedMember, namedMembers, presenceOf } from "../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import { finishOn } from "../../node/member-job.ts";
 import { type ShutdownReport, type ShutdownStep, shutdownRequest, shutdownStep } from "./contract.ts";
 import { MemberShutdown } from "./member-shutdown.ts";
@@ -10,11 +10,11 @@ import { setNoout } from "./noout.ts";
 
 const stepTimeoutMs = 15 * 60_000;
 
-export function reachableMembers(cluster: MemberContext): NamedMember[] {
+export function reachableMembers(cluster: KnowsMembers): NamedMember[] {
   return namedMembers(cluster).filter(({ id }) => presenceOf(cluster, id) !== "failed");
 }
 
-export function unreachableNames(cluster: MemberContext): string[] {
+export function unreachableNames(cluster: KnowsMembers): string[] {
   return namedMembers(cluster).flatMap(({ id, name }) =>
     presenceOf(cluster, id) === "failed" ? [name] : [],
   );

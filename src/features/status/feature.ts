@@ -5,7 +5,7 @@ import type { Feature } from "../../node/feature.ts";
 import { configuredDisks } from "../../node/member/cluster-report.ts";
 import { limitVoters, settingsOf, votersSetting } from "../../node/member/electorate.ts";
 import { checkSetting } from "../../node/member/losses.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import { meshStatusOf, waitingFor } from "../../node/mesh-status.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { specOf } from "../../node/services/placed-report.ts";
@@ -113,7 +113,7 @@ function readiness(daemon: NodeContext): Readiness {
   };
 }
 
-function services(daemon: NodeContext, cluster: MemberContext | null): Service[] {
+function services(daemon: NodeContext, cluster: KnowsMembers | null): Service[] {
   const groupOf = (type: string, peer: string): string => {
     const kind = daemon.kinds.services.find((one) => one.type === type);
     const spec = kind === undefined || cluster === null ? null : specOf(cluster, kind);

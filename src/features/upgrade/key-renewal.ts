@@ -16,6 +16,12 @@ import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microc
 import { isPeerId } from "../../ids/ids.ts";
 import type { CephWork } from "../../node/define-job.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type {
+  CallsMembers,
+  KnowsMembers,
+  KnowsServices,
+  RunsCephCommands,
+} from "../../node/member/member-roles.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { placedKeys } from "../../node/services/placed-keys.ts";
 import { type ConnectedClients, connectedClients, describeUse } from "../config/connected-clients.ts";
@@ -181,7 +187,7 @@ async function ticketsRenewed({ daemon, ceph, signal }: CephWork): Promise<void>
 
 /** For the upgrade plan: the number of the cluster's own older keys, the clients with one, and what holds them back. */
 export async function olderKeys(
-  cluster: MemberContext,
+  cluster: KnowsMembers & CallsMembers & Pick<MemberContext, "addressesOf" | "cephView" | "deps">,
   signal: AbortSignal,
 ): Promise<{ readonly ours: number; readonly clients: string[]; readonly warnings: string[] }> {
   const facts = await readKeyFacts(cluster, { deadlineMs: callMs, signal });
@@ -192,7 +198,7 @@ export async function olderKeys(
   return { ours: facts.older.length - clients.length, clients, warnings };
 }
 
-async function readKeyFacts(cluster: MemberContext, call: CallOptions) {
+async function readKeyFacts(cluster: KnowsMembers & KnowsServices & RunsCephCommands, call: CallOptions) {
   const ceph = commandsOf(cluster);
   const ciphers = await ciphersOf(ceph, call);
   const [older, health] = await Promise.all([olderKeyHolders(ceph, call), ceph.health(call)]);

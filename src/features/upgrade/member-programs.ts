@@ -1,6 +1,6 @@
 import { messageOf } from "../../errors/microceph-error.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
+import type { CallsMembers, KnowsMembers } from "../../node/member/member-roles.ts";
 import { readFrom } from "../../node/member-job.ts";
 import { type InstalledPrograms, installedPrograms } from "./contract.ts";
 import type { MemberPrograms } from "./version-conditions.ts";
@@ -17,7 +17,7 @@ export interface MemberInstallation {
 }
 
 /** The versions that each member last published in the document. */
-export function publishedPrograms(cluster: MemberContext): (MemberPrograms & { readonly handle: string })[] {
+export function publishedPrograms(cluster: KnowsMembers): (MemberPrograms & { readonly handle: string })[] {
   const { nodes } = cluster.document.view();
   return namedMembers(cluster).map(({ id, name, handle }) => ({
     name,
@@ -29,7 +29,7 @@ export function publishedPrograms(cluster: MemberContext): (MemberPrograms & { r
 
 /** Ask every member what it has installed. */
 export function programsOfMembers(
-  cluster: MemberContext,
+  cluster: KnowsMembers & CallsMembers,
   signal: AbortSignal,
 ): Promise<MemberInstallation[]> {
   return Promise.all(

@@ -4,7 +4,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Call } from "../../node/call.ts";
 import type { NodeWork } from "../../node/define-job.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
+import type { CallsMembers, KnowsMembers } from "../../node/member/member-roles.ts";
 import { readFrom } from "../../node/member-job.ts";
 import { runtimeOf } from "../../node/runtime-of.ts";
 
@@ -31,7 +31,7 @@ interface RollingJob extends z.infer<typeof runningJob> {
 }
 
 /** Those that run on any member that answers. */
-async function runningOnes(cluster: MemberContext, signal: AbortSignal): Promise<RollingJob[]> {
+async function runningOnes(cluster: KnowsMembers & CallsMembers, signal: AbortSignal): Promise<RollingJob[]> {
   const alive = namedMembers(cluster).filter((member) => member.alive);
   const found = await Promise.all(
     alive.map(async ({ id, name }) => {

@@ -20,6 +20,7 @@ import { defineJob, type MemberWork } from "../../node/define-job.ts";
 import type { Handler } from "../../node/feature.ts";
 import { type NamedMember, namedMembers, osdsOf } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers, RunsCephCommands } from "../../node/member/member-roles.ts";
 import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
 import {
   type InstalledPrograms,
@@ -202,7 +203,7 @@ export const restartInTurnJob = defineJob({
 
 /** Why these daemons cannot switch to the installed version; null if they can. */
 async function obstacle(
-  cluster: MemberContext,
+  cluster: RunsCephCommands,
   facts: RollingFacts,
   steps: ReturnType<typeof planRolling>,
   signal: AbortSignal,
@@ -233,7 +234,11 @@ async function requireRelease(facts: RollingFacts, { cluster, signal }: MemberWo
  * What Ceph reports as running, and what each reachable member has installed.
  * @param withPending whether a release that waits for approval counts as installed
  */
-async function gather(cluster: MemberContext, signal: AbortSignal, withPending = true): Promise<Gathered> {
+async function gather(
+  cluster: KnowsMembers & Pick<MemberContext, "deps" | "forward">,
+  signal: AbortSignal,
+  withPending = true,
+): Promise<Gathered> {
   const ceph = commandsOf(cluster);
   const call = { deadlineMs: callTimeoutMs, signal };
   const members = namedMembers(cluster);

@@ -11,6 +11,12 @@ import {
   presenceOf,
 } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type {
+  CallsMembers,
+  KnowsMembers,
+  KnowsServices,
+  RunsCephCommands,
+} from "../../node/member/member-roles.ts";
 import { readFrom } from "../../node/member-job.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import type { Entry } from "../../state/journal/types.ts";
@@ -35,12 +41,12 @@ const planned = [
   "monitor-quorum",
 ];
 
-const daemonTypes = ({ deps }: Pick<MemberContext, "deps">): string[] => [
+const daemonTypes = ({ deps }: KnowsServices): string[] => [
   "mon",
   ...deps.cephNode.kinds.daemons.map(({ type }) => type),
 ];
 
-function isPlanned({ deps }: Pick<MemberContext, "deps">, subject: string): boolean {
+function isPlanned({ deps }: KnowsServices, subject: string): boolean {
   const isService = deps.cephNode.kinds.services.some(({ type }) => type === subject);
   return isService || planned.includes(subject) || subject.startsWith("ceph.");
 }
@@ -50,7 +56,7 @@ function isPlanned({ deps }: Pick<MemberContext, "deps">, subject: string): bool
  * planner's reasons. Throws NOT_FOUND, NO_QUORUM if there is no leader, and PEER_UNREACHABLE.
  */
 export async function explain(
-  cluster: MemberContext,
+  cluster: KnowsMembers & CallsMembers & Pick<MemberContext, "cephView" | "deps" | "voter">,
   holder: PeerId | null,
   subject: string,
   signal: AbortSignal,
@@ -69,7 +75,10 @@ export async function explain(
   return reasons === null ? plannedReasons(cluster, holder, subject, signal) : { subject, reasons };
 }
 
-function memberReasons(cluster: MemberContext, subject: string): string[] | null {
+function memberReasons(
+  cluster: KnowsMembers & Pick<MemberContext, "cephView">,
+  subject: string,
+): string[] | null {
   const member = memberNamed(cluster, subject);
   if (member === undefined) return null;
   const { name, id, handle } = member;
@@ -95,7 +104,10 @@ function osdNamed(subject: string): number | null {
   return number === undefined ? null : Number(number);
 }
 
-function osdReasons(cluster: MemberContext, subject: string): string[] | null {
+function osdReasons(
+  cluster: KnowsMembers & Pick<MemberContext, "cephView">,
+  subject: string,
+): string[] | null {
   const osd = osdNamed(subject);
   if (osd === null) return null;
   const disk = configuredDisks(cluster).find((one) => one.osd === osd);
@@ -109,7 +121,7 @@ function osdReasons(cluster: MemberContext, subject: string): string[] | null {
 }
 
 /** For a subject such as `mon.n1`: the latest decisions about that daemon, oldest first. */
-function daemonReasons(cluster: MemberContext, subject: string): string[] | null {
+function daemonReasons(cluster: KnowsMembers & KnowsServices, subject: string): string[] | null {
   const [, type = "", on = ""] = /^([a-z-]+)\.(.+)$/.exec(subject) ?? [];
   if (!daemonTypes(cluster).includes(type)) return null;
   const member = memberNamed(cluster, on);
@@ -120,7 +132,7 @@ function daemonReasons(cluster: MemberContext, subject: string): string[] | null
 }
 
 /** For a subject such as `mgr` or `mds`: the last decision about each daemon of that type. */
-function typeReasons(cluster: MemberContext, type: string): string[] | null {
+function typeReasons(cluster: KnowsMembers & KnowsServices, type: string): string[] | null {
   if (!daemonTypes(cluster).includes(type)) return null;
   const entries = cluster.journal.entries().filter(({ state }) => state !== "abandoned");
   return namedMembers(cluster).flatMap((member) =>
@@ -129,7 +141,10 @@ function typeReasons(cluster: MemberContext, type: string): string[] | null {
 }
 
 /** A suffix such as `; did you mean osd.3?`, or an empty string. */
-function suggestion(cluster: MemberContext, subject: string): string {
+function suggestion(
+  cluster: KnowsMembers & KnowsServices & Pick<MemberContext, "cephView">,
+  subject: string,
+): string {
   const members = namedMembers(cluster).map(({ name }) => name);
   const near = closest(/^\d+$/.test(subject) ? `osd.${subject}` : subject, [
     ...members,
@@ -140,7 +155,7 @@ function suggestion(cluster: MemberContext, subject: string): string {
 }
 
 async function poolReasons(
-  { deps }: MemberContext,
+  { deps }: RunsCephCommands,
   subject: string,
   signal: AbortSignal,
 ): Promise<string[] | null> {
@@ -179,7 +194,7 @@ export function reasonsOfPool(
 }
 
 async function plannedReasons(
-  cluster: MemberContext,
+  cluster: KnowsMembers & CallsMembers & Pick<MemberContext, "cephView" | "deps" | "voter">,
   holder: PeerId | null,
   subject: string,
   signal: AbortSignal,
@@ -203,7 +218,7 @@ async function plannedReasons(
 }
 
 /** Adds the monitors' actual state, because a plan counts the placed monitors whether or not they are in quorum. */
-function monitorsNow({ cephView: { health }, handle }: MemberContext): string[] {
+function monitorsNow({ cephView: { health }, handle }: Pick<MemberContext, "cephView" | "handle">): string[] {
   if (health === null) return [];
   if (health.answers === false)
     return [`the monitors do not respond to ${handle}: an election is in progress, or too few are running`];
@@ -212,7 +227,7 @@ function monitorsNow({ cephView: { health }, handle }: MemberContext): string[] 
 }
 
 /** A member by name, handle or PeerId; undefined if none or several match. */
-function memberNamed(cluster: MemberContext, text: string): NamedMember | undefined {
+function memberNamed(cluster: KnowsMembers, text: string): NamedMember | undefined {
   try {
     return resolveNode(text, namedMembers(cluster));
   } catch {
@@ -221,7 +236,10 @@ function memberNamed(cluster: MemberContext, text: string): NamedMember | undefi
 }
 
 /** The decisions about one subject, or all decisions. Throws NOT_FOUND. */
-export function decisionsOf(cluster: MemberContext, subject: string | undefined): readonly Entry[] {
+export function decisionsOf(
+  cluster: KnowsMembers & KnowsServices & Pick<MemberContext, "cephView">,
+  subject: string | undefined,
+): readonly Entry[] {
   const entries = cluster.journal.entries();
   if (subject === undefined) return entries;
   const osd = osdNamed(subject);

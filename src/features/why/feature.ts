@@ -3,6 +3,7 @@ import type { PeerId } from "../../ids/ids.ts";
 import type { Feature } from "../../node/feature.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import { meshStatusOf } from "../../node/mesh-status.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { currentIncidents } from "../incidents/current.ts";
@@ -50,7 +51,10 @@ function holderOf(daemon: NodeContext): PeerId | null {
 }
 
 /** Who decided each entry that was opened at this revision or later, by name. */
-function decidersSince(cluster: MemberContext, revision: number): Map<string, string> {
+function decidersSince(
+  cluster: KnowsMembers & Pick<MemberContext, "journal">,
+  revision: number,
+): Map<string, string> {
   const names = new Map(namedMembers(cluster).map(({ id, name }) => [id, name]));
   const records = cluster.journal.records(revision - 1, Number.MAX_SAFE_INTEGER);
   return new Map(

@@ -2,6 +2,7 @@ import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.t
 import type { PeerId } from "../../ids/ids.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { CallsMembers, KnowsMembers } from "../../node/member/member-roles.ts";
 import { readFrom } from "../../node/member-job.ts";
 import { type ClusterPlan, clusterPlan } from "./contract.ts";
 
@@ -9,7 +10,7 @@ const askMs = 8_000;
 
 /** What is being done and planned, as the holder of the lease knows it. Throws PEER_UNREACHABLE. */
 export async function planOf(
-  cluster: MemberContext,
+  cluster: KnowsMembers & CallsMembers & Pick<MemberContext, "journal" | "voter">,
   holder: PeerId | null,
   signal: AbortSignal,
 ): Promise<ClusterPlan> {
@@ -30,7 +31,10 @@ export async function planOf(
   }
 }
 
-function ownPlan(cluster: MemberContext, holder: PeerId | null): ClusterPlan {
+function ownPlan(
+  cluster: KnowsMembers & Pick<MemberContext, "journal" | "voter">,
+  holder: PeerId | null,
+): ClusterPlan {
   const { journal, voter } = cluster;
   const troubles = voter.troubles();
   return {
@@ -45,6 +49,6 @@ function ownPlan(cluster: MemberContext, holder: PeerId | null): ClusterPlan {
   };
 }
 
-function nameOf(cluster: MemberContext, peer: PeerId): string {
+function nameOf(cluster: KnowsMembers, peer: PeerId): string {
   return namedMembers(cluster).find(({ id }) => id === peer)?.name ?? peer;
 }

@@ -17,6 +17,7 @@ import { foundingOf } from "./cluster-facts.ts";
 import { contactsOf } from "./lobby-answers.ts";
 import { certificateFor } from "./member-certificate.ts";
 import type { MemberContext } from "./member-context.ts";
+import type { HasClocks, KnowsMembers } from "./member-roles.ts";
 import { methods } from "./member-rpc.ts";
 import { tokenVerdicts } from "./token-use.ts";
 
@@ -79,7 +80,9 @@ export function admissionControl(
 }
 
 /** Everything the admission plan looks at. */
-export function admissionFacts(runtime: MemberContext): Omit<AdmissionFacts, "outcomes" | "refusals"> {
+export function admissionFacts(
+  runtime: KnowsMembers & HasClocks & Pick<MemberContext, "lobby" | "options">,
+): Omit<AdmissionFacts, "outcomes" | "refusals"> {
   const { journal, document, presence, self, options, deps } = runtime;
   const view = document.view();
   const alive = (peer: PeerId): boolean => presence.stateOf(peer) === "alive";

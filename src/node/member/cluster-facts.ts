@@ -11,6 +11,7 @@ import { compareNumbers } from "../../state/journal/numbers.ts";
 import { replaceKeyKind } from "../../state/journal/seals.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import type { MemberContext } from "./member-context.ts";
+import type { ReadsJournal } from "./member-roles.ts";
 
 export interface FoundBody {
   readonly founder: PeerId;
@@ -57,7 +58,7 @@ export function keyReplacementOf(
 }
 
 /** Public key that proves membership now: the cluster's first, or what took its place. */
-export function keyInUse({ journal, options }: Pick<MemberContext, "journal" | "options">): string {
+export function keyInUse({ journal, options }: ReadsJournal & Pick<MemberContext, "options">): string {
   return keyReplacementOf(journal.entries())?.publicKey ?? options.cluster.publicKey;
 }
 

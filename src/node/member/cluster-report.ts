@@ -14,6 +14,7 @@ import { fsidOf } from "./cluster-facts.ts";
 import { isMaintained } from "./maintained.ts";
 import type { MemberContext } from "./member-context.ts";
 import { leavingNow } from "./member-labels.ts";
+import type { HasClocks, KnowsMembers, ReadsDocument } from "./member-roles.ts";
 
 /** The member's part of the mesh report, from what is here: nobody is asked. */
 export function clusterFacts(runtime: MemberContext): Omit<MeshStatus, "asOf" | "self"> {
@@ -48,7 +49,9 @@ export function clusterFacts(runtime: MemberContext): Omit<MeshStatus, "asOf" | 
   };
 }
 
-export function leaseStatus(runtime: MemberContext): MeshStatus["lease"] {
+export function leaseStatus(
+  runtime: Pick<MemberContext, "journal" | "quorum" | "voters">,
+): MeshStatus["lease"] {
   const { holder, epoch, ok } = runtime.quorum.report();
   const { lostSince } = runtime.quorum;
   const head = runtime.journal.last();
@@ -64,7 +67,9 @@ export function leaseStatus(runtime: MemberContext): MeshStatus["lease"] {
 }
 
 /** In the order of their handles. */
-export function memberStatuses(runtime: MemberContext): MemberStatus[] {
+export function memberStatuses(
+  runtime: KnowsMembers & HasClocks & Pick<MemberContext, "presence">,
+): MemberStatus[] {
   const { document, self, presence, deps } = runtime;
   const { nodes, labels } = document.view();
   const voters = runtime.voters();
@@ -90,7 +95,7 @@ export function memberStatuses(runtime: MemberContext): MemberStatus[] {
 
 /** Ceph's monitors beside those that are wanted; null while they do not answer. */
 function monitorsOf(
-  { monitors, cephView }: MemberContext,
+  { monitors, cephView }: Pick<MemberContext, "cephView" | "monitors">,
   members: readonly { readonly name: string; readonly handle: string }[],
 ): MonitorCounts | null {
   const counted = cephView.answers ? cephView.health?.monitors : undefined;
@@ -103,7 +108,9 @@ function monitorsOf(
 }
 
 /** The nodes in this cluster's lobbies and what is to become of them, denied ones included. */
-export function admissionInSight(runtime: MemberContext): AdmissionPlan {
+export function admissionInSight(
+  runtime: KnowsMembers & HasClocks & Pick<MemberContext, "lobby" | "options">,
+): AdmissionPlan {
   return planAdmission({ ...admissionFacts(runtime), outcomes: new Map(), refusals: new Map() });
 }
 
@@ -113,7 +120,7 @@ function denial({ id, name, address }: AdmissionPlan["pending"][number]): { kind
   return { kind: "denied-node", detail };
 }
 
-export function admissionOf(runtime: MemberContext): Admission {
+export function admissionOf(runtime: ReadsDocument): Admission {
   const { mode, until } = runtime.document.view().admission;
   return { mode, until };
 }
@@ -126,7 +133,7 @@ export interface NamedMember {
   readonly alive: boolean;
 }
 
-export function namedMembers(runtime: MemberContext): NamedMember[] {
+export function namedMembers(runtime: KnowsMembers): NamedMember[] {
   const { labels, nodes } = runtime.document.view();
   return [...runtime.journal.members()].map(([id, member]) => ({
     id,
@@ -137,19 +144,16 @@ export function namedMembers(runtime: MemberContext): NamedMember[] {
 }
 
 /** Of a member that nothing is known of yet, as after this daemon's start, nobody can say that it has failed. */
-export function presenceOf(
-  { self, presence }: Pick<MemberContext, "self" | "presence">,
-  peer: PeerId,
-): PresenceState {
+export function presenceOf({ self, presence }: KnowsMembers, peer: PeerId): PresenceState {
   return peer === self ? "alive" : (presence.stateOf(peer) ?? "suspect");
 }
 
-export function isAlive(runtime: Pick<MemberContext, "self" | "presence">, peer: PeerId): boolean {
+export function isAlive(runtime: KnowsMembers, peer: PeerId): boolean {
   return presenceOf(runtime, peer) === "alive";
 }
 
 /** OSDs of all members, as each says of itself and Ceph of them. */
-export function configuredDisks(runtime: MemberContext): ConfiguredDisk[] {
+export function configuredDisks(runtime: KnowsMembers & Pick<MemberContext, "cephView">): ConfiguredDisk[] {
   const { nodes, labels, removals } = runtime.document.view();
   const hosts = osdHosts(runtime);
   const seen = runtime.cephView.osds;
@@ -175,7 +179,7 @@ export function configuredDisks(runtime: MemberContext): ConfiguredDisk[] {
 }
 
 /** The OSDs of one member. */
-export function osdsOf(runtime: MemberContext, peer: PeerId): NodeFacts["osds"] {
+export function osdsOf(runtime: KnowsMembers, peer: PeerId): NodeFacts["osds"] {
   const hosts = osdHosts(runtime);
   return (runtime.document.view().nodes[peer]?.osds ?? []).filter(({ uuid }) => hosts.get(uuid) === peer);
 }
@@ -184,7 +188,7 @@ export function osdsOf(runtime: MemberContext, peer: PeerId): NodeFacts["osds"] 
  * Who has each OSD, by its uuid. Of two that call one their own, as after its disk was moved to another host, it is
  * that one's which is alive, or which spoke last.
  */
-export function osdHosts(runtime: MemberContext): Map<string, PeerId> {
+export function osdHosts(runtime: KnowsMembers): Map<string, PeerId> {
   const { nodes } = runtime.document.view();
   const byRank = (Object.entries(nodes) as [PeerId, NodeFacts][])
     .map(([peer, { osds, updatedAt }]) => ({ peer, osds, rank: `${isAlive(runtime, peer)} ${updatedAt}` }))
@@ -199,7 +203,7 @@ const knownDisks = z
   .transform((disks) => disks.flatMap((disk) => inventoryDisk.safeParse(disk).data ?? []));
 
 /** The disks of all members, as each last said of itself; of a member of an earlier version none. */
-export function inventories(runtime: MemberContext): NodeInventory[] {
+export function inventories(runtime: KnowsMembers): NodeInventory[] {
   const { nodes, labels } = runtime.document.view();
   return Object.entries(nodes)
     .map(([peer, facts]) => {
@@ -216,6 +220,6 @@ export function inventories(runtime: MemberContext): NodeInventory[] {
 }
 
 /** Words that the member and the cluster share. */
-export function memberFingerprint(runtime: MemberContext, peer: PeerId): string {
+export function memberFingerprint(runtime: Pick<MemberContext, "options">, peer: PeerId): string {
   return fingerprintWords(runtime.options.cluster.publicKey, peer);
 }

@@ -1,13 +1,14 @@
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import type { MemberContext } from "./member-context.ts";
+import type { KnowsMembers } from "./member-roles.ts";
 import { methods } from "./member-rpc.ts";
 
 const confirmMs = 5_000;
 
 /** Whether the decision is open under this number: a linearizable read by this node's etcd, or by another voter's. */
 export async function confirmSomewhere(
-  member: MemberContext,
+  member: KnowsMembers & Pick<MemberContext, "mesh" | "voter">,
   { id, number }: Pick<Entry, "id" | "number">,
   signal: AbortSignal,
 ): Promise<boolean> {

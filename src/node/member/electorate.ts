@@ -9,6 +9,7 @@ import { resolveNode } from "../resolve-node.ts";
 import { askHolder } from "./ask-holder.ts";
 import { requireSay } from "./expulsions.ts";
 import type { MemberContext } from "./member-context.ts";
+import type { KnowsMembers, ReadsJournal } from "./member-roles.ts";
 import { methods } from "./member-rpc.ts";
 
 /** Kind of the decision which members may vote. */
@@ -32,7 +33,7 @@ export function electorateOf(entries: readonly Entry[]): ReadonlySet<PeerId> | n
 
 /** Throws WISH_CONFLICT for a member that voters keep from voting: it would wait for its monitor for ever. */
 export function requireElectable(
-  { journal }: Pick<MemberContext, "journal">,
+  { journal }: ReadsJournal,
   members: readonly { readonly id: PeerId; readonly name: string }[],
 ): void {
   const peers = electorateOf(journal.entries());
@@ -46,14 +47,14 @@ export function requireElectable(
 }
 
 /** All settings of the cluster: those of the document, and who may vote. */
-export function settingsOf(runtime: MemberContext): Record<string, string> {
+export function settingsOf(runtime: KnowsMembers): Record<string, string> {
   const { [votersSetting]: _, ...settings } = runtime.document.view().settings;
   const voters = votersNamed(runtime);
   return voters === undefined ? settings : { ...settings, [votersSetting]: voters };
 }
 
 /** The setting's value: the members that may vote, by the names that the journal gave them; undefined while all may. */
-export function votersNamed({ journal }: Pick<MemberContext, "journal">): string | undefined {
+export function votersNamed({ journal }: ReadsJournal): string | undefined {
   const peers = electorateOf(journal.entries());
   if (peers === null) return undefined;
   const named = [...journal.members()].flatMap(([peer, { handle }]) => (peers.has(peer) ? [handle] : []));
@@ -78,7 +79,11 @@ export async function limitVoters(
 }
 
 /** What the holder of the lease does with it. */
-export async function takeElectorate(runtime: MemberContext, from: PeerId, body: Json): Promise<void> {
+export async function takeElectorate(
+  runtime: KnowsMembers & Pick<MemberContext, "voter">,
+  from: PeerId,
+  body: Json,
+): Promise<void> {
   requireSay(runtime, from);
   requireVote(runtime, from);
   const { peers } = electorate.parse(body);
@@ -90,7 +95,7 @@ export async function takeElectorate(runtime: MemberContext, from: PeerId, body:
   await runtime.voter.decide({ kind: electorateKind, body: { peers }, agent: null, reason });
 }
 
-function requireVote(runtime: MemberContext, from: PeerId): void {
+function requireVote(runtime: KnowsMembers, from: PeerId): void {
   if (runtime.voters().includes(from)) return;
   const voters = runtime.voters().flatMap((peer) => runtime.journal.members().get(peer)?.handle ?? []);
   throw new MicrocephError(

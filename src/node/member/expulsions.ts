@@ -10,6 +10,7 @@ import { askHolder } from "./ask-holder.ts";
 import { endAutomaticAdmission, withdrawInvitations } from "./invitations.ts";
 import { hasLivingFellow } from "./living-fellow.ts";
 import type { MemberContext } from "./member-context.ts";
+import type { KnowsMembers, ReadsJournal } from "./member-roles.ts";
 import { methods } from "./member-rpc.ts";
 
 /** Kind of the decision that a member leaves whatever it requests itself. */
@@ -52,7 +53,11 @@ export async function judge(runtime: MemberContext, asked: Judgement, signal: Ab
 }
 
 /** What the holder of the lease does with it. Throws MEMBER_LEAVING for one that has no say, LEASE_LOST. */
-export async function takeJudgement(runtime: MemberContext, from: PeerId, body: Json): Promise<void> {
+export async function takeJudgement(
+  runtime: ReadsJournal & Pick<MemberContext, "document" | "voter">,
+  from: PeerId,
+  body: Json,
+): Promise<void> {
   const { peer, leaving } = judgement.parse(body);
   requireSay(runtime, from);
   const member = runtime.journal.members().get(peer);
@@ -78,7 +83,7 @@ export async function takeJudgement(runtime: MemberContext, from: PeerId, body: 
 }
 
 /** Throws MEMBER_LEAVING for a member that is expelled: nothing that it asks of others is followed. */
-export function requireSay({ journal }: Pick<MemberContext, "journal">, from: PeerId): void {
+export function requireSay({ journal }: ReadsJournal, from: PeerId): void {
   if (!expelledBy(journal.entries()).has(from)) return;
   throw new MicrocephError(
     "MEMBER_LEAVING",
@@ -90,10 +95,7 @@ export function requireSay({ journal }: Pick<MemberContext, "journal">, from: Pe
 export const judgementExecutor: Executor = async ({ reason }) => done(reason);
 
 /** Nobody decides about its own leaving while somebody else can: `resign` gives the lease to others. */
-export function standDownPlanner(
-  member: Pick<MemberContext, "self" | "journal" | "presence" | "voters">,
-  resign: () => void,
-): Planner {
+export function standDownPlanner(member: KnowsMembers, resign: () => void): Planner {
   return async () => {
     if (expelledBy(member.journal.entries()).has(member.self) && hasLivingFellow(member)) resign();
     return [];

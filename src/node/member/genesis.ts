@@ -14,6 +14,7 @@ import { admitKind } from "../../state/journal/members.ts";
 import { type FoundBody, foundingOf } from "./cluster-facts.ts";
 import { contactsOf } from "./lobby-answers.ts";
 import type { MemberContext } from "./member-context.ts";
+import type { HasClocks, KnowsAddresses, KnowsMembers } from "./member-roles.ts";
 
 /** Name of the secret that holds the cluster's private key. */
 export const clusterKeySecret = "cluster-key";
@@ -38,7 +39,7 @@ const firstMonitor = bootstrapBody
   .extend({ peer: z.custom<PeerId>(isPeerId), v2Only: z.boolean() });
 export type FirstMonitor = z.infer<typeof firstMonitor>;
 
-function specOf(runtime: MemberContext): z.infer<typeof foundingRequest> {
+function specOf(runtime: Pick<MemberContext, "deps">): z.infer<typeof foundingRequest> {
   const kept = foundingRequest.safeParse(runtime.deps.store.get(foundingRequestKey));
   return kept.success ? kept.data : { monIp: null, clusterNetwork: null, v2Only: false };
 }
@@ -114,7 +115,7 @@ export function bootstrapPlanner(runtime: MemberContext): Planner {
 }
 
 async function admitSelf(
-  runtime: MemberContext,
+  runtime: KnowsMembers & HasClocks & Pick<MemberContext, "journal" | "options">,
   decider: Decider<ClusterKey>,
   key: ClusterKey,
   epoch: number,
@@ -138,14 +139,16 @@ async function admitSelf(
 }
 
 /** A new cluster takes everyone on the link for a day, unless the founder was told otherwise. */
-function welcome(runtime: MemberContext): void {
+function welcome(runtime: HasClocks & Pick<MemberContext, "document" | "options">): void {
   if (runtime.document.view().admission.specs.length > 0) return;
   const mode = runtime.options.settings.admission ?? "auto";
   const until = mode === "auto" ? foundingAdmission(runtime.deps.now()).until : null;
   runtime.document.setAdmission(mode, until);
 }
 
-function bootstrapProposal(runtime: MemberContext): readonly Proposal[] {
+function bootstrapProposal(
+  runtime: KnowsMembers & KnowsAddresses & Pick<MemberContext, "deps" | "isGone">,
+): readonly Proposal[] {
   const entries = runtime.journal.entries();
   if (bootstrapOf(entries) !== undefined || originOf(entries).adopted !== undefined) return [];
   if (originOf(entries).deferCeph) return deferredProposal(runtime);
@@ -166,7 +169,7 @@ function bootstrapProposal(runtime: MemberContext): readonly Proposal[] {
   return [{ kind: kinds.bootstrap, body, agent: runtime.self, reason, lane: lanes.monitors }];
 }
 
-function deferredProposal(runtime: MemberContext): readonly Proposal[] {
+function deferredProposal(runtime: KnowsMembers & Pick<MemberContext, "isGone">): readonly Proposal[] {
   const { document, journal } = runtime;
   const asked = firstMonitor.safeParse(document.view().services[firstMonitorService]).data;
   if (asked === undefined) return [];

@@ -1,12 +1,13 @@
 import type { PeerId } from "../../ids/ids.ts";
 import type { MemberContext } from "./member-context.ts";
+import type { ReadsJournal } from "./member-roles.ts";
 
 /**
  * Take back the join tokens and approvals that have admitted nobody yet, where `isVoid` says so of the member that wrote
  * them. A member can compute its tokens again from its own key, and would come back by one under another identity.
  */
 export function withdrawInvitations(
-  { document, journal }: Pick<MemberContext, "document" | "journal">,
+  { document, journal }: ReadsJournal & Pick<MemberContext, "document">,
   isVoid: (author: PeerId) => boolean,
 ): void {
   const { tokens, approvals } = document.view();

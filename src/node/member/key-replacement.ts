@@ -5,7 +5,7 @@ import type { KeyPair } from "../../mesh/identity/cluster-key.ts";
 import { succeed } from "../../mesh/identity/succession.ts";
 import { replaceKeyKind } from "../../state/journal/seals.ts";
 import { everyVoter, keyReplacedFor } from "./cluster-facts.ts";
-import type { MemberContext } from "./member-context.ts";
+import type { ReadsJournal } from "./member-roles.ts";
 
 /** Members that one decision names at most. */
 const mostRemoved = 1000;
@@ -15,7 +15,7 @@ const mostRemoved = 1000;
  * membership. The first one goes on signing besides, and the cluster keeps its id: who has not heard of the change, or
  * runs the release before, is refused by nobody.
  */
-export function keyReplacementPlanner({ journal }: Pick<MemberContext, "journal">): Planner {
+export function keyReplacementPlanner({ journal }: ReadsJournal): Planner {
   return async () => {
     const tombstones = journal.tombstones();
     if (tombstones.size === 0) return [];

@@ -1,15 +1,12 @@
 // What a member can tell of links from presence and from what the others say of themselves.
+
 import type { OsdId, PeerId } from "../../ids/ids.ts";
 import type { MemberContext } from "./member-context.ts";
+import type { KnowsMembers } from "./member-roles.ts";
 
 /** One that counts as failed may have lost its daemon alone, or this node its witness: then its OSDs are up. */
 export function mayBeCutOff(
-  {
-    journal,
-    presence,
-    document,
-    cephView,
-  }: Pick<MemberContext, "journal" | "presence" | "document" | "cephView">,
+  { journal, presence, document, cephView }: KnowsMembers & Pick<MemberContext, "cephView">,
   peer: PeerId,
 ): boolean {
   const state = presence.stateOf(peer);
@@ -20,11 +17,7 @@ export function mayBeCutOff(
 }
 
 /** Whether two other members miss each other. */
-export function isBrokenElsewhere({
-  presence,
-  document,
-  self,
-}: Pick<MemberContext, "presence" | "document" | "self">): boolean {
+export function isBrokenElsewhere({ presence, document, self }: KnowsMembers): boolean {
   return Object.entries(document.view().nodes).some(
     ([peer, { unreached = [] }]) =>
       // What a member said before it fell silent may be true no longer.

@@ -1,6 +1,6 @@
-import type { MemberContext } from "./member-context.ts";
+import type { KnowsMembers } from "./member-roles.ts";
 
 /** Whether another voter could take the lease. */
-export function hasLivingFellow(member: Pick<MemberContext, "self" | "presence" | "voters">): boolean {
+export function hasLivingFellow(member: KnowsMembers): boolean {
   return member.voters().some((peer) => peer !== member.self && member.presence.stateOf(peer) === "alive");
 }

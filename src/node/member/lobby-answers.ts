@@ -6,6 +6,7 @@ import { admitKind } from "../../state/journal/members.ts";
 import { nearestFirst } from "../interface-facts.ts";
 import { successionOf } from "./cluster-facts.ts";
 import type { MemberContext } from "./member-context.ts";
+import type { KnowsMembers } from "./member-roles.ts";
 import { honourToken } from "./token-use.ts";
 
 /** What a member answers from in the lobby. */
@@ -35,7 +36,9 @@ export function memberView(runtime: MemberContext): MemberView {
 }
 
 /** Up to eight members to dial first: this one and those connected with it. */
-export function contactsOf(runtime: MemberContext): Contact[] {
+export function contactsOf(
+  runtime: KnowsMembers & Pick<MemberContext, "addressesOf" | "mesh" | "publicNetwork">,
+): Contact[] {
   const nearest = (peer: PeerId): string[] =>
     nearestFirst(runtime.addressesOf(peer), runtime.publicNetwork()).slice(0, maxContactAddresses);
   const own: Contact = { peer: runtime.self, addresses: nearest(runtime.self), port: runtime.mesh.port };

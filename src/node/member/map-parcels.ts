@@ -30,7 +30,7 @@ const given = z.discriminatedUnion("ok", [
 ]);
 
 /** Have a host's OSDs put what they know into the store: it goes there and comes back. */
-export function mapGatherer(runtime: MemberContext): GatherMaps {
+export function mapGatherer(runtime: Pick<MemberContext, "deps" | "mesh" | "self">): GatherMaps {
   return async (peer, entry, store, signal) => {
     if (peer === runtime.self) return contributeMaps(runtime.deps.cephNode, store, signal);
     const stream = await runtime.mesh.openTunnel(peer, service, signal);

@@ -10,6 +10,7 @@ import { keyInUse } from "./cluster-facts.ts";
 import { witnessOf } from "./member-certificate.ts";
 import type { ClusterDeps, ClusterOptions, MemberContext } from "./member-context.ts";
 import { leavingNow } from "./member-labels.ts";
+import type { HasClocks, KnowsMembers } from "./member-roles.ts";
 import { methods } from "./member-rpc.ts";
 import { MonitorWatch } from "./monitor-watch.ts";
 import { QuorumView, type QuorumViewDeps } from "./quorum-view.ts";
@@ -63,7 +64,7 @@ export function journalSyncOf(member: MemberContext): JournalSync {
 
 /** `heeded`: members whose changes count. */
 export function documentSyncOf(
-  { document, mesh, deps }: MemberContext,
+  { document, mesh, deps }: Pick<MemberContext, "deps" | "document" | "mesh">,
   heeded: () => PeerId[],
 ): DocumentSync {
   return new DocumentSync({
@@ -78,7 +79,7 @@ export function documentSyncOf(
 }
 
 export function quorumOf(
-  member: MemberContext,
+  member: HasClocks & Pick<MemberContext, "mesh" | "self" | "voters">,
   voter: Voter,
   onChange: QuorumViewDeps["onChange"],
 ): QuorumView {
@@ -97,7 +98,7 @@ export function quorumOf(
   });
 }
 
-export function relayOf({ mesh, deps }: MemberContext): EventRelay {
+export function relayOf({ mesh, deps }: Pick<MemberContext, "deps" | "mesh">): EventRelay {
   return new EventRelay({
     events: deps.events,
     publish: (body) => mesh.publish("events", body),
@@ -106,7 +107,7 @@ export function relayOf({ mesh, deps }: MemberContext): EventRelay {
   });
 }
 
-export function monitorWatchOf(member: MemberContext): MonitorWatch {
+export function monitorWatchOf(member: KnowsMembers & HasClocks): MonitorWatch {
   const { journal, deps } = member;
   return new MonitorWatch({
     entries: () => journal.entries(),

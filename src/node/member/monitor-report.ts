@@ -3,6 +3,7 @@ import { monState } from "../../ceph/daemons/mon.ts";
 import type { MonitorReport } from "../../ceph/plan/quorum-survivor.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { MemberContext } from "./member-context.ts";
+import type { KnowsMembers } from "./member-roles.ts";
 import { methods } from "./member-rpc.ts";
 
 const requestTimeoutMs = 5_000;
@@ -15,7 +16,7 @@ const reportSchema = z
 export async function ownMonitorReport({
   deps,
   handle,
-}: MemberContext): Promise<z.infer<typeof reportSchema>> {
+}: Pick<MemberContext, "deps" | "handle">): Promise<z.infer<typeof reportSchema>> {
   const status = await monState(deps.cephNode.deps, handle);
   if (status === undefined) return null;
   const { epoch, monitors } = status.monMap;
@@ -24,7 +25,7 @@ export async function ownMonitorReport({
 
 /** The same of any member. Throws if the member is unreachable or runs an older version. */
 export async function monitorReportOf(
-  member: MemberContext,
+  member: KnowsMembers & Pick<MemberContext, "deps" | "mesh">,
   peer: PeerId,
   signal: AbortSignal,
 ): Promise<MonitorReport | null> {

@@ -9,7 +9,11 @@ import type { MemberContext } from "./member-context.ts";
 const aloneMs = 60_000;
 
 /** Make the data of this voter's etcd a cluster of its own. Idempotent. */
-export async function partFromOthers({ handle, options, deps }: MemberContext): Promise<void> {
+export async function partFromOthers({
+  handle,
+  options,
+  deps,
+}: Pick<MemberContext, "deps" | "handle" | "options">): Promise<void> {
   const dir = join(options.settings.stateDir, "etcd");
   const etcd = new EtcdProcess(
     {

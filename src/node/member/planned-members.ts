@@ -5,11 +5,14 @@ import { electorateOf } from "./electorate.ts";
 import { isMaintained } from "./maintained.ts";
 import type { MemberContext } from "./member-context.ts";
 import { leavingNow, quorumSpecOf } from "./member-labels.ts";
+import type { KnowsAddresses, KnowsMembers } from "./member-roles.ts";
 import { olderMembers } from "./older-members.ts";
 import { isCondemned } from "./returned-members.ts";
 
 /** All members, as planners see them. */
-export function plannedMembers(member: MemberContext): PlannedMember[] {
+export function plannedMembers(
+  member: KnowsMembers & KnowsAddresses & Pick<MemberContext, "losses" | "presence">,
+): PlannedMember[] {
   const { journal, presence, document, self, losses } = member;
   const { labels } = document.view();
   const states = presence.view();
@@ -43,7 +46,10 @@ export function plannedMembers(member: MemberContext): PlannedMember[] {
 }
 
 /** The living member that says that it has this OSD. */
-export function ownerOf(member: MemberContext, uuid: string): { peer: PeerId; handle: Handle } | null {
+export function ownerOf(
+  member: KnowsMembers & KnowsAddresses & Pick<MemberContext, "losses" | "presence">,
+  uuid: string,
+): { peer: PeerId; handle: Handle } | null {
   const { nodes } = member.document.view();
   const owner = plannedMembers(member).find(
     ({ peer, alive }) => alive && nodes[peer]?.osds.some((osd) => osd.uuid === uuid),
@@ -52,7 +58,7 @@ export function ownerOf(member: MemberContext, uuid: string): { peer: PeerId; ha
 }
 
 /** Members and former members by the name of their host bucket, with their zones. */
-export function zonesOf({ journal, document }: MemberContext): ReturnType<PlannerDeps["zones"]> {
+export function zonesOf({ journal, document }: KnowsMembers): ReturnType<PlannerDeps["zones"]> {
   const { labels } = document.view();
   const members = [...journal.members()].map(
     ([peer, { handle }]) => [handle, labels[peer]?.zone ?? null] as const,

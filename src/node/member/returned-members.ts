@@ -3,14 +3,14 @@ import type { PeerId } from "../../ids/ids.ts";
 import type { OsdRemoval } from "../../state/document/cluster-document.ts";
 import { isAlive, osdHosts, osdsOf } from "./cluster-report.ts";
 import { expelledBy } from "./expulsions.ts";
-import type { MemberContext } from "./member-context.ts";
 import { leavingNow, leavingOf } from "./member-labels.ts";
+import type { KnowsMembers, WritesDocument } from "./member-roles.ts";
 
 /**
  * Members that were declared dead and answer all the same. Who declared it agreed to lose what was lost, and not what is
  * there: their removal is called off.
  */
-export function returnedMembers(runtime: MemberContext): PeerId[] {
+export function returnedMembers(runtime: KnowsMembers): PeerId[] {
   const leaving = leavingNow(runtime);
   return [...runtime.journal.members().keys()].filter(
     (peer) => leaving(peer) === "dead" && isAlive(runtime, peer) && !isCondemned(runtime, peer),
@@ -18,7 +18,7 @@ export function returnedMembers(runtime: MemberContext): PeerId[] {
 }
 
 /** One that was declared dead and whose keys are to be replaced may be in wrong hands: it goes, also when it answers. */
-export function isCondemned(runtime: MemberContext, peer: PeerId): boolean {
+export function isCondemned(runtime: KnowsMembers, peer: PeerId): boolean {
   const { labels, settings } = runtime.document.view();
   if (expelledBy(runtime.journal.entries()).get(peer) === "dead") return true;
   const handle = runtime.journal.members().get(peer)?.handle;
@@ -26,7 +26,7 @@ export function isCondemned(runtime: MemberContext, peer: PeerId): boolean {
 }
 
 /** OSDs that are to go, by uuid; none of a member that has returned. */
-export function wantedRemovals(runtime: MemberContext): Readonly<Record<string, OsdRemoval>> {
+export function wantedRemovals(runtime: KnowsMembers): Readonly<Record<string, OsdRemoval>> {
   const { removals } = runtime.document.view();
   const returned = returnedMembers(runtime);
   if (returned.length === 0) return removals;
@@ -36,7 +36,7 @@ export function wantedRemovals(runtime: MemberContext): Readonly<Record<string, 
 }
 
 /** A member is to stay, with its disks; what has moved stays where it is, and what has left its disks comes back. */
-export function callOffRemoval(runtime: MemberContext, peer: PeerId): void {
+export function callOffRemoval(runtime: KnowsMembers & WritesDocument, peer: PeerId): void {
   const { document } = runtime;
   const { removals } = document.view();
   for (const { uuid } of osdsOf(runtime, peer)) {

@@ -7,6 +7,7 @@ import { votersToBe } from "./cluster-facts.ts";
 import { relayedFor, takeElectorate } from "./electorate.ts";
 import { requireSay, takeJudgement } from "./expulsions.ts";
 import type { MemberContext } from "./member-context.ts";
+import type { CallsMembers } from "./member-roles.ts";
 import {
   admitDelivery,
   cancelBody,
@@ -106,7 +107,12 @@ const notDecided = { outcome: "unreachable", detail: "only voters decide who is 
 
 /** Before the agent hears of an order, or remembers anything of it. Throws as `checkOrder` does. */
 async function requireDecided(
-  { journal, journalSync, self, deps }: MemberContext,
+  {
+    journal,
+    journalSync,
+    self,
+    deps,
+  }: CallsMembers & Pick<MemberContext, "deps" | "journal" | "journalSync">,
   from: PeerId,
   order: GivenOrder,
   signal: AbortSignal,

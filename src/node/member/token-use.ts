@@ -9,6 +9,7 @@ import type { DocumentStore } from "../../state/document/document-store.ts";
 import { admitKind } from "../../state/journal/members.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import type { MemberContext } from "./member-context.ts";
+import type { KnowsMembers } from "./member-roles.ts";
 
 /**
  * The node that a token is bound to: the first one for which the journal has an admission by it. What is shown at the
@@ -49,7 +50,7 @@ export function tokenAdmissions(entries: readonly Entry[]): TokenAdmission[] {
  * again. While admission is closed it is bound to nobody who is not being taken in already.
  */
 export function honourToken(
-  cluster: Pick<MemberContext, "document" | "journal" | "options" | "self" | "wake">,
+  cluster: KnowsMembers & Pick<MemberContext, "document" | "options" | "wake">,
   peer: PeerId,
   shown: ShownToken,
   now: number,

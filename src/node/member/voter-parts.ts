@@ -15,6 +15,7 @@ import { LeaseKeeper } from "../../state/lease/lease-keeper.ts";
 import { votersToBe } from "./cluster-facts.ts";
 import { hasLivingFellow } from "./living-fellow.ts";
 import type { MemberContext } from "./member-context.ts";
+import type { KnowsMembers } from "./member-roles.ts";
 import { recoveryRequestOf } from "./recovery.ts";
 import { VoterControl } from "./voter-control.ts";
 import type { VoterRecord } from "./voter-record.ts";
@@ -143,7 +144,7 @@ export async function openParts(
 
 /** Runs before the lease keeper and the controller start, so nothing else writes to etcd. */
 async function restoreAfterRollback(
-  runtime: MemberContext,
+  runtime: Pick<MemberContext, "deps" | "journal" | "options">,
   record: VoterRecord,
   client: EtcdClient,
 ): Promise<void> {
@@ -154,7 +155,7 @@ async function restoreAfterRollback(
   await restoreEtcd(client, records, { cluster: runtime.options.cluster.id, generation: request.generation });
 }
 
-function otherVoters({ journal, self }: MemberContext): { readonly peer: PeerId; readonly handle: Handle }[] {
+function otherVoters({ journal, self }: KnowsMembers): { readonly peer: PeerId; readonly handle: Handle }[] {
   const voters = new Set(votersToBe(journal.entries()));
   return [...journal.members()]
     .filter(([peer]) => peer !== self && voters.has(peer))

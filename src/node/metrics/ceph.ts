@@ -3,7 +3,7 @@ import type { Metric } from "./registry.ts";
 import { labelled } from "./registry.ts";
 
 /** Ceph, as far as the daemon watches it; Ceph's own manager has the rest. */
-export function cephMetrics({ cephView }: MemberContext): Metric[] {
+export function cephMetrics({ cephView }: Pick<MemberContext, "cephView">): Metric[] {
   return [
     {
       name: "microceph_ceph_reachable",

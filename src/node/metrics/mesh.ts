@@ -2,7 +2,11 @@ import type { MemberContext } from "../member/member-context.ts";
 import { countBy, labelled, type Metric } from "./registry.ts";
 
 /** The members' mesh, presence, and what is told of events. */
-export function meshMetrics({ mesh, presence, relay }: MemberContext): Metric[] {
+export function meshMetrics({
+  mesh,
+  presence,
+  relay,
+}: Pick<MemberContext, "mesh" | "presence" | "relay">): Metric[] {
   return [
     {
       name: "microceph_members",

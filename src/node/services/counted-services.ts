@@ -16,6 +16,7 @@ import { type NamedMember, namedMembers } from "../member/cluster-report.ts";
 import { electorateOf, requireElectable } from "../member/electorate.ts";
 import type { MemberContext } from "../member/member-context.ts";
 import { leavingNow, quorumSpecOf } from "../member/member-labels.ts";
+import type { KnowsMembers, ReadsJournal, WritesDocument } from "../member/member-roles.ts";
 import { daemonLimit } from "../member/voter-control.ts";
 import { resolveNode } from "../resolve-node.ts";
 import { namesOf } from "./placed-report.ts";
@@ -41,7 +42,7 @@ export type FollowedCounted = Shape<typeof followedCounted>;
  * daemon could not start there, and TOO_MANY_MONITORS if more monitors would be pinned than the cluster should have.
  */
 export function configureCounted(
-  cluster: MemberContext,
+  cluster: KnowsMembers & WritesDocument,
   type: NamedDaemon,
   on: readonly string[],
 ): FollowedCounted {
@@ -74,7 +75,7 @@ export function configureCounted(
  * the daemon, and DAEMON_NEEDED if no other member runs one or could take over the monitor.
  */
 export function disableCounted(
-  cluster: MemberContext,
+  cluster: KnowsMembers & WritesDocument & Pick<MemberContext, "deps">,
   type: NamedDaemon,
   on: readonly string[],
 ): FollowedCounted {
@@ -111,7 +112,7 @@ const needed = (type: NamedDaemon, why: string) =>
   new MicrocephError("DAEMON_NEEDED", why, { data: { type } });
 
 /** Throws DAEMON_NEEDED unless enough members remain to run the desired number of monitors. */
-function checkMonitorsWithout(cluster: MemberContext, excluded: readonly PeerId[], names: string): void {
+function checkMonitorsWithout(cluster: KnowsMembers, excluded: readonly PeerId[], names: string): void {
   const { labels } = cluster.document.view();
   const staying = stayingMembers(cluster);
   const electorate = electorateOf(cluster.journal.entries());
@@ -131,7 +132,7 @@ function checkMonitorsWithout(cluster: MemberContext, excluded: readonly PeerId[
 /**
  * The desired number of monitors. Throws DAEMON_NEEDED if that is one, because a pin does not move the only monitor.
  */
-function pinnableMonitors(cluster: MemberContext): number {
+function pinnableMonitors(cluster: KnowsMembers): number {
   const monitorCount = quorumSize(stayingMembers(cluster).length);
   if (monitorCount > 1) return monitorCount;
   throw needed(
@@ -144,16 +145,16 @@ function pinnableMonitors(cluster: MemberContext): number {
  * Whether the daemon moves together with the voter role. Monitors do, except in an adopted Ceph, where the operator
  * chooses their number.
  */
-function isTiedToVoter({ journal }: MemberContext, type: NamedDaemon): boolean {
+function isTiedToVoter({ journal }: ReadsJournal, type: NamedDaemon): boolean {
   return type === "mon" && !isGuest(journal.entries());
 }
 
-function stayingMembers(cluster: MemberContext): NamedMember[] {
+function stayingMembers(cluster: KnowsMembers): NamedMember[] {
   const leaving = leavingNow(cluster);
   return namedMembers(cluster).filter(({ id }) => leaving(id) === null);
 }
 
-function named(cluster: MemberContext, targets: readonly string[]): NamedMember[] {
+function named(cluster: KnowsMembers, targets: readonly string[]): NamedMember[] {
   const members = namedMembers(cluster);
   if (targets.length === 0) return members.filter(({ id }) => id === cluster.self);
   return targets.map((node) => resolveNode(node, members));
@@ -162,7 +163,7 @@ function named(cluster: MemberContext, targets: readonly string[]): NamedMember[
 const without = (peers: readonly PeerId[], excluded: readonly PeerId[]): PeerId[] =>
   peers.filter((peer) => !excluded.includes(peer));
 
-function put(cluster: MemberContext, type: NamedDaemon, targets: PeerId[], off: PeerId[]): void {
+function put(cluster: WritesDocument, type: NamedDaemon, targets: PeerId[], off: PeerId[]): void {
   const sorted = (peers: PeerId[]): PeerId[] => [...new Set(peers)].sort();
   const isNothing = targets.length === 0 && off.length === 0;
   cluster.document.setService(type, isNothing ? null : { targets: sorted(targets), off: sorted(off) });
@@ -170,7 +171,7 @@ function put(cluster: MemberContext, type: NamedDaemon, targets: PeerId[], off: 
 }
 
 /** The desired state, without the members that have been removed from the cluster. */
-function specOf(cluster: MemberContext, type: NamedDaemon): CountedSpec {
+function specOf(cluster: KnowsMembers, type: NamedDaemon): CountedSpec {
   const { targets, off } = countedSpec(type, cluster.document.view().services);
   const members = cluster.journal.members();
   const present = (peers: readonly PeerId[]): PeerId[] => peers.filter((peer) => members.has(peer));
@@ -178,7 +179,7 @@ function specOf(cluster: MemberContext, type: NamedDaemon): CountedSpec {
 }
 
 /** The daemons of this type that are placed or being placed, by handle. */
-function placedOn(cluster: MemberContext, type: NamedDaemon): Map<string, Pick<PlacedDaemon, "open">> {
+function placedOn(cluster: ReadsJournal, type: NamedDaemon): Map<string, Pick<PlacedDaemon, "open">> {
   const entries = cluster.journal.entries();
   if (type !== "mon") {
     const placed = placedDaemons(entries).filter((one) => one.type === type);
@@ -194,7 +195,7 @@ function placedOn(cluster: MemberContext, type: NamedDaemon): Map<string, Pick<P
 }
 
 /** Where the daemons run, and the members that they are pinned to. */
-export function countedReport(cluster: MemberContext, type: NamedDaemon): PlacedReport {
+export function countedReport(cluster: KnowsMembers, type: NamedDaemon): PlacedReport {
   const { targets } = specOf(cluster, type);
   const placed = placedOn(cluster, type);
   const members = namedMembers(cluster).sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -211,7 +212,7 @@ export function countedReport(cluster: MemberContext, type: NamedDaemon): Placed
 }
 
 /** The monitors' addresses from the monitor map. A monitor may listen on an address other than its host's first. */
-export function monitorIps(cluster: MemberContext): string[] {
+export function monitorIps(cluster: Pick<MemberContext, "deps">): string[] {
   return (cluster.deps.cephNode.access?.monitors ?? []).flatMap(
     ({ addresses: [first] }) => first?.address.replace(/^\[|\]?:\d+$/g, "") ?? [],
   );

@@ -10,13 +10,14 @@ import type { MemberWork } from "../define-job.ts";
 import { addressIn } from "../interface-facts.ts";
 import { isAlive, type NamedMember } from "../member/cluster-report.ts";
 import type { MemberContext } from "../member/member-context.ts";
+import type { KnowsMembers } from "../member/member-roles.ts";
 import { placedOn, placedReport, specOf, waitsForStorage } from "./placed-report.ts";
 
 /** How long a job waits. After that the desired state remains, and the leader goes on with it. */
 const placementTimeoutMs = 300_000;
 
 /** Whether exactly the desired daemons are deployed. Offline members are not waited for. */
-function isSettled(cluster: MemberContext, kind: ServiceKind): boolean {
+function isSettled(cluster: KnowsMembers & Pick<MemberContext, "addressesOf">, kind: ServiceKind): boolean {
   const spec = specOf(cluster, kind);
   const hosts = placedOn(cluster, kind);
   const placed = hosts.filter(([, one]) => one !== undefined);
@@ -82,7 +83,7 @@ export async function followService(
 }
 
 /** Why a deployment to an online member was abandoned after that revision; null if none was. */
-function refusalSince(cluster: MemberContext, kind: ServiceKind, after: number): string | null {
+function refusalSince(cluster: KnowsMembers, kind: ServiceKind, after: number): string | null {
   for (const { kind: decision, state, openedNumber, body, reason, agent } of cluster.journal.entries()) {
     if (decision !== kinds.daemon || state !== "abandoned" || openedNumber.revision <= after) continue;
     const isOnline = agent !== null && isAlive(cluster, agent);
@@ -91,7 +92,10 @@ function refusalSince(cluster: MemberContext, kind: ServiceKind, after: number):
   return null;
 }
 
-function progressOf(cluster: MemberContext, kind: ServiceKind): string {
+function progressOf(
+  cluster: KnowsMembers & Pick<MemberContext, "cephView" | "publicAddress">,
+  kind: ServiceKind,
+): string {
   const { wanted, nodes } = placedReport(cluster, kind);
   if (wanted === null) return "stopping the service";
   const open = nodes.filter(({ state }) => state === "being placed").map(({ node }) => node);

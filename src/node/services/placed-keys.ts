@@ -2,7 +2,7 @@ import type { KeyedMember } from "../../ceph/plan/key-renewal.ts";
 import { coreOrder } from "../../ceph/plan/rolling.ts";
 import { placedDaemons } from "../../control/services/placed-daemons.ts";
 import { namedMembers, osdsOf } from "../member/cluster-report.ts";
-import type { MemberContext } from "../member/member-context.ts";
+import type { KnowsMembers, KnowsServices } from "../member/member-roles.ts";
 
 /** A daemon of this cluster that has a Ceph key, and its host. */
 export interface PlacedKey extends KeyedMember {
@@ -12,7 +12,7 @@ export interface PlacedKey extends KeyedMember {
 }
 
 /** Every daemon with a Ceph key that this cluster has placed, whether or not it is running. */
-export function placedKeys(cluster: MemberContext): PlacedKey[] {
+export function placedKeys(cluster: KnowsMembers & KnowsServices): PlacedKey[] {
   const { kinds } = cluster.deps.cephNode;
   const order = [...coreOrder, ...kinds.services.map(({ type }) => type)];
   const members = namedMembers(cluster);

@@ -5,10 +5,11 @@ import { desiredSpec, type PlacementSpec, type ServiceKind } from "../../control
 import type { PeerId } from "../../ids/ids.ts";
 import { type NamedMember, namedMembers, presenceOf } from "../member/cluster-report.ts";
 import type { MemberContext } from "../member/member-context.ts";
+import type { KnowsMembers, KnowsServices, ReadsDocument } from "../member/member-roles.ts";
 
 /** The desired state of a service, without the members that have been removed from the cluster. */
 export function specOf<Spec extends PlacementSpec>(
-  cluster: Pick<MemberContext, "document" | "journal">,
+  cluster: KnowsMembers,
   kind: ServiceKind<Spec>,
 ): Spec | null {
   const spec = desiredSpec(kind, cluster.document.view().services);
@@ -17,7 +18,7 @@ export function specOf<Spec extends PlacementSpec>(
   return { ...spec, targets: spec.targets.filter((peer) => members.has(peer)) };
 }
 
-export function namesOf(cluster: MemberContext, peers: readonly PeerId[]): string[] {
+export function namesOf(cluster: KnowsMembers, peers: readonly PeerId[]): string[] {
   return namedMembers(cluster)
     .filter(({ id }) => peers.includes(id))
     .map(({ name }) => name)
@@ -26,7 +27,7 @@ export function namesOf(cluster: MemberContext, peers: readonly PeerId[]): strin
 
 /** Every member in the order of their names, each with its daemon of this kind if it has one. */
 export function placedOn<Config>(
-  cluster: MemberContext,
+  cluster: KnowsMembers,
   kind: ServiceKind<PlacementSpec, Config>,
 ): [NamedMember, Deployed<Config> | undefined][] {
   const deployed = deployedDaemons(kind, cluster.journal.entries());
@@ -36,7 +37,7 @@ export function placedOn<Config>(
 }
 
 /** The members that run a service or were named for it. */
-export function hostsOf(cluster: MemberContext, kind: ServiceKind): PeerId[] {
+export function hostsOf(cluster: KnowsMembers, kind: ServiceKind): PeerId[] {
   const named = specOf(cluster, kind)?.targets ?? [];
   return placedOn(cluster, kind).flatMap(([{ id }, one]) =>
     one !== undefined || named.includes(id) ? id : [],
@@ -44,7 +45,10 @@ export function hostsOf(cluster: MemberContext, kind: ServiceKind): PeerId[] {
 }
 
 /** The desired state of a service, and where it runs. */
-export function placedReport(cluster: MemberContext, kind: ServiceKind): PlacedReport {
+export function placedReport(
+  cluster: KnowsMembers & Pick<MemberContext, "cephView" | "publicAddress">,
+  kind: ServiceKind,
+): PlacedReport {
   const spec = specOf(cluster, kind);
   const { services, nodes: facts } = cluster.document.view();
   const nodes = placedOn(cluster, kind).flatMap(([{ id, name }, deployed]) => {
@@ -75,7 +79,7 @@ export function placedReport(cluster: MemberContext, kind: ServiceKind): PlacedR
 
 /** Whether the service is enabled, stores its state in pools, and no OSD is up. */
 export function waitsForStorage(
-  cluster: Pick<MemberContext, "document" | "journal" | "cephView">,
+  cluster: KnowsMembers & Pick<MemberContext, "cephView">,
   kind: ServiceKind,
 ): boolean {
   return (
@@ -86,13 +90,13 @@ export function waitsForStorage(
 }
 
 /** The configured virtual IP; null if there is none. */
-export function virtualIpOf({ deps, document }: Pick<MemberContext, "deps" | "document">): VirtualIp | null {
+export function virtualIpOf({ deps, document }: ReadsDocument & KnowsServices): VirtualIp | null {
   return deps.cephNode.kinds.virtualIp(document.view().services);
 }
 
 /** The virtual IP, with the members that are ready to hold it; null if none is configured or no member is ready. */
 export function activeVirtualIp(
-  cluster: MemberContext,
+  cluster: KnowsMembers & KnowsServices & Pick<MemberContext, "cephView" | "publicAddress">,
 ): (VirtualIp & { readonly nodes: PlacedReport["nodes"] }) | null {
   const { kinds } = cluster.deps.cephNode;
   const virtualIp = virtualIpOf(cluster);
@@ -103,7 +107,7 @@ export function activeVirtualIp(
 }
 
 export function clusterState(
-  member: Pick<MemberContext, "deps" | "document" | "journal" | "publicAddress">,
+  member: KnowsMembers & KnowsServices & Pick<MemberContext, "publicAddress">,
 ): ClusterState {
   const { services } = member.document.view();
   const peers = new Map([...member.journal.members()].map(([peer, { handle }]) => [handle, peer]));

@@ -5,7 +5,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { namedMembers } from "../member/cluster-report.ts";
-import type { MemberContext } from "../member/member-context.ts";
+import type { KnowsMembers, ReadsJournal, WritesDocument } from "../member/member-roles.ts";
 import type { NodeContext } from "../node-context.ts";
 import { resolveNode } from "../resolve-node.ts";
 import { runtimeOf } from "../runtime-of.ts";
@@ -14,7 +14,7 @@ import { namesOf, specOf } from "./placed-report.ts";
 
 /** The placement fields of a service's desired state after a request. Throws NOT_FOUND, AMBIGUOUS_NODE, USAGE. */
 export function placementAfter(
-  cluster: MemberContext,
+  cluster: KnowsMembers,
   request: PlacementRequest,
   before: PlacementSpec | null,
 ): PlacementSpec {
@@ -31,7 +31,7 @@ export function placementAfter(
  * itself names more members than its count.
  */
 export function targetsOf(
-  cluster: MemberContext,
+  cluster: KnowsMembers,
   request: { readonly targets: readonly string[]; readonly count?: number | undefined },
   before: { readonly targets: readonly PeerId[]; readonly count: number },
 ): PeerId[] {
@@ -100,7 +100,7 @@ export function disablePlaced(
 
 /** Writes the desired state of a service; null disables it. */
 export function putSpec<Spec extends PlacementSpec>(
-  cluster: Pick<MemberContext, "document" | "journal" | "wake">,
+  cluster: WritesDocument & ReadsJournal,
   kind: ServiceKind<Spec>,
   spec: NoInfer<Spec> | null,
 ): FollowedService {

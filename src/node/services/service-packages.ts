@@ -8,7 +8,7 @@ import type { PeerId } from "../../ids/ids.ts";
 import { isInstalled } from "../../process/is-installed.ts";
 import { activeRuntime } from "../../process/runtime.ts";
 import { type NamedMember, namedMembers } from "../member/cluster-report.ts";
-import type { MemberContext } from "../member/member-context.ts";
+import type { CallsMembers, KnowsMembers } from "../member/member-roles.ts";
 import { readFrom } from "../member-job.ts";
 import { specOf } from "./placed-report.ts";
 import { targetsOf, zoneOf } from "./placed-services.ts";
@@ -51,7 +51,7 @@ const requestTimeoutMs = 5_000;
  * the errors of `targetsOf`.
  */
 export async function assertPackages(
-  cluster: MemberContext,
+  cluster: KnowsMembers & CallsMembers,
   kind: ServiceKind,
   request: PlacementRequest,
   signal: AbortSignal,
@@ -110,11 +110,7 @@ export async function assertInstalled<Member extends { readonly name: string }>(
   );
 }
 
-export async function missingOn(
-  cluster: MemberContext,
-  peer: PeerId,
-  signal: AbortSignal,
-): Promise<string[]> {
+export async function missingOn(cluster: CallsMembers, peer: PeerId, signal: AbortSignal): Promise<string[]> {
   try {
     const reply = await readFrom(cluster, peer, "/1.0/programs", { deadlineMs: requestTimeoutMs, signal });
     return programsReply.parse(reply).missing_packages;

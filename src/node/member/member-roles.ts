@@ -1,0 +1,47 @@
+import type { CephNode } from "../../control/ceph-node.ts";
+import type { Presence } from "../../mesh/presence/presence.ts";
+import type { DocumentStore } from "../../state/document/document-store.ts";
+import type { JournalCopy } from "../../state/journal/journal-copy.ts";
+import type { ClusterDeps, MemberContext } from "./member-context.ts";
+
+// The parts of a member that most functions use. A function declares the parts that it needs, joined with `&`, so that
+// a reader sees what it can touch and a test can build its argument. `MemberContext` has all of them.
+
+export interface ReadsDocument {
+  readonly document: Pick<DocumentStore, "view">;
+}
+
+export interface WritesDocument extends Pick<MemberContext, "wake"> {
+  readonly document: Pick<DocumentStore, "view" | "setSetting" | "setService" | "setLabels" | "setRemoval">;
+}
+
+export interface ReadsJournal {
+  readonly journal: Pick<JournalCopy, "entries" | "members" | "tombstones" | "head">;
+}
+
+/** Who the members are, what they have published, and which of them are online. */
+export interface KnowsMembers
+  extends ReadsDocument,
+    ReadsJournal,
+    Pick<MemberContext, "self" | "handle" | "voters"> {
+  readonly presence: Pick<Presence, "stateOf">;
+}
+
+export type KnowsAddresses = Pick<MemberContext, "addressesOf" | "publicAddress" | "publicNetwork">;
+
+export interface KnowsServices {
+  readonly deps: { readonly cephNode: Pick<CephNode, "kinds"> };
+}
+
+export interface RunsCephCommands {
+  readonly deps: { readonly cephNode: Pick<CephNode, "commands"> };
+}
+
+/** Sends API requests to other members, or to this one. */
+export interface CallsMembers extends Pick<MemberContext, "self" | "forward"> {
+  readonly deps: Pick<ClusterDeps, "inject">;
+}
+
+export interface HasClocks {
+  readonly deps: Pick<ClusterDeps, "now" | "steadyNow">;
+}
