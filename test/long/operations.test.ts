@@ -8,6 +8,7 @@ import { grafanaDashboard } from "../../src/features/monitoring/grafana-dashboar
 import type { PanelReport } from "../../src/features/panels/contract.ts";
 import type { UpgradePlan, UpgradeReply } from "../../src/features/upgrade/contract.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { conditionTexts } from "../lab/support/extra-networks.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 
@@ -268,15 +269,8 @@ labSuite("a cluster in operation", () => {
     // Its folder was gone when the gateways started.
     const untilMissing = (count: number): Promise<void> =>
       expect
-        .poll(
-          async () =>
-            (await cluster.run("n3", "status", "--format", "json")).split("NFS_EXPORT_MISSING").length - 1,
-          {
-            timeout: 120_000,
-            interval: 1000,
-          },
-        )
-        .toBe(count);
+        .poll(() => conditionTexts(lab, "n3", "NFS_EXPORT_MISSING"), { timeout: 120_000, interval: 1000 })
+        .toHaveLength(count);
     await untilMissing(2);
     await withCeph(`mkdir ${mount}/later`);
     await untilMissing(0);

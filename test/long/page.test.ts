@@ -91,7 +91,7 @@ labSuite("the web page", () => {
     await open("Overview");
     await page.getByText("The cluster is healthy: 3 nodes and 3 disks work.").waitFor();
     await part("Copies").getByText("3 copies, each on a different node.").waitFor();
-    expect(await page.getByRole("article").count()).toBe(3);
+    expect(await page.getByRole("article", { name: /^n\d$/ }).count()).toBe(3);
   });
 
   it("makes a bucket that an S3 client writes to, and shows a name as text", async () => {
