@@ -115,6 +115,7 @@ export class EtcdClient implements EtcdApi {
   ): Promise<void> {
     let next = fromRevision;
     let pauseMs = watchPauseMs.first;
+    let isInListener = false;
     while (!signal.aborted) {
       try {
         await this.#watchOnce(
@@ -122,14 +123,17 @@ export class EtcdClient implements EtcdApi {
           next,
           (events) => {
             pauseMs = watchPauseMs.first;
+            isInListener = true;
             onEvents(events);
+            isInListener = false;
             for (const { kv } of events) next = Math.max(next, kv.modRevision + 1);
           },
           signal,
         );
       } catch (error) {
         if (signal.aborted) return;
-        if (!isMicrocephError(error)) throw error;
+        // Only errors of the connection are retried. A listener's error, such as DISK_FULL, has a code too.
+        if (isInListener || !isMicrocephError(error)) throw error;
       }
       await sleep(pauseMs, undefined, { signal, ref: false }).catch(() => undefined);
       pauseMs = Math.min(pauseMs * 2, watchPauseMs.longest);

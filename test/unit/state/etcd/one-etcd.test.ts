@@ -15,7 +15,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { isMicrocephError } from "../../../../src/errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { handle } from "../../../../src/ids/ids.ts";
 import { WatchCompacted, type WatchEvent } from "../../../../src/state/etcd/etcd-api.ts";
 import { parseVersion } from "../../../../src/state/etcd/etcd-arguments.ts";
@@ -180,13 +180,14 @@ describe("EtcdClient on a real etcd", () => {
     await expect(watching).rejects.toThrow(WatchCompacted);
   });
 
-  test("a listener's error ends the watch", async () => {
+  const failures = [new Error("mine"), new MicrocephError("DISK_FULL", "mine")];
+  test.each(failures)("a listener's $name ends the watch", async (failure) => {
     const { revision } = await write("/x", "1");
     const watching = etcd.watch(
       "/x",
       revision,
       () => {
-        throw new Error("mine");
+        throw failure;
       },
       new AbortController().signal,
     );
