@@ -8,6 +8,7 @@ import type { PlacedReport } from "../../src/api/contract/services.ts";
 import type { S3User } from "../../src/features/s3/contract.ts";
 import { clientSettings } from "../../src/features/s3/user-text.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { conditionTexts } from "../lab/support/extra-networks.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 
@@ -262,11 +263,11 @@ labSuite("S3 gateways", () => {
 
   it("speak TLS, also at the common address, and take another certificate over", async () => {
     const own = (await lab.mesh("n1")).members.flatMap(({ addresses }) => addresses.slice(0, 1));
-    const certificate = async (name: string): Promise<string[]> => {
+    const certificate = async (name: string, validity = "-days 30"): Promise<string[]> => {
       const names = [vip, ...own].map((address) => `IP:${address}`).join(",");
       await client(
         "n1",
-        `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 30 -subj /CN=${name} \\
+        `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes ${validity} -subj /CN=${name} \\
            -addext subjectAltName=${names} -keyout ${folder}/${name}.key -out ${folder}/${name}.crt 2>/dev/null
          cat ${folder}/${name}.crt >> ${folder}/trusted`,
       );
@@ -279,7 +280,9 @@ labSuite("S3 gateways", () => {
       );
       return said.trim();
     };
-    const first = await certificate("first");
+    const first = await certificate("first", "-not_before 20200101000000Z -days 3");
+    const warnings = () =>
+      expect.poll(() => conditionTexts(lab, "n3", "CERTIFICATE_EXPIRES"), { timeout: 60_000 });
     // Both ports: with a certificate alone they would speak only TLS.
     await cluster.run("n1", "enable", "rgw", "--port", "8082", "--ssl-port", "8443", ...first);
     const [one = ""] = await placedOn("n1");
@@ -289,6 +292,7 @@ labSuite("S3 gateways", () => {
       async () => (await shown(`${vip}:443`)).endsWith("first"),
       minutes(2),
     );
+    await warnings().toEqual([expect.stringContaining("expires on")]);
     // It speaks TLS there, and passes nothing on that it cannot read.
     const configured = three.map((node) =>
       lab.exec(node, ["sh", "-c", "grep -h 'ssl crt' /var/lib/microceph/data/ingress/*/haproxy.cfg"]),
@@ -318,6 +322,7 @@ labSuite("S3 gateways", () => {
     );
     await writeFile(join(folder, "enough"), "");
     expect(new Set((await loop).trim().split("\n"))).toEqual(new Set(["ok"]));
+    await warnings().toEqual([]);
 
     // As MicroCeph's users do it: host by host.
     const third = await certificate("third");

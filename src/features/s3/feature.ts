@@ -6,6 +6,7 @@ import { serviceJob } from "../../node/services/service-job.ts";
 import { assertPackages } from "../../node/services/service-packages.ts";
 import { publishedPrograms } from "../upgrade/member-programs.ts";
 import { gatewayFaultConditions } from "../upgrade/version-conditions.ts";
+import { CertificateExpiry } from "./certificate-expiry.ts";
 import { configureGateways, setCertificate } from "./configure-gateways.ts";
 import { s3Endpoints } from "./contract.ts";
 import { createBucket } from "./create-bucket.ts";
@@ -17,12 +18,13 @@ export const feature: Feature<typeof s3Endpoints> = {
   endpoints: s3Endpoints,
   jobs: [removeS3UserJob],
   services: [s3Kind],
-  conditions: ({ cluster }) => {
+  resident: CertificateExpiry,
+  conditions: (node) => {
+    const { cluster } = node;
     if (cluster === null) return [];
     const hosts = deployedDaemons(s3Kind, cluster.journal.entries()).map(({ handle }) => handle);
-    return gatewayFaultConditions(
-      publishedPrograms(cluster).filter(({ handle }) => hosts.some((host) => host === handle)),
-    );
+    const programs = publishedPrograms(cluster).filter(({ handle }) => hosts.some((host) => host === handle));
+    return [...gatewayFaultConditions(programs), ...node.resident(CertificateExpiry).conditions()];
   },
   handlers: {
     gateways: (_, { cluster }) => placedReport(cluster, s3Kind),
