@@ -26,7 +26,7 @@ const name = z.string().max(256);
 const osdSchema = z.object({ osd: z.int(), up: z.int(), public_addrs: addresses });
 type OsdAddress = z.infer<typeof osdSchema>;
 /** The state and the address of each OSD in `osd dump`. */
-export const osdPlaces = z.object({ osds: z.array(osdSchema).max(100_000) });
+const osdPlaces = z.object({ osds: z.array(osdSchema).max(100_000) });
 const mdsSchema = z.object({ name, addrs: addresses });
 const serversSchema = z.object({
   fsmap: z.object({

@@ -25,7 +25,8 @@ export function compareNodes(nodes: readonly Examined[], nameOf: (peer: string) 
         ({ what, address }): Finding => ({
           ...{ code: "PORT_BLOCKED", severity: "error" },
           text: `${name} cannot connect to ${what} at ${address}, although that daemon is running`,
-          remedy: "allow TCP ports 3300, 6789 and 6800 to 7568 between the members in their firewalls",
+          remedy:
+            "check the cables and switches between them, and allow TCP ports 3300, 6789 and 6800 to 7568 in the members' firewalls",
         }),
       ),
     ),
@@ -98,11 +99,15 @@ function mtus(nodes: readonly Examined[]): Finding[] {
     text: `the interfaces in Ceph's public network have different MTUs: ${known.map(({ name, mtu }) => `${name} ${mtu}`).join(", ")}`,
     remedy: "set the same MTU in the network configuration of every host",
   };
-  const cut = nodes.flatMap(({ name, seen }) =>
-    seen.truncated.map(
+  const networks = nodes.flatMap(({ name, seen }) =>
+    [seen, seen.cluster_network].flatMap((network) => (network ? { name, ...network } : [])),
+  );
+  const cut = networks.flatMap(({ name, mtu, truncated }) =>
+    truncated.map(
       (address): Finding => ({
-        ...{ code: "PACKETS_LOST", severity: "error" },
-        text: `packets of ${seen.mtu} bytes from ${name} to ${address} are dropped while small packets arrive, so OSDs will hang`,
+        code: "PACKETS_LOST",
+        severity: "error",
+        text: `packets of ${mtu} bytes from ${name} to ${address} are dropped while small packets arrive, so OSDs will hang`,
         remedy: `lower the MTU of ${name}, or raise the MTU of the switches`,
       }),
     ),

@@ -31,6 +31,10 @@ export const nodeExamination = z.object({
   mtu: z.int().nullable().describe("MTU of the interface in Ceph's public network"),
   unreached: z.array(place).describe("running daemons on other members that this node cannot connect to"),
   truncated: z.array(z.string()).describe("addresses that small packets reach but full-size packets do not"),
+  cluster_network: z
+    .object({ mtu: z.int().nullable(), truncated: z.array(z.string()) })
+    .optional()
+    .describe("the same for the cluster network; omitted unless this node has an OSD in one"),
   unheard: z
     .array(z.string())
     .describe("PeerIds of members on the same subnet from which no mDNS packets arrive"),
