@@ -173,7 +173,8 @@ labSuite("three hosts with small disks and clocks of their own", () => {
     expect(wrong.filter((seen) => /n[123] (suspect|failed)/.test(seen))).toEqual([]);
     expect((await cluster.holder("n1")).epoch).toBe(epoch);
     for (const node of trio) await lab.clock(node, 0);
-    expect((await lab.mesh(ahead)).cluster?.admission).toEqual({ mode: "auto", until });
+    // To a leader whose clock was a day behind, the period was too long. It was shortened, so it has now ended.
+    expect((await lab.mesh(ahead)).cluster?.admission.mode).toBe("approve");
     await whole((await lab.status()).nodes.map(({ name }) => name));
     // It may have been ended before its Ceph client was made: that is one of its first works now.
     await lab.waitFor(
