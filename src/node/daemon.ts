@@ -87,7 +87,9 @@ export class Daemon implements NodeContext {
     this.log = deps.log;
     this.#onReset = deps.onReset;
     this.#life = new MemberLife({
-      ...{ settings, log: deps.log, node: this },
+      settings,
+      log: deps.log,
+      node: this,
       cephNode: (handle) => this.#cephNode(handle),
       cluster: () => {
         const { sights, api, store } = this.#require();
@@ -340,8 +342,12 @@ export class Daemon implements NodeContext {
     const parts = this.#require();
     parts.cephNode ??= makeCephNode(handle, {
       kinds: this.kinds,
-      ...{ settings: this.settings, runner: parts.runner, store: parts.store },
-      ...{ ahead: this.#cephAhead, interfaces: () => this.#interfaces(), log: this.log },
+      settings: this.settings,
+      runner: parts.runner,
+      store: parts.store,
+      ahead: this.#cephAhead,
+      interfaces: () => this.#interfaces(),
+      log: this.log,
     });
     return parts.cephNode;
   }

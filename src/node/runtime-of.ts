@@ -5,7 +5,7 @@ import { MicrocephError } from "../errors/microceph-error.ts";
 import { startupObstacle } from "./duplicates/duplicate-text.ts";
 import type { JobTools } from "./jobs.ts";
 import type { MemberContext } from "./member/member-context.ts";
-import type { RunsCephCommands } from "./member/member-roles.ts";
+import type { KnowsCephAccess, RunsCephCommands, WaitsForEvents } from "./member/member-roles.ts";
 import type { NodeContext } from "./node-context.ts";
 
 /** What runs on a member. Throws NOT_INITIALIZED on any other node. */
@@ -27,7 +27,7 @@ const knownMs = 60_000;
 
 /** A member that has just joined is told of Ceph a moment later. Throws NOT_INITIALIZED when that does not come. */
 export async function commandsOnceKnown(
-  cluster: Pick<MemberContext, "deps">,
+  cluster: RunsCephCommands & WaitsForEvents,
   { report, signal }: Pick<JobTools, "report" | "signal">,
 ): Promise<CephCommands> {
   const { cephNode, events } = cluster.deps;
@@ -47,7 +47,7 @@ export function commandsOf(cluster: RunsCephCommands): CephCommands {
 }
 
 /** Throws NOT_INITIALIZED while this node knows no Ceph. */
-export function accessOf(cluster: Pick<MemberContext, "deps">): CephAccess {
+export function accessOf(cluster: KnowsCephAccess): CephAccess {
   const { access } = cluster.deps.cephNode;
   if (access === null) throw noCeph();
   return access;

@@ -50,7 +50,7 @@ export function recordOlderKey(cluster: WritesDocument, entity: string, isChosen
 
 /** Records the choice of an older key, and mutes Ceph's warnings about it before they are raised. */
 export async function chooseOlderKey(
-  cluster: KnowsMembers & WritesDocument & Pick<MemberContext, "cephView" | "deps">,
+  cluster: KnowsMembers & WritesDocument & KnowsServices & RunsCephCommands & Pick<MemberContext, "cephView">,
   entity: string,
   call: CallOptions,
 ): Promise<void> {
@@ -60,7 +60,7 @@ export async function chooseOlderKey(
 
 /** Mutes Ceph's warnings about older keys while the operator has chosen all of them, and unmutes them otherwise. */
 export async function reconcileMutes(
-  cluster: KnowsMembers & Pick<MemberContext, "cephView" | "deps">,
+  cluster: KnowsMembers & KnowsServices & RunsCephCommands & Pick<MemberContext, "cephView">,
   call: CallOptions,
 ): Promise<void> {
   const ceph = commandsOf(cluster);
@@ -117,7 +117,7 @@ export async function runWithOlderKeyType(
  * Throws USAGE for one of the cluster's own entities, and if `older` is requested for an existing key of the newer type.
  */
 export async function createClientKey(
-  cluster: KnowsMembers & WritesDocument & Pick<MemberContext, "cephView" | "deps">,
+  cluster: KnowsMembers & WritesDocument & KnowsServices & RunsCephCommands & Pick<MemberContext, "cephView">,
   { entity, caps, older }: ClientKeySpec,
   call: CallOptions,
 ): Promise<string> {
@@ -145,7 +145,7 @@ export async function createClientKey(
 
 /** Removes a client's key. When the last older key is gone, the monitors stop accepting that type. Idempotent. */
 export async function removeClientKey(
-  cluster: KnowsMembers & WritesDocument & Pick<MemberContext, "cephView" | "deps">,
+  cluster: KnowsMembers & WritesDocument & KnowsServices & RunsCephCommands & Pick<MemberContext, "cephView">,
   entity: string,
   call: CallOptions,
 ): Promise<void> {

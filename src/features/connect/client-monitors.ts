@@ -4,7 +4,7 @@ import type { Call } from "../../node/call.ts";
 import type { Guards } from "../../node/feature.ts";
 import { type NamedMember, namedMembers, presenceOf } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
-import type { KnowsAddresses, KnowsMembers } from "../../node/member/member-roles.ts";
+import type { KnowsAddresses, KnowsCephAccess, KnowsMembers } from "../../node/member/member-roles.ts";
 import { plannedMembers } from "../../node/member/planned-members.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import { warning } from "../status/condition.ts";
@@ -16,7 +16,7 @@ const seatOrder = { preferred: 0, none: 1, away: 2 } as const;
 
 /** From local knowledge: this node's copy of the monitor map, and the members in the order that the planner prefers. */
 export function monitorFacts(
-  cluster: KnowsMembers & KnowsAddresses & Pick<MemberContext, "deps" | "losses" | "presence">,
+  cluster: KnowsMembers & KnowsAddresses & KnowsCephAccess & Pick<MemberContext, "losses" | "presence">,
 ): MonitorFacts {
   const candidates = plannedMembers(cluster)
     .filter(({ leaving }) => leaving === null)
@@ -34,7 +34,7 @@ export function clientRow(record: ClientRecord, monitors: MonitorFacts["monitors
   };
 }
 
-export function listClients(cluster: Pick<MemberContext, "deps" | "document">): ClientRow[] {
+export function listClients(cluster: KnowsCephAccess & Pick<MemberContext, "document">): ClientRow[] {
   const monitors = cluster.deps.cephNode.access?.monitors ?? [];
   return clientRecords(cluster).map((record) => clientRow(record, monitors));
 }

@@ -8,8 +8,13 @@ import { type CrushStep, isNarrower, ourRules, planFailureDomain } from "../../c
 import { estimateCrushChange } from "../../control/crush/crush-estimate.ts";
 import { leavingOsds, readCrush } from "../../control/crush/crush-facts.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
-import type { KnowsMembers, WritesDocument } from "../../node/member/member-roles.ts";
+import type {
+  HasClocks,
+  KnowsMembers,
+  PredictsPlacement,
+  RunsCephCommands,
+  WritesDocument,
+} from "../../node/member/member-roles.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { allowedMoveBytes } from "../failure-domain/consent.ts";
 import { pendingMoves } from "../failure-domain/pending-moves.ts";
@@ -25,7 +30,7 @@ export type SpareConsent = Readonly<Record<keyof typeof spareConsent, boolean>>;
 
 /** What the removal of OSDs would lead to, and why it would be refused. Changes nothing. */
 export async function planSpare(
-  cluster: KnowsMembers & Pick<MemberContext, "deps">,
+  cluster: KnowsMembers & HasClocks & PredictsPlacement & RunsCephCommands,
   leavers: Leavers,
   { confirmDowngrade, prohibitScaledown }: SpareConsent,
   call: CallOptions,
@@ -48,7 +53,7 @@ export async function planSpare(
  * confirmed downgrade of the failure domain. Throws OSD_NEEDED, DOWNGRADE_UNCONFIRMED.
  */
 export async function checkSpare(
-  cluster: KnowsMembers & WritesDocument & Pick<MemberContext, "deps">,
+  cluster: KnowsMembers & WritesDocument & HasClocks & PredictsPlacement & RunsCephCommands,
   leavers: Leavers,
   consent: SpareConsent,
   call: CallOptions,
@@ -68,7 +73,7 @@ export async function checkSpare(
  * way, which it does for as long as they are being removed. `warning`: why it cannot.
  */
 export async function giveWayToLost(
-  cluster: KnowsMembers & WritesDocument & Pick<MemberContext, "deps">,
+  cluster: KnowsMembers & WritesDocument & HasClocks & PredictsPlacement & RunsCephCommands,
   leavers: Leavers,
   consent: SpareConsent,
   call: CallOptions,
@@ -87,7 +92,7 @@ export async function giveWayToLost(
 
 /** Asks the leader's own planner what it is about to do, and what it would do for a confirmed downgrade. */
 async function leaderSteps(
-  cluster: KnowsMembers & Pick<MemberContext, "deps">,
+  cluster: KnowsMembers & HasClocks & PredictsPlacement & RunsCephCommands,
   snapshot: PlacementSnapshot,
   alsoLeaving: readonly number[],
   leavers: readonly number[],

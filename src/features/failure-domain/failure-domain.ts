@@ -13,7 +13,9 @@ import { defineJob, type JobKind } from "../../node/define-job.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type {
+  HasClocks,
   KnowsMembers,
+  PredictsPlacement,
   ReadsDocument,
   RunsCephCommands,
   WritesDocument,
@@ -58,7 +60,7 @@ export const setZoneJob = domainJob("zone.set", zoneRequest, setZone);
 
 /** The job of `cluster failure-domain show` and `plan`: changes nothing. */
 async function planDomain(
-  cluster: ReadsDocument & Pick<MemberContext, "deps">,
+  cluster: ReadsDocument & HasClocks & PredictsPlacement & RunsCephCommands,
   { level }: Shape<typeof failureDomainPlanRequest>,
   call: CallOptions,
 ): Promise<FailureDomainReport> {
@@ -69,7 +71,7 @@ async function planDomain(
 
 /** The job of `cluster failure-domain set`: the request goes into the document, the holder of the lease acts on it. */
 async function setDomain(
-  cluster: WritesDocument & Pick<MemberContext, "deps">,
+  cluster: WritesDocument & HasClocks & PredictsPlacement & RunsCephCommands,
   { level, confirmDowngrade, consent, dryRun }: Shape<typeof failureDomainRequest>,
   call: CallOptions,
 ): Promise<FailureDomainReport> {
@@ -105,7 +107,7 @@ async function setDomain(
 
 /** The job of `cluster zone set` and `unset`. */
 async function setZone(
-  cluster: KnowsMembers & WritesDocument & Pick<MemberContext, "deps">,
+  cluster: KnowsMembers & WritesDocument & HasClocks & PredictsPlacement & RunsCephCommands,
   { node, zone, consent, dryRun }: Shape<typeof zoneRequest>,
   call: CallOptions,
 ): Promise<ZoneReply> {
@@ -141,7 +143,7 @@ interface Estimate {
 const nothing: Estimate = { moved: { copies: 0, bytes: 0, pools: [] }, obstacles: [] };
 
 async function plan(
-  cluster: ReadsDocument & Pick<MemberContext, "deps">,
+  cluster: ReadsDocument & HasClocks & PredictsPlacement & RunsCephCommands,
   spec: DomainSpec,
   call: CallOptions,
 ): Promise<FailureDomainReport> {
@@ -166,7 +168,7 @@ async function plan(
 
 /** What is to move when a host goes to a zone, with whatever else is due. */
 async function zoneMoves(
-  cluster: KnowsMembers & Pick<MemberContext, "deps">,
+  cluster: KnowsMembers & HasClocks & PredictsPlacement & RunsCephCommands,
   { handle, zone }: { readonly handle: string; readonly zone: string | null },
   call: CallOptions,
 ): Promise<Estimate> {
@@ -177,7 +179,7 @@ async function zoneMoves(
 }
 
 async function estimate(
-  cluster: ReadsDocument & Pick<MemberContext, "deps">,
+  cluster: ReadsDocument & HasClocks & PredictsPlacement & RunsCephCommands,
   change: CrushChange,
   call: CallOptions,
 ): Promise<Required<Estimate>> {

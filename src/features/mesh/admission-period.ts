@@ -1,12 +1,13 @@
 import type { Planner } from "../../control/engine/controller.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { HasClocks, WritesLog } from "../../node/member/member-roles.ts";
 import { correctedAdmissionEnd } from "../../state/document/admission-policy.ts";
 
 /** Restarts a period of automatic admission that was dated by a clock that ran ahead. Only the leader admits nodes. */
 export function admissionPeriodPlanner({
   document,
   deps,
-}: Pick<MemberContext, "deps" | "document">): Planner {
+}: HasClocks & WritesLog & Pick<MemberContext, "document">): Planner {
   return async () => {
     const until = correctedAdmissionEnd(document.view().admission, deps.now());
     if (until === null) return [];

@@ -56,7 +56,11 @@ function isPlanned({ deps }: KnowsServices, subject: string): boolean {
  * planner's reasons. Throws NOT_FOUND, NO_QUORUM if there is no leader, and PEER_UNREACHABLE.
  */
 export async function explain(
-  cluster: KnowsMembers & CallsMembers & Pick<MemberContext, "cephView" | "deps" | "voter">,
+  cluster: KnowsMembers &
+    CallsMembers &
+    KnowsServices &
+    RunsCephCommands &
+    Pick<MemberContext, "cephView" | "voter">,
   holder: PeerId | null,
   subject: string,
   signal: AbortSignal,
@@ -194,7 +198,11 @@ export function reasonsOfPool(
 }
 
 async function plannedReasons(
-  cluster: KnowsMembers & CallsMembers & Pick<MemberContext, "cephView" | "deps" | "voter">,
+  cluster: KnowsMembers &
+    CallsMembers &
+    KnowsServices &
+    RunsCephCommands &
+    Pick<MemberContext, "cephView" | "voter">,
   holder: PeerId | null,
   subject: string,
   signal: AbortSignal,

@@ -3,7 +3,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import { fieldsOf } from "../../ids/json.ts";
 import type { MemberContext } from "./member-context.ts";
-import type { KnowsMembers } from "./member-roles.ts";
+import type { KnowsMembers, WaitsForEvents } from "./member-roles.ts";
 import { methods } from "./member-rpc.ts";
 
 /** Milliseconds that a member without a link is waited for: its daemon may just have been started anew. */
@@ -14,7 +14,7 @@ const linkMs = 5_000;
  * other side threw.
  */
 export async function forwardTo(
-  member: KnowsMembers & Pick<MemberContext, "deps" | "mesh">,
+  member: KnowsMembers & WaitsForEvents & Pick<MemberContext, "mesh">,
   peer: PeerId,
   request: ForwardRequest,
   { deadlineMs, signal }: RequestContext,
@@ -32,7 +32,7 @@ export async function forwardTo(
 
 /** Wait for a link to a member that is there, for at most half of the time; the milliseconds that it took. */
 async function linked(
-  { mesh, presence, deps }: KnowsMembers & Pick<MemberContext, "deps" | "mesh">,
+  { mesh, presence, deps }: KnowsMembers & WaitsForEvents & Pick<MemberContext, "mesh">,
   peer: PeerId,
   { deadlineMs, signal }: RequestContext,
 ): Promise<number> {

@@ -45,3 +45,25 @@ export interface CallsMembers extends Pick<MemberContext, "self" | "forward"> {
 export interface HasClocks {
   readonly deps: Pick<ClusterDeps, "now" | "steadyNow">;
 }
+
+export interface WaitsForEvents {
+  readonly deps: { readonly events: Pick<ClusterDeps["events"], "next"> };
+}
+
+export interface WritesLog {
+  readonly deps: Pick<ClusterDeps, "log">;
+}
+
+export interface UsesLocalStore {
+  readonly deps: Pick<ClusterDeps, "store">;
+}
+
+/** Knows the cluster's UUID, monitors and administrator key, once Ceph exists. */
+export interface KnowsCephAccess {
+  readonly deps: { readonly cephNode: Pick<CephNode, "access"> };
+}
+
+/** Predicts where Ceph will place data after a change. */
+export interface PredictsPlacement {
+  readonly deps: { readonly cephNode: Pick<CephNode, "placement"> };
+}

@@ -4,6 +4,7 @@ import { EtcdProcess } from "../../state/etcd/etcd-process.ts";
 import { removeOthers } from "../../state/etcd/voters.ts";
 import { leaseKey } from "../../state/lease/lease-value.ts";
 import type { MemberContext } from "./member-context.ts";
+import type { WritesLog } from "./member-roles.ts";
 
 /** Milliseconds until an etcd that goes on alone answers. */
 const aloneMs = 60_000;
@@ -13,7 +14,7 @@ export async function partFromOthers({
   handle,
   options,
   deps,
-}: Pick<MemberContext, "deps" | "handle" | "options">): Promise<void> {
+}: WritesLog & Pick<MemberContext, "handle" | "options">): Promise<void> {
   const dir = join(options.settings.stateDir, "etcd");
   const etcd = new EtcdProcess(
     {

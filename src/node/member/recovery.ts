@@ -5,7 +5,7 @@ import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { recoveredKind, recoveryOf } from "./cluster-facts.ts";
 import type { MemberContext } from "./member-context.ts";
-import type { KnowsMembers, ReadsJournal } from "./member-roles.ts";
+import type { KnowsMembers, ReadsJournal, UsesLocalStore } from "./member-roles.ts";
 
 const specKey = "recovery";
 
@@ -34,17 +34,16 @@ export function dropRecoveryRequest(store: Store): void {
 }
 
 /** The declaration that the journal does not say yet. */
-export function recoveryRequestOf({
-  deps,
-  journal,
-}: ReadsJournal & Pick<MemberContext, "deps">): RecoveryRequest | null {
+export function recoveryRequestOf({ deps, journal }: ReadsJournal & UsesLocalStore): RecoveryRequest | null {
   const request = recoveryRequest.safeParse(deps.store.get(specKey)).data;
   if (request === undefined) return null;
   return (recoveryOf(journal.entries())?.generation ?? 1) >= request.generation ? null : request;
 }
 
 /** The first decision after a recovery: who is left to decide, so that whoever comes back learns that it has no vote. */
-export function recoveryPlanner(runtime: KnowsMembers & Pick<MemberContext, "deps" | "voter">): Planner {
+export function recoveryPlanner(
+  runtime: KnowsMembers & UsesLocalStore & Pick<MemberContext, "voter">,
+): Planner {
   return async () => {
     const request = recoveryRequestOf(runtime);
     if (request === null) {

@@ -16,7 +16,7 @@ import { type NamedMember, namedMembers } from "../member/cluster-report.ts";
 import { electorateOf, requireElectable } from "../member/electorate.ts";
 import type { MemberContext } from "../member/member-context.ts";
 import { leavingNow, quorumSpecOf } from "../member/member-labels.ts";
-import type { KnowsMembers, ReadsJournal, WritesDocument } from "../member/member-roles.ts";
+import type { KnowsCephAccess, KnowsMembers, ReadsJournal, WritesDocument } from "../member/member-roles.ts";
 import { daemonLimit } from "../member/voter-control.ts";
 import { resolveNode } from "../resolve-node.ts";
 import { namesOf } from "./placed-report.ts";
@@ -212,7 +212,7 @@ export function countedReport(cluster: KnowsMembers, type: NamedDaemon): PlacedR
 }
 
 /** The monitors' addresses from the monitor map. A monitor may listen on an address other than its host's first. */
-export function monitorIps(cluster: Pick<MemberContext, "deps">): string[] {
+export function monitorIps(cluster: KnowsCephAccess): string[] {
   return (cluster.deps.cephNode.access?.monitors ?? []).flatMap(
     ({ addresses: [first] }) => first?.address.replace(/^\[|\]?:\d+$/g, "") ?? [],
   );
