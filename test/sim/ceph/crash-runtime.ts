@@ -1,11 +1,12 @@
 import type { CephNode } from "../../../src/control/ceph-node.ts";
 import { features } from "../../../src/features/features.ts";
 import type { Handle, PeerId } from "../../../src/ids/ids.ts";
-import type { ClusterRuntime } from "../../../src/node/member/cluster-runtime.ts";
+import type { MemberContext } from "../../../src/node/member/member-context.ts";
 import type { OsdRemoval } from "../../../src/state/document/cluster-document.ts";
 import { removeKind } from "../../../src/state/journal/members.ts";
 import type { Entry } from "../../../src/state/journal/types.ts";
 import type { LocalStore } from "../../../src/state/store/local-store.ts";
+import { partialMember } from "../../support/partial-member.ts";
 import { silent } from "../../support/simulated-voter.ts";
 
 /** What members know of each other and request: the document, which every node has. */
@@ -61,10 +62,12 @@ export function removedIn(entries: readonly Entry[]): Set<string> {
 }
 
 /** Of a member's runtime those parts that planners and upkeep use in these worlds. */
-export function runtimeOf(parts: RuntimeParts): ClusterRuntime {
+export function runtimeOf(parts: RuntimeParts): MemberContext {
   const { self, handle, node, store, document, entries, everyone, addresses, isAlive } = parts;
-  return {
-    ...{ self, handle, document },
+  return partialMember({
+    self,
+    handle,
+    document,
     options: { settings: { name: handle, lobbyPort: 7443 }, founded: null },
     journal: {
       entries,
@@ -79,12 +82,17 @@ export function runtimeOf(parts: RuntimeParts): ClusterRuntime {
     mesh: { port: 7444, connected: () => [] },
     cephView: { answers: true, osds: null, refresh: () => undefined },
     voters: () => [],
-    backends: () => [],
     deps: {
-      ...{ cephNode: node, store, log: silent, versions: { ceph: "19.2.0", etcd: "3.5.0" } },
-      ...{ now: () => 0, steadyNow: () => performance.now(), onDisks: async () => undefined },
+      cephNode: node,
+      store,
+      log: silent,
+      versions: { ceph: "19.2.0", etcd: "3.5.0" },
+      now: () => 0,
+      steadyNow: () => performance.now(),
+      onDisks: async () => undefined,
       upkeep: features.flatMap(({ upkeep = [] }) => upkeep),
-      ...{ disks: () => [], interfaces: () => [] },
+      disks: () => [],
+      interfaces: () => [],
     },
-  } as unknown as ClusterRuntime;
+  });
 }

@@ -20,7 +20,7 @@ import type { EntryId, PeerId } from "../../../src/ids/ids.ts";
 import { signWithClusterKey } from "../../../src/mesh/identity/cluster-key.ts";
 import { addressIn } from "../../../src/node/interface-facts.ts";
 import { isGoneForGood, networksOf } from "../../../src/node/member/cluster-facts.ts";
-import type { ClusterRuntime } from "../../../src/node/member/cluster-runtime.ts";
+import type { MemberContext } from "../../../src/node/member/member-context.ts";
 import { Decider } from "../../../src/state/journal/decider.ts";
 import { removeKind } from "../../../src/state/journal/members.ts";
 import { catchUp } from "../../../src/state/journal/read-records.ts";
@@ -46,7 +46,7 @@ const haste = 50;
 export interface VoterParts {
   readonly process: CrashableProcess;
   readonly node: CephNode;
-  readonly runtime: (copy: MemoryCopy) => ClusterRuntime;
+  readonly runtime: (copy: MemoryCopy) => MemberContext;
   readonly voter: SimulatedVoter;
   readonly voters: SimulatedVoters;
   readonly ceph: SimulatedCeph;

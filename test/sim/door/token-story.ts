@@ -6,10 +6,10 @@ import {
   tokenIdOf,
   tokenPublicKey,
 } from "../../../src/mesh/identity/token-proof.ts";
-import type { ClusterRuntime } from "../../../src/node/member/cluster-runtime.ts";
 import { honourToken, tokenVerdicts } from "../../../src/node/member/token-use.ts";
 import { admitKind } from "../../../src/state/journal/members.ts";
 import type { Entry } from "../../../src/state/journal/types.ts";
+import { partialMember } from "../../support/partial-member.ts";
 import { Random } from "../../support/virtual-time.ts";
 import { cluster, merge, peer, TestNodes } from "../../unit/state/document/fixture.ts";
 
@@ -45,10 +45,13 @@ export function tokenStory(seed: number, bound = true): ReadonlySet<PeerId> {
         const proof = proveToken(secret, { cluster, joiner, member: member.self });
         // A member's copy of the journal may end anywhere.
         const copy = bound ? entries.slice(0, random.whole(0, entries.length)) : [];
-        const runtime = {
-          ...{ document: member.document, self: member.self, options: { cluster: { id: cluster } } },
-          ...{ journal: { entries: () => copy }, wake: () => undefined },
-        } as unknown as ClusterRuntime;
+        const runtime = partialMember({
+          document: member.document,
+          self: member.self,
+          options: { cluster: { id: cluster } },
+          journal: { entries: () => copy },
+          wake: () => undefined,
+        });
         honourToken(runtime, joiner, { id: tokenIdOf(secret), proof }, now);
       } else if (what < 0.7) {
         const other = random.pick(members);
@@ -70,8 +73,17 @@ export function tokenStory(seed: number, bound = true): ReadonlySet<PeerId> {
 function admission(revision: number, body: Json): Entry {
   const number = { generation: 1, revision };
   return {
-    ...{ id: entryId(`${revision}-${admitKind}`), kind: admitKind, body, agent: null, state: "done" },
-    ...{ number, openedNumber: number, handed: false, result: null, reason: "simulated" },
-    ...{ openedAt: "2026-01-01T00:00:00.000Z", closedAt: "2026-01-01T00:00:00.000Z" },
+    id: entryId(`${revision}-${admitKind}`),
+    kind: admitKind,
+    body,
+    agent: null,
+    state: "done",
+    number,
+    openedNumber: number,
+    handed: false,
+    result: null,
+    reason: "simulated",
+    openedAt: "2026-01-01T00:00:00.000Z",
+    closedAt: "2026-01-01T00:00:00.000Z",
   };
 }

@@ -12,13 +12,13 @@ import { verifyWithClusterKey } from "../../../src/mesh/identity/cluster-key.ts"
 import type { Daemon } from "../../../src/node/daemon.ts";
 import { Jobs } from "../../../src/node/jobs.ts";
 import { recoveryOf, votersOf } from "../../../src/node/member/cluster-facts.ts";
-import type { ClusterRuntime } from "../../../src/node/member/cluster-runtime.ts";
 import { Voter } from "../../../src/node/member/voter.ts";
 import { clientSocketName } from "../../../src/state/etcd/etcd-arguments.ts";
 import { EtcdClient } from "../../../src/state/etcd/etcd-client.ts";
 import { JournalCopy } from "../../../src/state/journal/journal-copy.ts";
 import { LocalStore } from "../../../src/state/store/local-store.ts";
 import { quiet, testCluster, testPeer } from "../../support/etcd-cluster.ts";
+import { partialMember } from "../../support/partial-member.ts";
 
 const [folder = ""] = process.argv.slice(2);
 const { publicKey } = JSON.parse(readFileSync(join(folder, "cluster.json"), "utf8")) as { publicKey: string };
@@ -28,7 +28,9 @@ const store = LocalStore.open(join(folder, "state.db"));
 const copy = new JournalCopy(
   { cluster: testCluster, clusterKey: publicKey },
   {
-    ...{ store, log: quiet, verify: verifyWithClusterKey },
+    store,
+    log: quiet,
+    verify: verifyWithClusterKey,
     proofs: { certificate: () => undefined, tombstone: () => undefined },
   },
 );
@@ -51,8 +53,11 @@ const gone = (): Promise<never> =>
   Promise.reject(new MicrocephError("PEER_UNREACHABLE", "the others are lost"));
 const events = { emit: () => undefined, next: (_signal: AbortSignal, ms: number) => delay(Math.min(ms, 50)) };
 // Of a member those parts that its seat and the recovery use; plans about anything else fail, and are none.
-const runtime = {
-  ...{ self, handle: handle("n1"), journal, lostVoters: new Map() },
+const runtime = partialMember({
+  self,
+  handle: handle("n1"),
+  journal,
+  lostVoters: new Set<never>(),
   options: {
     settings: { stateDir: folder, leaseTtlSeconds: 2, name: "n1" },
     cluster: { id: testCluster, name: "c", publicKey },
@@ -74,7 +79,7 @@ const runtime = {
   voters: () => votersOf(copy.entries()),
   tellVote: () => undefined,
   wake: () => seat.wake(),
-} as unknown as ClusterRuntime;
+});
 const seat: Voter = new Voter(runtime);
 Object.assign(runtime, { voter: seat });
 copy.on("change", () => seat.followJournal());

@@ -1,7 +1,8 @@
 import { beforeEach, expect, it } from "vitest";
 import type { Json } from "../../../src/ids/json.ts";
 import { patienceMs, untilCephAnswers, untilFirstMonitor } from "../../../src/node/ceph-wait.ts";
-import type { ClusterRuntime } from "../../../src/node/member/cluster-runtime.ts";
+import type { MemberContext } from "../../../src/node/member/member-context.ts";
+import { partialMember } from "../../support/partial-member.ts";
 
 /** Milliseconds until Ceph answers. */
 let awayMs: number;
@@ -14,19 +15,20 @@ beforeEach(() => {
   steps = new Set();
 });
 
-function clusterWithout(): ClusterRuntime {
+function clusterWithout(): MemberContext {
   let now = 0;
-  return {
+  return partialMember({
     deps: { steadyNow: () => now },
     voter: { reasons: () => new Map([["seats", troubles]]) },
     whenCephAnswers: async (onWait: () => void) => {
       for (; now < awayMs; now += 1_000) onWait();
       return "fsid";
     },
-  } as unknown as ClusterRuntime;
+  });
 }
 const tools = (memory: Json = null) => ({
-  ...{ memory, signal: new AbortController().signal },
+  memory,
+  signal: new AbortController().signal,
   report: (_progress: number, step: string) => void steps.add(step),
 });
 

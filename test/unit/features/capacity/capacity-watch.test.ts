@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { PlacementSnapshot } from "../../../../src/ceph/placement/snapshot.ts";
 import { MemberWatch } from "../../../../src/features/capacity/capacity-watch.ts";
 import type { Reading } from "../../../../src/features/capacity/reading.ts";
-import type { MemberContext } from "../../../../src/node/member/member-context.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 import { snapshotOf } from "../../../support/placement.ts";
 
 const names = ["n1", "n2", "n3"];
@@ -39,9 +39,9 @@ function watchedMember() {
     stamp: "epoch 1",
     quorum: names,
     health: { osds: { total: 3 }, monitors: { total: 3 }, usage },
-    looked: () => new Promise((resolve) => setTimeout(resolve, 15_000)),
+    looked: () => new Promise<void>((resolve) => setTimeout(resolve, 15_000)),
   };
-  const member = {
+  const member = partialMember({
     cephView,
     deps: { now: Date.now, steadyNow: Date.now, log: { debug: () => undefined } },
     journal: {
@@ -50,8 +50,8 @@ function watchedMember() {
     },
     document: { view: () => ({ labels: {}, nodes: {} }) },
     presence: { stateOf: () => "alive" },
-  };
-  const watch = new CountingWatch(member as unknown as MemberContext);
+  });
+  const watch = new CountingWatch(member);
   watch.start();
   return { watch, cephView, usage };
 }

@@ -5,8 +5,8 @@ import { type CephKeyKind, makeCephKey } from "../../../../src/ceph/config/keyri
 import { rekeyClient } from "../../../../src/features/config/client-keys.ts";
 import { reconcileOlderKeys } from "../../../../src/features/config/older-key-upkeep.ts";
 import { chosenOlderKeys, recordOlderKey } from "../../../../src/features/config/older-keys.ts";
-import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import { commandsOf } from "../../../../src/node/runtime-of.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 import { registeredKinds } from "../../control/registered.ts";
 
 const { signal } = new AbortController();
@@ -29,7 +29,7 @@ function memberWith(clients: readonly string[], preferred: CephKeyKind = "aes256
   };
   const run = async (words: readonly string[]): Promise<unknown> =>
     answers[words.slice(0, 2).join(" ")] ?? state.changes.push(words.join(" "));
-  const member = {
+  const member = partialMember({
     deps: { cephNode: { kinds: registeredKinds, commands: { run } }, steadyNow: () => state.now },
     document: {
       view: () => ({ settings, nodes: {}, labels: {} }),
@@ -41,7 +41,7 @@ function memberWith(clients: readonly string[], preferred: CephKeyKind = "aes256
     journal: { entries: () => [], members: () => new Map() },
     cephView: { answers: true, olderKeys: null, refresh: () => undefined },
     quorum: { report: () => ({ ok: true }) },
-  } as unknown as MemberContext;
+  });
   const [task] = reconcileOlderKeys(member);
   const reconcileAt = async (seconds: number): Promise<void> => {
     state.now = seconds * 1000;

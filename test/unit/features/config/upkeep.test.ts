@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import type { CephCommands } from "../../../../src/ceph/command/commands.ts";
 import { foundKind } from "../../../../src/control/monitors/origin.ts";
 import { feature } from "../../../../src/features/config/feature.ts";
-import type { MemberContext } from "../../../../src/node/member/member-context.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 
 const ping = "global mon_client_ping_timeout";
 const hunt = "global mon_client_hunt_interval_max_multiple";
@@ -24,12 +24,12 @@ function started(before: Readonly<Record<string, string>>) {
       config[`${who} ${option}`] = value;
     },
   };
-  const member = {
+  const member = partialMember({
     deps: { cephNode: { commands, access: null }, log: pino({ level: "silent" }) },
     journal: { entries: () => state.entries },
     cephView: state,
     voter: state,
-  } as unknown as MemberContext;
+  });
   const tasks = feature.upkeep?.(member).filter(({ follows }) => follows.length === 0) ?? [];
   const look = async (times = 1): Promise<void> => {
     for (let n = 0; n < times; n++) {

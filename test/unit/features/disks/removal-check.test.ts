@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import type { Change } from "../../../../src/ceph/placement/changes.ts";
 import { planSpare, type SpareConsent } from "../../../../src/features/disks/removal-check.ts";
-import type { MemberContext } from "../../../../src/node/member/member-context.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 import { placementOf, settled, snapshotOf, type TestCluster } from "../../../support/placement.ts";
 import { cephOf } from "../../../support/placement-ceph.ts";
 
@@ -30,11 +30,11 @@ async function remove(osds: number[], layout: TestCluster, situation: Situation 
   const { configGet } = commands;
   commands.configGet = async (who, key) =>
     key === "osd_pool_default_size" ? situation.defaultSize : configGet(who, key);
-  const cluster = {
+  const cluster = partialMember({
     journal: { entries: () => [], members: () => new Map() },
     document: { view: () => ({ removals, settings: {} }) },
     deps: { now: Date.now, cephNode: { commands, placement: placementOf(() => snapshot) } },
-  } as unknown as MemberContext;
+  });
   const leavers = { osds, name: "it", how: "add disks" };
   const { mode, downgrades, refusal } = await planSpare(
     cluster,

@@ -11,7 +11,8 @@ import {
 import type { Json } from "../../../../src/ids/json.ts";
 import type { Daemon } from "../../../../src/node/daemon.ts";
 import type { JobTools } from "../../../../src/node/jobs.ts";
-import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
+import type { MemberContext } from "../../../../src/node/member/member-context.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 import { placementOf, snapshotOf, type TestCluster } from "../../../support/placement.ts";
 
 const { signal } = new AbortController();
@@ -108,7 +109,9 @@ class FakeCeph {
           filesystems: this.fileSystems.map((one) => ({
             id: one.id,
             mdsmap: {
-              ...{ fs_name: one.name, metadata_pool: one.metadata, data_pools: [one.data] },
+              fs_name: one.name,
+              metadata_pool: one.metadata,
+              data_pools: [one.data],
               info: one.failed ? {} : { gid_7: { name: "n1", state: "up:active" } },
             },
           })),
@@ -137,18 +140,18 @@ class FakeCeph {
   }
 }
 
-const clusterOf = (ceph: FakeCeph): ClusterRuntime => {
+const clusterOf = (ceph: FakeCeph): MemberContext => {
   const commands = ceph.commands();
   const disksAndPools = (): TestCluster => ({
     hosts: Object.fromEntries(ceph.hosts.map((host) => [host, [10]])),
     pools: ceph.pools.map(({ name }) => ({ name, groups: 1 })),
   });
-  return {
+  return partialMember({
     deps: { cephNode: { commands, placement: placementOf(() => snapshotOf(disksAndPools())) } },
     document: { view: () => ({ settings: {}, removals: {} }) },
-    journal: { members: () => new Set(ceph.hosts) },
+    journal: { members: () => new Map(ceph.hosts.map((name) => [name, {}])) },
     whenCephAnswers: async () => "fsid",
-  } as unknown as ClusterRuntime;
+  });
 };
 
 const daemonOf = (ceph: FakeCeph): Daemon =>
@@ -157,7 +160,9 @@ const daemonOf = (ceph: FakeCeph): Daemon =>
 /** The job with what it remembers over its ends. */
 async function remove(ceph: FakeCeph, doomed: unknown, memory: { kept: Json | null }): Promise<void> {
   const tools = {
-    ...{ signal, report: () => undefined, memory: memory.kept },
+    signal,
+    report: () => undefined,
+    memory: memory.kept,
     remember: (kept: Json) => {
       memory.kept = kept;
     },
@@ -171,8 +176,12 @@ describe("a file system", () => {
   it("is made with its two pools, listed, and made once", async () => {
     const ceph = new FakeCeph();
     expect(await createFileSystem(clusterOf(ceph), asked, signal)).toEqual({
-      ...{ name: "home", metadata_pool: "cephfs.home.meta", data_pools: ["cephfs.home.data"] },
-      ...{ active: ["n1"], standby: 1, bytes: 7 },
+      name: "home",
+      metadata_pool: "cephfs.home.meta",
+      data_pools: ["cephfs.home.data"],
+      active: ["n1"],
+      standby: 1,
+      bytes: 7,
     });
     await expect(createFileSystem(clusterOf(ceph), asked, signal)).rejects.toMatchObject({
       code: "NAME_TAKEN",
@@ -212,7 +221,8 @@ describe("a file system", () => {
     const ceph = new FakeCeph();
     ceph.pools.push({ id: 99, name: "cephfs.home.data", applications: ["rbd"] });
     await expect(createFileSystem(clusterOf(ceph), asked, signal)).rejects.toMatchObject({
-      ...{ code: "NAME_TAKEN", message: expect.stringContaining("is used by rbd") },
+      code: "NAME_TAKEN",
+      message: expect.stringContaining("is used by rbd"),
     });
     const single = { ...asked, name: "other", size: 1 };
     await expect(createFileSystem(clusterOf(ceph), single, signal)).rejects.toMatchObject({
@@ -239,10 +249,8 @@ describe("a file system", () => {
     // Ceph's default is 250 for each of three OSDs: 750 copies, of which these have 747.
     ceph.pools.push({ id: 99, name: "images", applications: ["rbd"], size: 3, pgNum: 249 });
     await expect(createFileSystem(clusterOf(ceph), asked, signal)).rejects.toMatchObject({
-      ...{
-        code: "OSD_NEEDED",
-        message: expect.stringContaining("capacity for 3 more placement group replicas"),
-      },
+      code: "OSD_NEEDED",
+      message: expect.stringContaining("capacity for 3 more placement group replicas"),
     });
     expect(ceph.changes).toBe(0);
     ceph.pools = [{ id: 99, name: "images", applications: ["rbd"], size: 3, pgNum: 225 }];
@@ -286,7 +294,8 @@ describe("a file system", () => {
     const ceph = new FakeCeph();
     await createFileSystem(clusterOf(ceph), asked, signal);
     await expect(checkFileSystemRemoval(clusterOf(ceph), "home", false, signal)).rejects.toMatchObject({
-      ...{ code: "DATA_LOSS_UNCONFIRMED", data: { name: "home", bytes: 7 } },
+      code: "DATA_LOSS_UNCONFIRMED",
+      data: { name: "home", bytes: 7 },
     });
     await expect(checkFileSystemRemoval(clusterOf(ceph), "away", true, signal)).rejects.toMatchObject({
       code: "NOT_FOUND",

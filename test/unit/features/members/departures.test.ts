@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { departuresOf } from "../../../../src/features/members/departures.ts";
 import { handle, type PeerId } from "../../../../src/ids/ids.ts";
-import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 
 const [former, anew, third] = ["former", "anew", "third"] as [PeerId, PeerId, PeerId];
 
@@ -15,7 +15,7 @@ function world(adopter: { readonly leaving: "moving" | null }, founding = {}) {
   };
   const going: [string, unknown][] = [];
   const inTree = (id: number, host: string) => ({ id, host });
-  const runtime = {
+  const runtime = partialMember({
     self: third,
     document: {
       view: () => ({ nodes, labels: {}, approvals: {}, tokens: {}, removals: {} }),
@@ -50,7 +50,7 @@ function world(adopter: { readonly leaving: "moving" | null }, founding = {}) {
         },
       },
     },
-  } as unknown as ClusterRuntime;
+  });
   const absence = { zone: null, admitted: 1, seats: null, lost: false, steady: true };
   const departures = departuresOf(runtime, {
     members: () => [

@@ -11,10 +11,11 @@ import {
 import type { PeerId } from "../../../../src/ids/ids.ts";
 import { generateIdentity, type NodeIdentity } from "../../../../src/mesh/identity/node-identity.ts";
 import { hashOfToken, proveToken, tokenIdOf } from "../../../../src/mesh/identity/token-proof.ts";
-import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
 import { takeJudgement } from "../../../../src/node/member/expulsions.ts";
+import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import { honourToken, tokenVerdicts } from "../../../../src/node/member/token-use.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 import { cluster, facts, merge, peer, type TestNode, TestNodes } from "../../state/document/fixture.ts";
 
 const start = Date.parse("2026-11-23T12:00:00.000Z");
@@ -28,19 +29,21 @@ let tombstones: Map<PeerId, object>;
 const identities = new Map<PeerId, NodeIdentity>();
 
 /** Of a member what its tokens need. */
-function runtime({ self, document }: TestNode): ClusterRuntime {
+function runtime({ self, document }: TestNode): MemberContext {
   const members = new Map<PeerId, object>([
     [one.self, { handle: "n1", name: "n1" }],
     [two.self, { handle: "n2", name: "n2" }],
   ]);
-  return {
-    ...{ self, document, options: { cluster: { id: cluster }, identity: identities.get(self) } },
+  return partialMember({
+    self,
+    document,
+    options: { cluster: { id: cluster }, identity: identities.get(self) },
     journal: { members: () => members, entries: () => entries, tombstones: () => tombstones },
     voter: { decide: async () => undefined },
     presence: { stateOf: () => presence },
     publicNetwork: () => "10.0.0.0/24",
     wake: () => undefined,
-  } as unknown as ClusterRuntime;
+  });
 }
 
 beforeEach(async () => {

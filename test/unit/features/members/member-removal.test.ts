@@ -4,7 +4,8 @@ import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { giveWayToLost } from "../../../../src/features/disks/removal-check.ts";
 import { planRemoval, removeMemberJob } from "../../../../src/features/members/member-removal.ts";
 import type { Daemon } from "../../../../src/node/daemon.ts";
-import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
+import type { MemberContext } from "../../../../src/node/member/member-context.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 import { placementOf, settled, snapshotOf } from "../../../support/placement.ts";
 import { cephOf } from "../../../support/placement-ceph.ts";
 import { registeredKinds } from "../../control/registered.ts";
@@ -59,7 +60,7 @@ beforeEach(() => {
       },
     ]),
   );
-  const cluster = {
+  const cluster = partialMember({
     self: "n1",
     journal: {
       members: () => new Map(peers.map((name) => [name, { handle: name, name }])),
@@ -67,8 +68,9 @@ beforeEach(() => {
     },
     document: {
       view: () => ({ nodes, labels: {}, settings, removals: {}, services: {} }),
-      setSetting: (key: string, value: string) => {
-        settings[key] = value;
+      setSetting: (key, value) => {
+        if (value === null) delete settings[key];
+        else settings[key] = value;
       },
     },
     presence: {
@@ -78,7 +80,7 @@ beforeEach(() => {
     voters: () => ["n1"],
     quorum: { report: () => ({ ok: decides }) },
     deps: { now: Date.now, cephNode: { kinds: registeredKinds, commands: ceph, placement } },
-  } as unknown as ClusterRuntime;
+  });
   daemon = { cluster } as unknown as Daemon;
 });
 
@@ -86,7 +88,11 @@ const plan = (change: object = {}) =>
   planRemoval(
     daemon,
     {
-      ...{ node: "n3", dead: false, force: false, confirmDowngrade: false, prohibitScaledown: false },
+      node: "n3",
+      dead: false,
+      force: false,
+      confirmDowngrade: false,
+      prohibitScaledown: false,
       revoke: false,
       ...change,
     },
@@ -143,7 +149,7 @@ describe("the plan of a removal", () => {
 describe("a confirmed downgrade for a dead member, whose OSD Ceph shows as empty", () => {
   const giveWay = () =>
     giveWayToLost(
-      daemon.cluster as ClusterRuntime,
+      daemon.cluster as MemberContext,
       { osds: [1], name: "n3", how: "" },
       { confirmDowngrade: true, prohibitScaledown: false },
       { deadlineMs: 0 },
@@ -180,7 +186,7 @@ it.each([
   [1, 2, "move its S3 gateway to another member"],
 ])("with %i gateways by name and a count of %i, the plan says: %s", async (named, count, step) => {
   const ids = ["a", "b", "c"].map((letter) => `12D3KooW${letter.repeat(44)}`);
-  const { journal, document } = daemon.cluster as ClusterRuntime;
+  const { journal, document } = daemon.cluster as MemberContext;
   const view = { ...document.view(), services: { rgw: { port: 80, targets: ids.slice(-named), count } } };
   const members = new Map(ids.map((id, at) => [id, { handle: peers[at], name: peers[at] }]));
   Object.assign(document, { view: () => view });
@@ -195,7 +201,9 @@ it("a removal whose member dies meanwhile says so, and what helps", async () => 
   const end = new Error("seen enough");
   let presence = "alive";
   const cluster = {
-    ...{ self: "n1", voters: () => [], quorum: { report: () => ({ ok: true }) } },
+    self: "n1",
+    voters: () => [],
+    quorum: { report: () => ({ ok: true }) },
     journal: { tombstones: () => new Map(), members: () => new Map(), entries: () => [] },
     document: {
       view: () => ({
@@ -212,7 +220,9 @@ it("a removal whose member dies meanwhile says so, and what helps", async () => 
     presence = "failed";
   };
   const running = {
-    ...{ cluster, settled: async () => undefined, events: { next } },
+    cluster,
+    settled: async () => undefined,
+    events: { next },
     membership: { lifecycle: { state: "member" } },
   } as unknown as Daemon;
   const memory = { peer, name: "n3", leaving: "moving", wished: true };

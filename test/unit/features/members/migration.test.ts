@@ -3,9 +3,9 @@ import { checkMigration, migrateJob } from "../../../../src/features/members/mig
 import type { Json } from "../../../../src/ids/json.ts";
 import type { Daemon } from "../../../../src/node/daemon.ts";
 import type { JobTools } from "../../../../src/node/jobs.ts";
-import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
 import { runtimeOf } from "../../../../src/node/runtime-of.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 
 const peers = [
   "12D3KooWKZEjw6MFfxFf6j3XZn5NqsVA2cdZncrXCo3m5Aikxe3V",
@@ -18,14 +18,21 @@ let services: Record<string, Json>;
 let daemon: Daemon;
 let entries: Entry[];
 let voters: string[];
-let labels: Record<string, { seats?: string | null }>;
+let labels: Record<string, { seats?: string }>;
 /** What happens while the migration waits, one after the other. */
 let meanwhile: (() => void)[];
 
 const decided = (revision: number, kind: string, body: Json): Entry =>
   ({
-    ...{ id: `${revision}-a`, kind, body, agent: null, state: "done", handed: false, reason: "" },
-    ...{ number: { generation: 1, revision }, openedNumber: { generation: 1, revision } },
+    id: `${revision}-a`,
+    kind,
+    body,
+    agent: null,
+    state: "done",
+    handed: false,
+    reason: "",
+    number: { generation: 1, revision },
+    openedNumber: { generation: 1, revision },
   }) as unknown as Entry;
 
 beforeEach(() => {
@@ -39,12 +46,12 @@ beforeEach(() => {
     decided(4, "ceph.daemon", { type: "mgr", handle: "n1" }),
     decided(5, "ceph.daemon", { type: "mds", handle: "n4" }),
   ];
-  const cluster = {
+  const cluster = partialMember({
     self: first,
     document: {
       view: () => ({ services, labels, nodes: {} }),
-      setLabels: (peer: string, change: { seats: string | null }) => {
-        labels[peer] = { ...labels[peer], ...change };
+      setLabels: (peer, { seats }) => {
+        labels[peer] = seats ? { seats } : {};
       },
     },
     wake: () => undefined,
@@ -54,7 +61,7 @@ beforeEach(() => {
     },
     presence: { stateOf: () => "alive" },
     voters: () => voters,
-  } as unknown as ClusterRuntime;
+  });
   daemon = {
     cluster,
     now: () => 0,
@@ -117,6 +124,6 @@ describe("a migration", () => {
     expect(reply).toEqual({ source: "n1", destination: "n4", moved: all });
     expect(remembered).toEqual([all.slice(0, 3), all.slice(0, 3), all]);
     expect(reported).toEqual([0, 0, 50, 75]);
-    expect(labels).toEqual({ [first]: { seats: null }, [last]: { seats: null } });
+    expect(labels).toEqual({ [first]: {}, [last]: {} });
   });
 });

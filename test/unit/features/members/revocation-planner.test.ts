@@ -4,13 +4,23 @@ import { kinds } from "../../../../src/control/decisions.ts";
 import { nobody, renewSetting, revokePrefix } from "../../../../src/control/monitors/rekey.ts";
 import { revocationPlanner } from "../../../../src/features/members/revocation-planner.ts";
 import { entryId, isPeerId, type PeerId } from "../../../../src/ids/ids.ts";
-import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 
 const number = { generation: 1, revision: 5 };
 const entryOf = (kind: string, body: Entry["body"], state: Entry["state"]): Entry => ({
-  ...{ id: entryId("5-x"), kind, body, agent: null, state, number, openedNumber: number, handed: false },
-  ...{ result: null, reason: "", openedAt: "", closedAt: null },
+  id: entryId("5-x"),
+  kind,
+  body,
+  agent: null,
+  state,
+  number,
+  openedNumber: number,
+  handed: false,
+  result: null,
+  reason: "",
+  openedAt: "",
+  closedAt: null,
 });
 
 /** What is requested, planned with these decisions and former members. */
@@ -21,12 +31,15 @@ async function planned(
   const bootstrap = entryOf(
     kinds.bootstrap,
     {
-      ...{ fsid: "00000000-1111-2222-3333-444444444444", handle: "n1", address: "10.0.0.1" },
-      ...{ publicNetwork: "10.0.0.0/24", clusterNetwork: null },
+      fsid: "00000000-1111-2222-3333-444444444444",
+      handle: "n1",
+      address: "10.0.0.1",
+      publicNetwork: "10.0.0.0/24",
+      clusterNetwork: null,
     },
     "done",
   );
-  const runtime = {
+  const runtime = partialMember({
     document: {
       view: () => ({ settings }),
       setSetting: (name: string) => {
@@ -37,7 +50,7 @@ async function planned(
       entries: () => [bootstrap, ...entries],
       tombstones: () => new Map(gone.map((peer) => [peer, { handle: "n3" }])),
     },
-  } as unknown as ClusterRuntime;
+  });
   const proposals = await revocationPlanner(runtime)(new AbortController().signal, 1);
   return proposals.map(({ kind, body }) => ({ kind, body }));
 }

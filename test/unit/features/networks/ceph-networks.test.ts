@@ -7,8 +7,9 @@ import { networksPlanner, requestNetworks } from "../../../../src/features/netwo
 import { entryId, type PeerId, peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import { networksOf } from "../../../../src/node/member/cluster-facts.ts";
-import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
+import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 
 const peer = (name: string): PeerId => peerId(`12D3KooW${name.repeat(44)}`);
 let entries: Entry[];
@@ -19,13 +20,25 @@ let settings: Record<string, string>;
 function decided(kind: string, body: object, state: Entry["state"] = "done"): Entry {
   const number = { generation: 1, revision: entries.length + 1 };
   return {
-    ...{ id: entryId(`${entries.length + 1}-a`), kind, body: body as Json, agent: null, state, number },
-    ...{ handed: false, result: null, reason: "", openedAt: "", closedAt: null, openedNumber: number },
+    id: entryId(`${entries.length + 1}-a`),
+    kind,
+    body: body as Json,
+    agent: null,
+    state,
+    number,
+    handed: false,
+    result: null,
+    reason: "",
+    openedAt: "",
+    closedAt: null,
+    openedNumber: number,
   };
 }
 
 const change = (publicNetwork: string, clusterNetwork: string | null = null) => ({
-  ...{ wish: "w", publicNetwork, clusterNetwork },
+  wish: "w",
+  publicNetwork,
+  clusterNetwork,
 });
 
 beforeEach(() => {
@@ -37,8 +50,8 @@ beforeEach(() => {
   settings = {};
 });
 
-const runtime = (): ClusterRuntime =>
-  ({
+const runtime = (): MemberContext =>
+  partialMember({
     self: peer("a"),
     journal: {
       entries: () => entries,
@@ -63,7 +76,7 @@ const runtime = (): ClusterRuntime =>
     },
     presence: { stateOf: () => "alive" },
     addressesOf: (of: PeerId) => addresses[of === peer("a") ? "n1" : "n2"] ?? [],
-  }) as unknown as ClusterRuntime;
+  });
 
 const check = (asked: object) => checkNetworksChange(runtime(), { skip_restart: false, ...asked });
 

@@ -1,7 +1,7 @@
 import { expect, it, vi } from "vitest";
 import { kinds } from "../../../../src/control/decisions.ts";
 import { followMove } from "../../../../src/features/networks/follow-move.ts";
-import type { MemberContext } from "../../../../src/node/member/member-context.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 
 const move = (id: string, publicNetwork: string, state: string) => ({
   id,
@@ -13,8 +13,11 @@ const move = (id: string, publicNetwork: string, state: string) => ({
 it("does not restore the networks of the previous move while the next move is open", async () => {
   const next = move("2", "10.2.0.0/24", "open");
   const cephNode = { access: {}, followNetworks: vi.fn(), followMove: async () => false };
-  const member = { journal: { entries: () => [move("1", "10.1.0.0/24", "done"), next] }, deps: { cephNode } };
-  const [task] = followMove(member as unknown as MemberContext);
+  const member = partialMember({
+    journal: { entries: () => [move("1", "10.1.0.0/24", "done"), next] },
+    deps: { cephNode },
+  });
+  const [task] = followMove(member);
   const { signal } = new AbortController();
   await task?.run(signal);
   expect(cephNode.followNetworks).not.toHaveBeenCalled();

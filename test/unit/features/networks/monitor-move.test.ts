@@ -3,8 +3,8 @@ import { monitorAddresses } from "../../../../src/ceph/config/monitor-address.ts
 import { kinds } from "../../../../src/control/decisions.ts";
 import { planMonitorMove } from "../../../../src/features/networks/monitor-move.ts";
 import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
-import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import type { CephLink } from "../../../../src/state/document/cluster-document.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 
 interface Host {
   readonly peer: PeerId;
@@ -38,7 +38,7 @@ function plan(): ReturnType<typeof planMonitorMove> {
     body: { handle, address: `10.0.0.${index + 1}` },
   }));
   const members = new Map(hosts.map(({ peer, handle }) => [peer, { handle, certificate: { decision: 1 } }]));
-  const cluster = {
+  const cluster = partialMember({
     self: hosts[0].peer,
     journal: { entries: () => entries, members: () => members, tombstones: () => new Map() },
     document: { view: () => ({ nodes, labels: {}, settings: {}, services: {} }) },
@@ -47,8 +47,8 @@ function plan(): ReturnType<typeof planMonitorMove> {
     cephView: { answers: hasQuorum },
     publicAddress: () => null,
     addressesOf: (peer: PeerId) => nodes[peer]?.addresses,
-  };
-  return planMonitorMove(cluster as unknown as MemberContext, "10.9.0.0/24");
+  });
+  return planMonitorMove(cluster, "10.9.0.0/24");
 }
 
 it("moves every monitor to its host's address in the new network", () => {

@@ -16,7 +16,8 @@ import { exportKey, shownExports } from "../../../../src/features/nfs/stored-exp
 import { peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { Daemon } from "../../../../src/node/daemon.ts";
-import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
+import type { MemberContext } from "../../../../src/node/member/member-context.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 import { registeredKinds } from "../../control/registered.ts";
 
 const { signal } = new AbortController();
@@ -25,7 +26,7 @@ let services: Record<string, Json>;
 let woken: string[];
 /** Whether the metadata server answers. */
 let silent: boolean;
-let cluster: ClusterRuntime;
+let cluster: MemberContext;
 let daemon: Daemon;
 const state = () => ({ services, virtualIp: registeredKinds.virtualIp(services) });
 
@@ -38,7 +39,7 @@ beforeEach(() => {
     { id: 1, mdsmap: { fs_name: "home", metadata_pool: 1, data_pools: [2], info } },
     { id: 2, mdsmap: { fs_name: "other", metadata_pool: 3, data_pools: [4], info: {} } },
   ];
-  cluster = {
+  cluster = partialMember({
     self,
     addressesOf: () => ["10.0.0.1"],
     document: {
@@ -66,12 +67,16 @@ beforeEach(() => {
         },
       },
     },
-  } as unknown as ClusterRuntime;
+  });
   daemon = { cluster, settings: { name: "n1" } } as unknown as Daemon;
 });
 
 const asked = {
-  ...{ pseudo_path: "/home", fs: "home", path: "/", read_only: false, squash: "none" as const },
+  pseudo_path: "/home",
+  fs: "home",
+  path: "/",
+  read_only: false,
+  squash: "none" as const,
   clients: [] as string[],
 };
 
@@ -85,7 +90,8 @@ describe("exports", () => {
     services = { ...services, [exportKey("/c")]: { ...same, id: number("/b") } };
     expect(exportConditions(state())).toEqual([
       {
-        ...{ code: "NFS_EXPORT_HIDDEN", severity: "warning" },
+        code: "NFS_EXPORT_HIDDEN",
+        severity: "warning",
         text: expect.stringMatching(/^no NFS gateway serves \/c: it has the same export ID as \/b,/),
       },
     ]);
@@ -108,7 +114,8 @@ describe("exports", () => {
     expect(paths()).toEqual(["/all"]);
     expect(exportConditions(state())).toEqual([
       {
-        ...{ code: "NFS_EXPORT_HIDDEN", severity: "warning" },
+        code: "NFS_EXPORT_HIDDEN",
+        severity: "warning",
         text: expect.stringMatching(/^no NFS gateway serves \/few: it is restricted to certain clients,/),
       },
     ]);

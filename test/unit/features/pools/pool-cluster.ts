@@ -9,6 +9,7 @@ import type { JobKind } from "../../../../src/node/define-job.ts";
 import type { JobTools } from "../../../../src/node/jobs.ts";
 import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import type { NodeContext } from "../../../../src/node/node-context.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 import { model, snapshotOf, type TestCluster } from "../../../support/placement.ts";
 
 export const { signal } = new AbortController();
@@ -47,15 +48,15 @@ export class PoolCluster {
       if (!this.hasManager && !withoutUsage) throw new MicrocephError("NOT_READY", "no manager");
       return this.snapshot;
     };
-    return {
+    return partialMember({
       deps: { cephNode: { commands: this.ceph, placement: { read, predict: model.predict.bind(model) } } },
-      journal: { members: () => new Set(["n1", "n2", "n3"]) },
+      journal: { members: () => new Map(["n1", "n2", "n3"].map((name) => [name, {}])) },
       document: {
         view: () => ({ settings: this.settings, removals: {} }),
-        setSetting: (name: string, value: string) => Object.assign(this.settings, { [name]: value }),
+        setSetting: (name, value) => void Object.assign(this.settings, { [name]: value }),
       },
       whenCephAnswers: async () => "fsid",
-    } as unknown as MemberContext;
+    });
   }
 
   runJob<Request>(job: JobKind<Request>, request: Request): Promise<Json> {

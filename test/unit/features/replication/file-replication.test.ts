@@ -7,8 +7,9 @@ import {
   listFileReplication,
   statusOfFolders,
 } from "../../../../src/features/replication/file-replication.ts";
-import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
+import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 
 const { signal } = new AbortController();
 const self = "12D3KooWKZEjw6MFfxFf6j3XZn5NqsVA2cdZncrXCo3m5Aikxe3V";
@@ -20,7 +21,7 @@ let isMirrored: boolean;
 let peers: Record<string, { site_name: string; fs_name: string }>;
 let asked: string[];
 let answer: unknown;
-let cluster: ClusterRuntime;
+let cluster: MemberContext;
 /** The command before which the daemon ends. */
 let endsAt = "";
 
@@ -72,11 +73,15 @@ beforeEach(() => {
   ];
   const entries = [
     {
-      ...{ id: "3-a", kind: "ceph.daemon", body: { type: "cephfs-mirror", handle: "n1" }, state: "done" },
-      ...{ number: { generation: 1, revision: 3 }, openedNumber: { generation: 1, revision: 3 } },
+      id: "3-a",
+      kind: "ceph.daemon",
+      body: { type: "cephfs-mirror", handle: "n1" },
+      state: "done",
+      number: { generation: 1, revision: 3 },
+      openedNumber: { generation: 1, revision: 3 },
     },
   ] as unknown as Entry[];
-  cluster = {
+  cluster = partialMember({
     self,
     document: { view: () => ({ services: {}, labels: {}, nodes: {} }) },
     journal: { members: () => new Map([[self, { handle: "n1", name: "n1" }]]), entries: () => entries },
@@ -102,7 +107,7 @@ beforeEach(() => {
         },
       },
     },
-  } as unknown as ClusterRuntime;
+  });
 });
 
 describe("folders that are mirrored", () => {

@@ -5,8 +5,8 @@ import { kinds } from "../../../../src/control/decisions.ts";
 import { decisionsOf, explain, reasonsOfPool } from "../../../../src/features/why/explain.ts";
 import { planOf } from "../../../../src/features/why/plan.ts";
 import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
-import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import type { Entry, EntryState } from "../../../../src/state/journal/types.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 import { registeredKinds } from "../../control/registered.ts";
 
 const [n1, n2] = ["a", "b"].map((letter) => peerId(`12D3KooW${letter.repeat(44)}`)) as [PeerId, PeerId];
@@ -23,12 +23,22 @@ function decided(kind: string, body: object, reason: string, state: EntryState =
   const openedAt = `2026-12-23T08:${10 + revision}:00.000Z`;
   const number = { generation: 1, revision };
   entries.push({
-    ...{ id: `${revision}-${kind}`, kind, body, reason, state, number, openedNumber: number, openedAt },
-    ...{ agent: null, handed: false, result: null, closedAt: state === "open" ? null : openedAt },
+    id: `${revision}-${kind}`,
+    kind,
+    body,
+    reason,
+    state,
+    number,
+    openedNumber: number,
+    openedAt,
+    agent: null,
+    handed: false,
+    result: null,
+    closedAt: state === "open" ? null : openedAt,
   } as unknown as Entry);
 }
 
-const runtime = {
+const runtime = partialMember({
   self: n1,
   handle: "n1",
   journal: {
@@ -58,7 +68,7 @@ const runtime = {
     return { status: 200, body: { type: "sync", metadata: { subject: "rgw", reasons: ["as n2 says"] } } };
   },
   deps: { cephNode: { kinds: registeredKinds, commands: null } },
-} as unknown as MemberContext;
+});
 
 const why = async (subject: string, holder: PeerId | null = n1) =>
   (await explain(runtime, holder, subject, signal)).reasons;
@@ -190,8 +200,11 @@ it("the plan has what is being done, with its trouble, and what is planned", asy
     holder: "n1",
     open: [
       {
-        ...{ id: "1-ceph.daemon", reason: "rgw is to run on n2", node: null },
-        ...{ openedAt: "2026-12-23T08:11:00.000Z", trouble: "port 80 is in use" },
+        id: "1-ceph.daemon",
+        reason: "rgw is to run on n2",
+        node: null,
+        openedAt: "2026-12-23T08:11:00.000Z",
+        trouble: "port 80 is in use",
       },
     ],
     planned: [{ subject: "rgw", reasons: ["2 are configured in all: n1, n2"] }],

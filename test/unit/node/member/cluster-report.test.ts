@@ -8,7 +8,8 @@ import {
   osdsOf,
   presenceOf,
 } from "../../../../src/node/member/cluster-report.ts";
-import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
+import type { MemberContext } from "../../../../src/node/member/member-context.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 import { inventoryDisk } from "../../api/stub-operations.ts";
 
 const [former, anew, third] = ["former", "anew", "third"] as [PeerId, PeerId, PeerId];
@@ -16,24 +17,24 @@ const [former, anew, third] = ["former", "anew", "third"] as [PeerId, PeerId, Pe
 const empty = inventoryDisk({ path: "/dev/vdb" });
 
 /** Two nodes of one name that both call osd.4 their own, and a third one. */
-function runtime(alive: readonly PeerId[], spoke: { former: string; anew: string }): ClusterRuntime {
+function runtime(alive: readonly PeerId[], spoke: { former: string; anew: string }): MemberContext {
   const osd = (id: number) => ({ osd: id, path: `/dev/sd${id}`, uuid: `uuid-${id}` });
   const nodes = {
     [former]: { name: "n3", updatedAt: spoke.former, osds: [osd(4), osd(5)], disks: [empty] },
     [anew]: { name: "n3", updatedAt: spoke.anew, osds: [osd(4)] },
     [third]: { name: "n1", updatedAt: "2026-11-25T10:00:00.000Z", osds: [osd(0)], disks: [empty] },
   };
-  return {
+  return partialMember({
     self: third,
     cephView: { osds: null },
     document: { view: () => ({ removals: {}, nodes, labels: {} }) },
     presence: { stateOf: (peer: PeerId) => (alive.includes(peer) ? "alive" : "failed") },
-  } as unknown as ClusterRuntime;
+  });
 }
 
 const early = "2026-11-25T09:00:00.000Z";
 const late = "2026-11-25T11:00:00.000Z";
-const numbers = (cluster: ClusterRuntime, peer: PeerId): number[] =>
+const numbers = (cluster: MemberContext, peer: PeerId): number[] =>
   osdsOf(cluster, peer).map(({ osd }) => osd);
 
 describe("an OSD that two members call their own", () => {
@@ -70,7 +71,7 @@ it("disks of a member that is away are not offered", () => {
 it("a member of which nothing is known yet is suspect: it may answer who asks it", () => {
   const seen = new Map([[former, "failed"]]);
   const presence = { stateOf: (peer: PeerId) => seen.get(peer) };
-  const cluster = { self: third, presence } as unknown as ClusterRuntime;
+  const cluster = partialMember({ self: third, presence });
   expect([third, former, anew].map((peer) => presenceOf(cluster, peer))).toEqual([
     "alive",
     "failed",
@@ -85,25 +86,29 @@ it.each([
   ["voters that are not known yet", false, [], head, "none"],
   ["a founder that has no etcd yet", false, [third], null, "none"],
 ])("the quorum, with %s", (_what, ok, voters, last, quorum) => {
-  const lease = leaseStatus({
-    quorum: { report: () => ({ holder: third, epoch: 2, ok }), lostSince: Date.parse(late) },
-    journal: { last: () => last },
-    voters: () => voters,
-  } as unknown as ClusterRuntime);
+  const lease = leaseStatus(
+    partialMember({
+      quorum: { report: () => ({ holder: third, epoch: 2, ok }), lostSince: Date.parse(late) },
+      journal: { last: () => last },
+      voters: () => voters,
+    }),
+  );
   expect([lease.quorum, lease.lostSince]).toEqual([quorum, quorum === "lost" ? late : undefined]);
 });
 
 it("lists members by handle, with the time of day at which each was last seen", () => {
   const members = new Map([former, anew, third].map((peer, n) => [peer, { handle: `n${3 - n}` }]));
   const states = new Map([[former, { state: "failed", lastSeen: 4_000 }]]);
-  const listed = memberStatuses({
-    self: third,
-    journal: { members: () => members, entries: () => [] },
-    document: { view: () => ({ nodes: {}, labels: {}, settings: {} }) },
-    presence: { view: () => states, stateOf: (peer: PeerId) => states.get(peer)?.state },
-    deps: { now: () => Date.parse(late), steadyNow: () => 5_000 },
-    voters: () => [third],
-  } as unknown as ClusterRuntime);
+  const listed = memberStatuses(
+    partialMember({
+      self: third,
+      journal: { members: () => members, entries: () => [] },
+      document: { view: () => ({ nodes: {}, labels: {}, settings: {} }) },
+      presence: { view: () => states, stateOf: (peer: PeerId) => states.get(peer)?.state },
+      deps: { now: () => Date.parse(late), steadyNow: () => 5_000 },
+      voters: () => [third],
+    }),
+  );
   expect(listed.map(({ handle, presence, lastSeen }) => [handle, presence, lastSeen])).toEqual([
     ["n1", "alive", late],
     ["n2", "suspect", null],

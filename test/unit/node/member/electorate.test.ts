@@ -1,6 +1,5 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
-import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
 import {
   electorateOf,
   limitVoters,
@@ -9,7 +8,9 @@ import {
   settingsOf,
   takeElectorate,
 } from "../../../../src/node/member/electorate.ts";
+import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import type { Draft, Entry } from "../../../../src/state/journal/types.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 
 const [n1, n2, n3] = ["a", "b", "c"].map((letter) => peerId(`12D3KooW${letter.repeat(44)}`)) as [
   PeerId,
@@ -23,11 +24,11 @@ const pass = (): void => {
 };
 const refused = { code: "SETTING_REFUSED", message: expect.stringContaining("run this command on n1 or n2") };
 let entries: Entry[];
-let runtime: ClusterRuntime;
+let runtime: MemberContext;
 
 beforeEach(() => {
   entries = [];
-  runtime = {
+  runtime = partialMember({
     self: n1,
     deps: { steadyNow: () => now, events: { next: async () => pass() } },
     journal: {
@@ -38,8 +39,10 @@ beforeEach(() => {
     document: { view: () => ({ settings: { voters: "n3", "grace.monitor": "300" }, labels: {}, nodes: {} }) },
     quorum: { report: () => ({ holder: n1 }) },
     voters: () => [n1, n2],
-    voter: { decide: async (draft: Draft) => entries.push({ ...draft, state: "open" } as unknown as Entry) },
-  } as unknown as ClusterRuntime;
+    voter: {
+      decide: async (draft: Draft) => void entries.push({ ...draft, state: "open" } as unknown as Entry),
+    },
+  });
 });
 
 describe("who may vote", () => {
@@ -73,9 +76,7 @@ describe("who may vote", () => {
     const relayed = relayedFor.run(n3, () => limitVoters(runtime, "n3", signal));
     await expect(relayed).rejects.toMatchObject(refused);
     await expect(takeElectorate(runtime, n3, { peers: [n3] })).rejects.toMatchObject(refused);
-    await expect(
-      limitVoters({ ...runtime, self: n3 } as unknown as ClusterRuntime, "n3", signal),
-    ).rejects.toMatchObject(refused);
+    await expect(limitVoters({ ...runtime, self: n3 }, "n3", signal)).rejects.toMatchObject(refused);
     expect(entries).toEqual([]);
     await relayedFor.run(n2, () => limitVoters(runtime, "n1", signal));
     expect(entries).toHaveLength(1);

@@ -2,7 +2,6 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { entryId, type PeerId, peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
-import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
 import {
   expelKind,
   expelledBy,
@@ -11,10 +10,12 @@ import {
   standDownPlanner,
   takeJudgement,
 } from "../../../../src/node/member/expulsions.ts";
+import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import { leavingNow } from "../../../../src/node/member/member-labels.ts";
 import { methods } from "../../../../src/node/member/member-rpc.ts";
 import { returnedMembers } from "../../../../src/node/member/returned-members.ts";
 import type { Draft, Entry } from "../../../../src/state/journal/types.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 
 const [n1, n2, n3] = ["a", "b", "c"].map((letter) => peerId(`12D3KooW${letter.repeat(44)}`)) as [
   PeerId,
@@ -32,20 +33,30 @@ let admission: string;
 let holder: PeerId | null;
 let asked: [PeerId, string, Json][];
 let answer: () => Json;
-let runtime: ClusterRuntime;
+let runtime: MemberContext;
 
 function decided({ kind, body, agent, reason }: Draft, state: Entry["state"] = "done"): void {
   const number = { generation: 1, revision: entries.length + 1 };
   entries.push({
-    ...{ id: entryId(`${number.revision}-${kind}`), kind, body, agent, state, reason, number },
-    ...{ openedNumber: number, handed: false, result: null, openedAt: "", closedAt: null },
+    id: entryId(`${number.revision}-${kind}`),
+    kind,
+    body,
+    agent,
+    state,
+    reason,
+    number,
+    openedNumber: number,
+    handed: false,
+    result: null,
+    openedAt: "",
+    closedAt: null,
   });
 }
 
 beforeEach(() => {
   [entries, labels, holder, asked, answer] = [[], {}, n1, [], () => null];
   admission = "auto";
-  runtime = {
+  runtime = partialMember({
     self: n1,
     deps: { steadyNow: () => now, events: { next: async () => pass() } },
     journal: {
@@ -67,7 +78,7 @@ beforeEach(() => {
         return answer();
       },
     },
-  } as unknown as ClusterRuntime;
+  });
 });
 
 describe("a member that is shown out for cause", () => {

@@ -5,6 +5,7 @@ import type { Json } from "../../../../src/ids/json.ts";
 import type { Deadline } from "../../../../src/mesh/host/deadline.ts";
 import { forwardTo } from "../../../../src/node/member/forward.ts";
 import type { MemberContext } from "../../../../src/node/member/member-context.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 
 const peer: PeerId = peerId(`12D3KooW${"b".repeat(44)}`);
 const signal = new AbortController().signal;
@@ -23,7 +24,7 @@ function member(reply: Json, change: object = {}): { deps: MemberContext; given:
     next: async () => undefined,
     ...change,
   };
-  const deps = { mesh, presence: { stateOf }, deps: { events: { next } } } as unknown as MemberContext;
+  const deps = partialMember({ mesh, presence: { stateOf }, deps: { events: { next } } });
   return { deps, given };
 }
 

@@ -5,16 +5,17 @@ import { entryId, handle, type PeerId, peerId } from "../../../../src/ids/ids.ts
 import type { Json } from "../../../../src/ids/json.ts";
 import { type MemberCertificate, verifyCertificate } from "../../../../src/mesh/identity/certificate.ts";
 import { type ClusterKey, generateClusterKey } from "../../../../src/mesh/identity/cluster-key.ts";
-import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
 import {
   bootstrapPlanner,
   clusterKeySecret,
   foundingRequestKey,
   genesisPlanner,
 } from "../../../../src/node/member/genesis.ts";
+import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import type { Decider } from "../../../../src/state/journal/decider.ts";
 import { membershipOf } from "../../../../src/state/journal/members.ts";
 import type { Draft, Entry } from "../../../../src/state/journal/types.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 
 const peer = (letter: string): PeerId => peerId(`12D3KooW${letter.repeat(44)}`);
 const [self, other] = [peer("a"), peer("b")];
@@ -41,14 +42,15 @@ class FakeState {
       this.#write(`open ${draft.kind} ${options.epoch}`, () => {
         const number = { generation: 1, revision: this.entries.length * 2 + 1 };
         const entry: Entry = {
-          ...{
-            ...draft,
-            id: entryId(`${number.revision}-${draft.kind}`),
-            state: "open",
-            number,
-            handed: false,
-          },
-          ...{ result: null, openedAt: "", closedAt: null, openedNumber: number },
+          ...draft,
+          id: entryId(`${number.revision}-${draft.kind}`),
+          state: "open",
+          number,
+          handed: false,
+          result: null,
+          openedAt: "",
+          closedAt: null,
+          openedNumber: number,
         };
         this.entries.push(entry);
         return entry;
@@ -83,7 +85,7 @@ let state: FakeState;
 let admitted: { certificate: MemberCertificate }[];
 let lifecycle: string;
 let store: Map<string, Json>;
-let specs: unknown[];
+let specs: { mode: string }[];
 let saidAdmission: [string, string | null][];
 let addresses: Map<PeerId, string>;
 let admission: "auto" | "approve" | "closed" | undefined;
@@ -103,12 +105,12 @@ beforeEach(() => {
   woken = [];
 });
 
-function runtime(founded: boolean, as: PeerId = self): ClusterRuntime {
+function runtime(founded: boolean, as: PeerId = self): MemberContext {
   const proofs = {
     certificate: (value: unknown) => verifyCertificate(value, { cluster: key.id }),
     tombstone: () => undefined,
   };
-  return {
+  return partialMember({
     self: as,
     handle: handle("n1"),
     options: {
@@ -126,7 +128,7 @@ function runtime(founded: boolean, as: PeerId = self): ClusterRuntime {
       view: () => ({ admission: { specs }, nodes: {} }),
       setAdmission: (mode: string, until: string | null) => {
         saidAdmission.push([mode, until]);
-        specs.push(mode);
+        specs.push({ mode });
       },
     },
     deps: {
@@ -146,7 +148,7 @@ function runtime(founded: boolean, as: PeerId = self): ClusterRuntime {
     addressesOf: () => [],
     publicAddress: (of: PeerId) => addresses.get(of) ?? null,
     wake: (reason: string) => void woken.push(reason),
-  } as unknown as ClusterRuntime;
+  });
 }
 
 const never = new AbortController().signal;
@@ -167,7 +169,11 @@ function expectFounded(): void {
     ["member.admit", "done"],
   ]);
   expect(state.entries[0]?.body).toEqual({
-    ...{ founder: self, name: "c", publicNetwork: "10.0.0.0/24", clusterNetwork: null, acceptors: [other] },
+    founder: self,
+    name: "c",
+    publicNetwork: "10.0.0.0/24",
+    clusterNetwork: null,
+    acceptors: [other],
     v2Only: false,
   });
   expect(state.secrets.get(clusterKeySecret)).toEqual({ ...key });
@@ -312,7 +318,7 @@ describe("the first decision about Ceph", () => {
   it("leaves the admission mode to the founder, and to operators who were first", async () => {
     await bootstrap(other);
     expect(saidAdmission).toEqual([]);
-    specs.push("closed");
+    specs.push({ mode: "closed" });
     await bootstrap();
     expect(saidAdmission).toEqual([]);
   });

@@ -8,18 +8,22 @@ import {
   type KeyPair,
 } from "../../../../src/mesh/identity/cluster-key.ts";
 import { keyReplacementOf, successionOf } from "../../../../src/node/member/cluster-facts.ts";
-import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
 import {
   keyReplacementExecutor,
   keyReplacementPlanner,
 } from "../../../../src/node/member/key-replacement.ts";
 import { replaceKeyKind } from "../../../../src/state/journal/seals.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 
 const peer = (letter: string): PeerId => peerId(`12D3KooW${letter.repeat(44)}`);
 const [founder, voter, plain] = [peer("a"), peer("b"), peer("c")];
 const founding = {
-  ...{ founder, name: "one", publicNetwork: "10.0.0.0/24", clusterNetwork: null, acceptors: [] },
+  founder,
+  name: "one",
+  publicNetwork: "10.0.0.0/24",
+  clusterNetwork: null,
+  acceptors: [],
 };
 
 function entry(
@@ -31,8 +35,18 @@ function entry(
 ): Entry {
   const number = { generation: 1, revision: n };
   return {
-    ...{ id: entryId(`${n}-${kind}`), kind, body, state, result, number, openedNumber: number },
-    ...{ agent: null, handed: false, reason: "", openedAt: "", closedAt: null },
+    id: entryId(`${n}-${kind}`),
+    kind,
+    body,
+    state,
+    result,
+    number,
+    openedNumber: number,
+    agent: null,
+    handed: false,
+    reason: "",
+    openedAt: "",
+    closedAt: null,
   };
 }
 
@@ -40,7 +54,7 @@ const seated = entry(2, kinds.voter, { peer: voter, handle: "n2" });
 const plan = async (entries: Entry[], removed: PeerId[]) => {
   const tombstones = new Map(removed.map((one) => [one, { peer: one, handle: "n" }]));
   const journal = { entries: () => entries, tombstones: () => tombstones };
-  const planner = keyReplacementPlanner({ journal } as unknown as ClusterRuntime);
+  const planner = keyReplacementPlanner(partialMember({ journal }));
   return (await planner(new AbortController().signal, 1)).map(({ body }) => body);
 };
 

@@ -2,6 +2,7 @@ import { expect, it } from "vitest";
 import { peerId } from "../../../../src/ids/ids.ts";
 import { isBrokenElsewhere, mayBeCutOff } from "../../../../src/node/member/link-facts.ts";
 import type { MemberContext } from "../../../../src/node/member/member-context.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 
 const self = peerId(`12D3KooW${"a".repeat(44)}`);
 const second = peerId(`12D3KooW${"b".repeat(44)}`);
@@ -18,15 +19,15 @@ interface Second {
 function seeing({ state, isMember = true, up = true, unreached = [] }: Second): MemberContext {
   const osds = new Map([
     [0, { up: true }],
-    [1, { up }],
+    [1, { up: up === true }],
   ]);
-  return {
+  return partialMember({
     self,
-    journal: { members: () => new Set(isMember ? [self, second] : [self]) },
+    journal: { members: () => new Map((isMember ? [self, second] : [self]).map((peer) => [peer, {}])) },
     presence: { stateOf: (peer: string) => (peer === second ? state : "alive") },
     document: { view: () => ({ nodes: { [second]: { osds: [{ osd: 1 }], unreached } } }) },
     cephView: { osds: up === null ? null : osds },
-  } as unknown as MemberContext;
+  });
 }
 
 it.each<[string, Second, boolean]>([

@@ -2,7 +2,7 @@ import { pino } from "pino";
 import { beforeEach, expect, it, vi } from "vitest";
 import { peerId } from "../../../../src/ids/ids.ts";
 import { LinkUpkeep } from "../../../../src/node/member/link-upkeep.ts";
-import type { MemberContext } from "../../../../src/node/member/member-context.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 
 const second = peerId(`12D3KooW${"b".repeat(44)}`);
 const third = peerId(`12D3KooW${"c".repeat(44)}`);
@@ -19,11 +19,13 @@ beforeEach(() => {
     calls.push(args.at(-1) ?? "");
     return { exitCode: 0, stdout: stuck, stderr: "" };
   };
-  links = new LinkUpkeep({
-    journal: { members: () => new Map() },
-    addressesOf: (peer: string) => addresses[peer] ?? [],
-    deps: { cephNode: { deps: { run } }, steadyNow: () => 0, log: pino({ level: "silent" }) },
-  } as unknown as MemberContext);
+  links = new LinkUpkeep(
+    partialMember({
+      journal: { members: () => new Map() },
+      addressesOf: (peer: string) => addresses[peer] ?? [],
+      deps: { cephNode: { deps: { run } }, steadyNow: () => 0, log: pino({ level: "silent" }) },
+    }),
+  );
 });
 
 it("resets what is stuck to a member that was silent, and to no other", async () => {

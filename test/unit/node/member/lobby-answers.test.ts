@@ -1,17 +1,17 @@
 import { expect, it } from "vitest";
-import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
 import { contactsOf } from "../../../../src/node/member/lobby-answers.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 import { peer } from "../../mesh/membership/fixtures.ts";
 
 it("contacts are named by their address in the common network, whatever bridges they have", () => {
   const bridges = ["172.17.0.1", "172.18.0.1", "172.19.0.1", "172.20.0.1"];
-  const runtime = {
+  const runtime = partialMember({
     self: peer("a"),
     mesh: { port: 7444, connected: () => [peer("b")] },
     document: { view: () => ({ nodes: { [peer("b")]: { meshPort: 7445 } } }) },
     publicNetwork: () => "192.168.1.0/24",
     addressesOf: (one: string) => [...bridges, one === peer("a") ? "192.168.1.5" : "192.168.1.6"],
-  } as unknown as ClusterRuntime;
+  });
   expect(contactsOf(runtime)).toEqual([
     { peer: peer("a"), addresses: ["192.168.1.5", ...bridges.slice(0, 3)], port: 7444 },
     { peer: peer("b"), addresses: ["192.168.1.6", ...bridges.slice(0, 3)], port: 7445 },

@@ -5,18 +5,22 @@ import { features } from "../../../../src/features/features.ts";
 import { exportKey } from "../../../../src/features/nfs/stored-exports.ts";
 import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
-import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
+import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import { MemberUpkeep } from "../../../../src/node/member/member-upkeep.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 import { registeredKinds } from "../../control/registered.ts";
 import { daemonEntry } from "../../control/services/daemon-entry.ts";
 
 const voter: PeerId = peerId(`12D3KooW${"b".repeat(44)}`);
 const access = {
-  ...{ fsid: "00000000-1111-2222-3333-444444444444", adminKey: "k", publicNetwork: "10.0.0.0/24" },
-  ...{ clusterNetwork: null, monitors: [] },
+  fsid: "00000000-1111-2222-3333-444444444444",
+  adminKey: "k",
+  publicNetwork: "10.0.0.0/24",
+  clusterNetwork: null,
+  monitors: [],
 };
 
-let facts: { addresses: string[]; services?: string[]; failing?: string[] }[];
+let facts: Parameters<MemberContext["document"]["setFacts"]>[0][];
 let units: { unit: string; state: string; restarts: number; since: number }[];
 let address: string;
 let entries: { kind: string; state: string }[];
@@ -45,7 +49,7 @@ const bootstrapped = {
   },
 };
 
-function runtime(): ClusterRuntime {
+function runtime(): MemberContext {
   const added: Record<string, object> = {
     ingress: {
       get isHere() {
@@ -121,7 +125,7 @@ function runtime(): ClusterRuntime {
     osds: async () => [],
     deps: { paths: cephPaths("/nonexistent"), runner: { list: async () => units }, memory: new Map() },
   };
-  return {
+  return partialMember({
     get upkeep() {
       return upkeep;
     },
@@ -143,7 +147,7 @@ function runtime(): ClusterRuntime {
     },
     document: {
       flushFacts: () => undefined,
-      setFacts: (said: { addresses: string[] }) => void facts.push(said),
+      setFacts: (said) => void facts.push(said),
       view: () => ({
         nodes: facts.length === 0 ? {} : { self: facts.at(-1) },
         services: { rgw: { targets: [], count: 0, port: 80, ...tls() }, [exportKey(home.pseudo)]: home },
@@ -164,7 +168,7 @@ function runtime(): ClusterRuntime {
       steadyNow: () => clock,
       upkeep: features.flatMap((one) => one.upkeep ?? []),
     },
-  } as unknown as ClusterRuntime;
+  });
 }
 
 let backends: { handle: string }[];
@@ -343,7 +347,8 @@ describe("what a member sees to", () => {
     const monitors = [{ name: "n1", peer: voter, addresses: [] }];
     entries.push(bootstrapped);
     entries.push({
-      ...{ id: "8-a", body: { ...body, monitors } },
+      id: "8-a",
+      body: { ...body, monitors },
       kind: "ceph.renumber",
       state: "done",
     } as never);
@@ -365,11 +370,11 @@ describe("what a member sees to", () => {
       monitors: [{ name: "n1", peer: voter, addresses: [] }],
     };
     upkeep.start();
-    entries.push({ ...{ id: "7-a", body }, kind: "ceph.renumber", state: "open" } as never);
+    entries.push({ id: "7-a", body, kind: "ceph.renumber", state: "open" } as never);
     await settle();
     upkeep.journalChanged();
     await settle();
-    entries.push({ ...{ id: "8-a", body }, kind: "ceph.renumber", state: "done" } as never);
+    entries.push({ id: "8-a", body, kind: "ceph.renumber", state: "done" } as never);
     upkeep.journalChanged();
     await settle();
     expect(moves).toEqual([null, "8-a"]);
@@ -428,7 +433,9 @@ describe("what a member sees to", () => {
       const number = { generation: 1, revision };
       const body = { type, handle };
       entries.push({
-        ...{ number, openedNumber: number, body },
+        number,
+        openedNumber: number,
+        body,
         kind: "ceph.daemon-out",
         state: "done",
       } as never);

@@ -1,17 +1,17 @@
 import { expect, it } from "vitest";
 import { kinds } from "../../../../src/control/decisions.ts";
-import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import { plannedMembers } from "../../../../src/node/member/planned-members.ts";
 import { adoptedMember, n1, n2, n3 } from "../../../support/adopted-member.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 
 function barred(known: ReturnType<typeof adoptedMember>, voters = [n1]): string[] {
-  const member = {
+  const member = partialMember({
     ...known,
     voters: () => voters,
     losses: { isLost: () => false, isSteady: () => true },
     publicAddress: () => null,
     addressesOf: () => [],
-  } as unknown as MemberContext;
+  });
   return plannedMembers(member).flatMap(({ handle, seats }) => (seats === "away" ? handle : []));
 }
 

@@ -1,21 +1,22 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import type { PeerId } from "../../../../src/ids/ids.ts";
-import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
+import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import {
   callOffRemoval,
   returnedMembers,
   wantedRemovals,
 } from "../../../../src/node/member/returned-members.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 
 const [n1, n2, n3] = ["n1", "n2", "n3"] as [PeerId, PeerId, PeerId];
 const osd = (id: number) => ({ osd: id, path: `/dev/sd${id}`, uuid: `uuid-${id}` });
 const fewer = (id: number) => ({ osd: id, mode: "fewer-copies" });
 
 let alive: PeerId[];
-let labels: Record<string, { leaving?: string | null }>;
-let removals: Record<string, unknown>;
+let labels: Record<string, { leaving?: string }>;
+let removals: Record<string, object>;
 let settings: Record<string, string>;
-let runtime: ClusterRuntime;
+let runtime: MemberContext;
 
 beforeEach(() => {
   alive = [n1, n3];
@@ -23,7 +24,7 @@ beforeEach(() => {
   labels = { n2: { leaving: "dead" }, n3: { leaving: "moving" } };
   removals = { "uuid-2": fewer(2), "uuid-3": fewer(3) };
   const nodes = { n2: { updatedAt: "1", osds: [osd(2)] }, n3: { updatedAt: "1", osds: [osd(3)] } };
-  runtime = {
+  runtime = partialMember({
     self: n1,
     journal: {
       entries: () => [],
@@ -32,7 +33,7 @@ beforeEach(() => {
     presence: { stateOf: (peer: PeerId) => (alive.includes(peer) ? "alive" : "failed") },
     document: {
       view: () => ({ labels, nodes, removals, settings }),
-      setRemoval: (uuid: string, spec: unknown) => {
+      setRemoval: (uuid: string, spec: object | null) => {
         const { [uuid]: _, ...others } = removals;
         removals = spec === null ? others : { ...others, [uuid]: spec };
       },
@@ -41,7 +42,7 @@ beforeEach(() => {
       },
     },
     wake: () => undefined,
-  } as unknown as ClusterRuntime;
+  });
 });
 
 describe("a member that was declared dead", () => {

@@ -7,7 +7,6 @@ import { type EntryId, entryId, type PeerId, peerId } from "../../../../src/ids/
 import type { Json } from "../../../../src/ids/json.ts";
 import type { RpcHandler } from "../../../../src/mesh/host/rpc.ts";
 import { verifyWithClusterKey } from "../../../../src/mesh/identity/cluster-key.ts";
-import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
 import { expelKind } from "../../../../src/node/member/expulsions.ts";
 import { methods } from "../../../../src/node/member/member-rpc.ts";
 import { rpcRules } from "../../../../src/node/member/rpc-rules.ts";
@@ -17,6 +16,7 @@ import { JournalCopy } from "../../../../src/state/journal/journal-copy.ts";
 import { JournalSync } from "../../../../src/state/journal/journal-sync.ts";
 import { LocalStore } from "../../../../src/state/store/local-store.ts";
 import { holder, key, RecordChain, agentPeer as self } from "../../../support/journal-records.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 import { silent } from "../../../support/simulated-voter.ts";
 
 const other = peerId(`12D3KooW${"c".repeat(44)}`);
@@ -58,7 +58,8 @@ beforeEach(() => {
   sync = new JournalSync(
     {},
     {
-      ...{ ...deps, copy },
+      ...deps,
+      copy,
       request: async (peer, question) => {
         pulls.push(peer);
         elsewhere.append(chain.records);
@@ -84,10 +85,16 @@ beforeEach(() => {
     },
     log: silent,
   });
-  serveMembers({
-    ...{ self, agent, journal: copy, journalSync: sync, deps: { log: silent } },
-    mesh: { handle: (method: string, handler: RpcHandler) => handlers.set(method, handler) },
-  } as unknown as ClusterRuntime);
+  serveMembers(
+    partialMember({
+      self,
+      agent,
+      journal: copy,
+      journalSync: sync,
+      deps: { log: silent },
+      mesh: { handle: (method: string, handler: RpcHandler) => handlers.set(method, handler) },
+    }),
+  );
 });
 afterEach(async () => {
   await sync.stop();
@@ -108,7 +115,10 @@ function ask(method: string, from: PeerId, order: Record<string, unknown>): Prom
 
 /** As the holder of the lease gives it. */
 const given = (entry: EntryId, revision: number): Record<string, unknown> => ({
-  ...{ entry, kind: "test.thing", number: number(revision), body },
+  entry,
+  kind: "test.thing",
+  number: number(revision),
+  body,
 });
 
 describe("an order of another member", () => {
@@ -178,27 +188,33 @@ describe("what only some members may ask", () => {
     Promise.resolve(asked.get(method)?.(from ?? other, question, signal) ?? null);
 
   beforeEach(() => {
-    serveMembers({
-      journal: {
-        entries: () => [
-          { kind: "cluster.found", body: { ...founding, acceptors: [] }, state: "done" },
-          ...expelled.map((peer) => ({ kind: expelKind, body: { peer, leaving: "moving" }, state: "done" })),
-        ],
-        members: () => new Set([voter, plain]),
-      },
-      journalSync: { reach: async () => undefined },
-      documentSync: { handle: async () => "synced" },
-      cephAccess: async () => "key",
-      mesh: { handle: (method: string, handler: RpcHandler) => asked.set(method, handler) },
-      deps: {
-        log: silent,
-        inject: async () => ({ status: 200 }),
-        membership: {
-          deliverClaim: async () => ({ outcome: "accepted" }),
-          deliverRelease: async () => ({ outcome: "accepted" }),
+    serveMembers(
+      partialMember({
+        journal: {
+          entries: () => [
+            { kind: "cluster.found", body: { ...founding, acceptors: [] }, state: "done" },
+            ...expelled.map((peer) => ({
+              kind: expelKind,
+              body: { peer, leaving: "moving" },
+              state: "done",
+            })),
+          ],
+          members: () => new Map([voter, plain].map((peer) => [String(peer), {}])),
         },
-      },
-    } as unknown as ClusterRuntime);
+        journalSync: { reach: async () => undefined },
+        documentSync: { handle: async () => "synced" },
+        cephAccess: async () => ({ adminKey: "key" }),
+        mesh: { handle: (method: string, handler: RpcHandler) => asked.set(method, handler) },
+        deps: {
+          log: silent,
+          inject: async () => ({ status: 200 }),
+          membership: {
+            deliverClaim: async () => ({ outcome: "accepted" }),
+            deliverRelease: async () => ({ outcome: "accepted" }),
+          },
+        },
+      }),
+    );
   });
 
   it("is to claim nodes, and to release them: voters", async () => {
@@ -257,7 +273,7 @@ describe("what only some members may ask", () => {
   });
 
   it("is to get Ceph's key: members that the journal names", async () => {
-    expect(await ask(plain, methods.cephAccess, null)).toBe("key");
+    expect(await ask(plain, methods.cephAccess, null)).toEqual({ adminKey: "key" });
     expect(await ask(stranger, methods.cephAccess, null)).toBeNull();
   });
 

@@ -7,7 +7,6 @@ import { KindRegistry } from "../../../../src/control/services/registry.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { entryId, handle, type PeerId } from "../../../../src/ids/ids.ts";
 import type { TunnelOpener } from "../../../../src/mesh/host/tunnel.ts";
-import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
 import { goneMs, Survivor, type SurvivorDeps } from "../../../../src/node/member/survivor.ts";
 import type { OwnEtcd } from "../../../../src/node/member/survivor-plan.ts";
 import { Voter } from "../../../../src/node/member/voter.ts";
@@ -24,6 +23,7 @@ import {
   testPeer,
   until,
 } from "../../../support/etcd-cluster.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 
 const [self, other, third, fourth] = [1, 2, 3, 4].map(testPeer) as [PeerId, PeerId, PeerId, PeerId];
 
@@ -133,15 +133,18 @@ describe("with real etcd", () => {
     const names = [self, other].map((peer, index) => ({ peer, handle: handle(`n${index + 1}`) }));
     const number = { generation: 1, revision: 1 };
     const entry = {
-      ...{
-        id: entryId("1-a"),
-        kind: kinds.voter,
-        body: { peer: other },
-        agent: other,
-        number,
-        state: "open",
-      },
-      ...{ handed: true, result: null, reason: "", openedAt: "", closedAt: null, openedNumber: number },
+      id: entryId("1-a"),
+      kind: kinds.voter,
+      body: { peer: other },
+      agent: other,
+      number,
+      state: "open",
+      handed: true,
+      result: null,
+      reason: "",
+      openedAt: "",
+      closedAt: null,
+      openedNumber: number,
     } as unknown as Entry;
     n2 = cluster.host(2);
     // To n2 this is the host n1: its tunnel ends at the seat.
@@ -151,8 +154,11 @@ describe("with real etcd", () => {
       return open(from);
     };
     Object.assign(cluster.host(1), { sockets: { connectOwn, stop: async () => undefined } });
-    const runtime = {
-      ...{ self, handle: handle("n1"), voters: () => [self], tellVote: () => undefined },
+    const runtime = partialMember({
+      self,
+      handle: handle("n1"),
+      voters: () => [self],
+      tellVote: () => undefined,
       options: {
         settings: { stateDir: cluster.root, leaseTtlSeconds: 2 },
         cluster: { id: testCluster, name: "c", publicKey: "" },
@@ -175,16 +181,16 @@ describe("with real etcd", () => {
         openTunnel: () => n2.sockets.connectOwn(self),
       },
       journal: {
-        ...{
-          on: () => () => undefined,
-          entries: () => [entry],
-          openEntries: () => [],
-          entry: () => undefined,
-        },
-        ...{ members: () => new Map(names.map((one) => [one.peer, one])), head: () => null, append: () => 0 },
+        on: () => () => undefined,
+        entries: () => [entry],
+        openEntries: () => [],
+        entry: () => undefined,
+        members: () => new Map(names.map((one) => [one.peer, one])),
+        head: () => null,
+        append: () => 0,
       },
       quorum: { refresh: () => undefined },
-    } as unknown as ClusterRuntime;
+    });
     seat = new Voter(runtime);
     store.put("voter-seat", { mode: "new", members: [{ handle: "n1", peer: self }] });
     await seat.start();

@@ -17,7 +17,7 @@ import {
 } from "../../../../src/mesh/identity/certificate.ts";
 import { generateClusterKey, generateKeyPair } from "../../../../src/mesh/identity/cluster-key.ts";
 import { succeed } from "../../../../src/mesh/identity/succession.ts";
-import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
+import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import { Voter } from "../../../../src/node/member/voter.ts";
 import { EtcdClient } from "../../../../src/state/etcd/etcd-client.ts";
 import { secretKey } from "../../../../src/state/journal/keys.ts";
@@ -25,6 +25,7 @@ import { replaceKeyKind } from "../../../../src/state/journal/seals.ts";
 import type { DecisionNumber, Entry } from "../../../../src/state/journal/types.ts";
 import { LocalStore } from "../../../../src/state/store/local-store.ts";
 import { quiet, testCluster, testPeer } from "../../../support/etcd-cluster.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 
 const self = testPeer(1);
 const own = { handle: handle("n1"), peer: self };
@@ -52,8 +53,8 @@ afterEach(async () => {
 });
 
 /** Of a member's parts those that its seat uses before it leads. */
-function runtime(): ClusterRuntime {
-  return {
+function runtime(): MemberContext {
+  return partialMember({
     self,
     handle: own.handle,
     options: {
@@ -92,7 +93,7 @@ function runtime(): ClusterRuntime {
     quorum: { refresh: () => undefined },
     voters: () => [],
     tellVote: () => undefined,
-  } as unknown as ClusterRuntime;
+  });
 }
 
 function keep(): void {
@@ -102,15 +103,18 @@ function keep(): void {
 /** Decisions about the votes of n2, which has one, n3, which is being given one, and n4, which got none. */
 function seatOthers(): void {
   entries = ["done", "open", "abandoned"].map((state, n) => ({
-    ...{
-      id: entryId(`${n}-a`),
-      kind: kinds.voter,
-      body: { peer: testPeer(n + 2) },
-      agent: testPeer(n + 2),
-      number,
-    },
-    ...{ state: state as Entry["state"], handed: true, result: null, reason: "", openedAt: "" },
-    ...{ closedAt: null, openedNumber: number },
+    id: entryId(`${n}-a`),
+    kind: kinds.voter,
+    body: { peer: testPeer(n + 2) },
+    agent: testPeer(n + 2),
+    number,
+    state: state as Entry["state"],
+    handed: true,
+    result: null,
+    reason: "",
+    openedAt: "",
+    closedAt: null,
+    openedNumber: number,
   }));
   for (const n of [2, 3, 4]) members.set(testPeer(n), { handle: `n${n}` });
 }
@@ -151,8 +155,13 @@ describe("a voter's seat", () => {
     const base = { id: entryId("9-a"), agent: null, number, handed: false, result: null, reason: "" };
     entries = [
       {
-        ...{ ...base, kind: kinds.voterOut, body: { peer: self, handle: "n1" }, state: "done" },
-        ...{ openedAt: "", closedAt: "", openedNumber: number },
+        ...base,
+        kind: kinds.voterOut,
+        body: { peer: self, handle: "n1" },
+        state: "done",
+        openedAt: "",
+        closedAt: "",
+        openedNumber: number,
       },
     ];
     seat.followJournal();
@@ -197,16 +206,18 @@ describe("a voter's seat", () => {
     const result = { step: succeed(key, successor.publicKey) };
     entries = [
       {
-        ...{ id: entryId("7-cluster.key"), kind: replaceKeyKind, body: { removed: [] }, agent: null, number },
-        ...{
-          state: "done",
-          handed: false,
-          result,
-          reason: "",
-          openedAt: "",
-          closedAt: "",
-          openedNumber: number,
-        },
+        id: entryId("7-cluster.key"),
+        kind: replaceKeyKind,
+        body: { removed: [] },
+        agent: null,
+        number,
+        state: "done",
+        handed: false,
+        result,
+        reason: "",
+        openedAt: "",
+        closedAt: "",
+        openedNumber: number,
       },
     ];
     const certificate = await seat.certify(self, signal);

@@ -1,7 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { LobbyHost } from "../../../../src/mesh/lobby/lobby-host.ts";
 import type { EventLog } from "../../../../src/node/events/event-log.ts";
-import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import { cephMetrics } from "../../../../src/node/metrics/ceph.ts";
 import { loopAtEase, nextLoopState } from "../../../../src/node/metrics/loop-slow.ts";
 import { LoopWatch } from "../../../../src/node/metrics/loop-watch.ts";
@@ -9,6 +8,7 @@ import { meshMetrics } from "../../../../src/node/metrics/mesh.ts";
 import { processMetrics } from "../../../../src/node/metrics/process.ts";
 import { countBy, type Metric, renderMetrics } from "../../../../src/node/metrics/registry.ts";
 import { stateMetrics } from "../../../../src/node/metrics/state.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 
 const events = { counters: () => ({ emitted: 3, lost: 0 }) } as unknown as EventLog;
 const lobby = { counters: () => ({ answered: 2, "dropped.rate": 1 }) } as unknown as LobbyHost;
@@ -42,7 +42,7 @@ describe("the text that scrapers read", () => {
 
 describe("what is declared", () => {
   const own = processMetrics({ loop, events, lobby, version: "1", startedAt: 0 });
-  const all = [...own, ...[meshMetrics, stateMetrics, cephMetrics].flatMap((of) => of({} as MemberContext))];
+  const all = [...own, ...[meshMetrics, stateMetrics, cephMetrics].flatMap((of) => of(partialMember({})))];
 
   it("has one name each, in base units", () => {
     expect(new Set(all.map(({ name }) => name)).size).toBe(all.length);

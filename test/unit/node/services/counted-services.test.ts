@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from "vitest";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { Daemon } from "../../../../src/node/daemon.ts";
 import type { JobTools } from "../../../../src/node/jobs.ts";
-import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
+import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import {
   configureCounted,
   countedReport,
@@ -11,6 +11,7 @@ import {
 } from "../../../../src/node/services/counted-services.ts";
 import { serviceJob } from "../../../../src/node/services/service-job.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 
 const [one, two, three, four] = [
   "12D3KooWKZEjw6MFfxFf6j3XZn5NqsVA2cdZncrXCo3m5Aikxe3V",
@@ -25,13 +26,20 @@ let labels: Record<string, Record<string, string>>;
 let voters: string[];
 let peers: string[];
 let daemon: Daemon;
-let cluster: ClusterRuntime;
+let cluster: MemberContext;
 let ticks: (() => void)[];
 
 const decided = (revision: number, kind: string, type: string, handle: string, state = "done"): Entry =>
   ({
-    ...{ id: `${revision}-a`, kind, body: { type, handle }, agent: null, state, handed: false, reason: "" },
-    ...{ number: { generation: 1, revision }, openedNumber: { generation: 1, revision } },
+    id: `${revision}-a`,
+    kind,
+    body: { type, handle },
+    agent: null,
+    state,
+    handed: false,
+    reason: "",
+    number: { generation: 1, revision },
+    openedNumber: { generation: 1, revision },
   }) as unknown as Entry;
 
 beforeEach(() => {
@@ -43,7 +51,7 @@ beforeEach(() => {
   ticks = [];
   entries = [decided(1, "ceph.daemon", "mgr", "n1"), decided(2, "ceph.daemon", "mgr", "n2")];
   const members = () => new Map(peers.map((peer, n) => [peer, { handle: `n${n + 1}`, name: `n${n + 1}` }]));
-  cluster = {
+  cluster = partialMember({
     self: one,
     document: {
       view: () => ({ services, labels, nodes: {} }),
@@ -56,7 +64,7 @@ beforeEach(() => {
     voters: () => voters,
     presence: { stateOf: (peer: string) => (dead.includes(peer) ? "failed" : "alive") },
     wake: () => undefined,
-  } as unknown as ClusterRuntime;
+  });
   daemon = {
     cluster,
     settled: async () => undefined,
@@ -185,8 +193,8 @@ describe("monitors by name", () => {
       () => voters.splice(2, 1),
     ];
     expect(await follow(on)).toMatchObject({
-      ...{ wanted: { targets: ["n4"], count: 3 } },
-      ...{ nodes: [{ node: "n1" }, { node: "n2" }, { node: "n4", state: "placed" }] },
+      wanted: { targets: ["n4"], count: 3 },
+      nodes: [{ node: "n1" }, { node: "n2" }, { node: "n4", state: "placed" }],
     });
     expect(ticks).toEqual([]);
     const asked = disableCounted(cluster, "mon", ["n1"]);

@@ -5,8 +5,8 @@ import { exportKey } from "../../../../src/features/nfs/stored-exports.ts";
 import type { PeerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { Daemon } from "../../../../src/node/daemon.ts";
-import type { ClusterRuntime } from "../../../../src/node/member/cluster-runtime.ts";
 import { disablePlaced, targetsOf } from "../../../../src/node/services/placed-services.ts";
+import { partialMember } from "../../../support/partial-member.ts";
 
 const { signal } = new AbortController();
 const self = "12D3KooWKZEjw6MFfxFf6j3XZn5NqsVA2cdZncrXCo3m5Aikxe3V";
@@ -20,7 +20,7 @@ let daemon: Daemon;
 beforeEach(() => {
   services = { ingress: before };
   addresses = ["192.0.2.1"];
-  const cluster = {
+  const cluster = partialMember({
     self,
     addressesOf: () => addresses,
     publicNetwork: () => null,
@@ -36,7 +36,7 @@ beforeEach(() => {
       head: () => ({ revision: 7 }),
     },
     wake: () => undefined,
-  } as unknown as ClusterRuntime;
+  });
   daemon = { cluster, settings: { name: "n1", meshPort: 7443 } } as unknown as Daemon;
 });
 
@@ -115,12 +115,12 @@ describe("the common address", () => {
 
 describe("where a service is wanted by name", () => {
   const peers = ["a", "b", "c"] as PeerId[];
-  const cluster = {
+  const cluster = partialMember({
     self: "a",
     document: { view: () => ({ labels: {}, nodes: {} }) },
     presence: { stateOf: () => "alive" },
     journal: { members: () => new Map(peers.map((peer) => [peer, { handle: peer, name: peer }])) },
-  } as unknown as ClusterRuntime;
+  });
   const [one, all] = [
     { targets: peers.slice(1, 2), count: 0 },
     { targets: peers, count: 0 },
