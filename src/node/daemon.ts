@@ -340,15 +340,11 @@ export class Daemon implements NodeContext {
 
   #cephNode(handle: Handle): CephNode {
     const parts = this.#require();
-    parts.cephNode ??= makeCephNode(handle, {
-      kinds: this.kinds,
-      settings: this.settings,
-      runner: parts.runner,
-      store: parts.store,
-      ahead: this.#cephAhead,
-      interfaces: () => this.#interfaces(),
-      log: this.log,
-    });
+    const { runner, store } = parts;
+    const { kinds, settings, log } = this;
+    const ahead = this.#cephAhead;
+    const interfaces = (): readonly InterfaceFact[] => this.#interfaces();
+    parts.cephNode ??= makeCephNode(handle, { kinds, settings, runner, store, ahead, interfaces, log });
     return parts.cephNode;
   }
 
