@@ -63,7 +63,7 @@ labSuite("the revocation of a stolen member", () => {
     const browser = await browserOn(lab, asked, folder);
     try {
       const page = await visit(browser, await link());
-      const logOut = page.getByRole("button", { name: "Log out" });
+      const logOut = page.getByRole("button", { name: "Sign out" });
       await logOut.waitFor();
       const copied = String(await page.evaluate("localStorage.getItem('session')"));
       await eventually(() => callPage(other, copied)).toContain('"type":"sync"');

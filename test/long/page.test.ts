@@ -52,7 +52,7 @@ labSuite("the web page", () => {
     await rm(folder, { recursive: true, force: true });
   });
 
-  it("logs in once by a link, before there is a cluster", async () => {
+  it("signs in once by a link, before there is a cluster", async () => {
     const [link = ""] = await links("n1");
     page = await visit(browser, link);
     page.on("pageerror", (error) => faults.push(String(error))).on("dialog", (asked) => asked.accept());
@@ -205,7 +205,7 @@ labSuite("the web page", () => {
     await cluster.run("n2", "disable", "ui");
     await page.getByText("Health is unknown").waitFor();
     await links("n2");
-    await part("Log in").waitFor();
+    await part("Sign in").waitFor();
     expect(await page.getByRole("article").count()).toBe(0);
   });
 });

@@ -88,7 +88,7 @@ export async function servePage(
   });
   app.post("/call", async (request) => {
     if (!deps.accepts(sessionOf(request))) {
-      throw new MicrocephError("LOGIN_NEEDED", "you are not logged in");
+      throw new MicrocephError("LOGIN_NEEDED", "you are not signed in");
     }
     const { name = "", input = {}, target } = callBody.safeParse(request.body).data ?? {};
     if (!isPageCall(name, input))

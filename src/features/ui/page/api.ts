@@ -50,7 +50,7 @@ export async function logIn(code: string): Promise<void> {
 
 export async function logOut(): Promise<void> {
   await post("/logout", {}, answerMs).catch(() =>
-    alert("This browser is logged out, but the node did not confirm that the session has ended."),
+    alert("This browser is signed out, but the node did not confirm that the session has ended."),
   );
   localStorage.removeItem(sessionKey);
   location.reload();

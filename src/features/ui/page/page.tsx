@@ -43,7 +43,7 @@ function Page({ linkRefusal }: { readonly linkRefusal: Refusal | undefined }): V
           {status?.cluster?.name ?? "MicroCeph Mesh"} {status && <small>seen from {status.self.name}</small>}
         </h1>
         <button type="button" onClick={logOut}>
-          Log out
+          Sign out
         </button>
       </header>
       {isMember && (
@@ -83,7 +83,7 @@ function Login({ refusal }: { readonly refusal: Refusal | undefined }): VNode {
   return (
     <main>
       <h1>MicroCeph Mesh</h1>
-      <Section title="Log in">
+      <Section title="Sign in">
         <Refused refusal={refusal} />
         <p>
           Run <code>sudo microceph ui</code> on one of the nodes, and open the link that it prints.
