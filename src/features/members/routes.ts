@@ -9,7 +9,7 @@ export const routes: Routes<typeof clusterEndpoints> = {
   joinByToken: { method: "POST", path: "/1.0/cluster/join" },
   members: { method: "GET", path: "/1.0/cluster/members", aliases: ["/core/1.0/cluster", "/1.0/cluster"] },
   planRemoval: { method: "POST", path: "/1.0/cluster/members/remove/plan", deadline: "ceph" },
-  removeMember: { method: "POST", path: "/1.0/cluster/members/remove" },
+  removeMember: { method: "POST", path: "/1.0/cluster/members/remove", deadline: "ceph" },
   cancelRemoval: { method: "POST", path: "/1.0/cluster/members/remove/cancel", deadline: "ceph" },
   renameMember: { method: "PUT", path: "/1.0/cluster/members/{node}/name" },
   migrate: { method: "POST", path: "/1.0/cluster/migrate" },

@@ -1,8 +1,10 @@
 import { beforeEach, describe, expect, it } from "vitest";
+import { waitingMs } from "../../../../src/api/route.ts";
 import type { PlacementSnapshot } from "../../../../src/ceph/placement/snapshot.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { giveWayToLost } from "../../../../src/features/disks/removal-check.ts";
 import { planRemoval, removeMemberJob } from "../../../../src/features/members/member-removal.ts";
+import { routes } from "../../../../src/features/members/routes.ts";
 import type { Daemon } from "../../../../src/node/daemon.ts";
 import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import { partialMember } from "../../../support/partial-member.ts";
@@ -240,4 +242,8 @@ it("a removal whose member dies meanwhile says so, and what helps", async () => 
     "moving the data of osd.2 to other disks",
     "n3 is unreachable; if it is permanently lost, run: microceph cluster remove n3 --dead",
   ]);
+});
+
+it("gives a removal as much time as its plan, whose checks it repeats", () => {
+  expect(waitingMs(routes.removeMember, undefined)).toBe(waitingMs(routes.planRemoval, undefined));
 });
