@@ -85,17 +85,19 @@ labSuite("the revocation of a stolen member", () => {
       (await lab.mesh(asked)).members.find(({ name }) => name === stolen)?.presence;
     await eventually(presence).toBe("failed");
 
+    // The monitors and managers are still replacing those of the stolen member, so the command's checks are slow.
     const removal = cluster.cli(asked, "cluster", "remove", stolen, "--dead", "--revoke").catch(String);
     const jobOf = async (kind: string, note: (seen: unknown) => void): Promise<Job | undefined> => {
       const jobs = (await lab.get(asked, "/1.0/jobs")) as Job[];
       note(jobs.map(({ kind, state, step, error }) => [kind, state, step, error]));
       return jobs.find((job) => job.kind === kind);
     };
-    await lab.waitFor(
+    const halfway = lab.waitFor(
       "the rotation to reach an OSD",
       async (note) => /osd\.|mds\./.test((await jobOf("cluster.rotate-keys", note))?.step ?? ""),
       minutes(3),
     );
+    expect(await Promise.race([halfway, removal])).toBe(true);
     await lab.kill(asked, "daemon");
     expect(JSON.stringify(await lab.cephStatus(other))).toContain("REVOCATION_INCOMPLETE");
     await lab.start(asked);
