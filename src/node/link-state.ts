@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
 const systemDirectory = "/sys/class/net";
@@ -30,6 +30,33 @@ export function isWireless(name: string, directory = systemDirectory): boolean {
 export function isTunnel(name: string, directory = systemDirectory): boolean {
   const home = join(directory, deviceOf(name));
   return tunnelTypes.includes(attribute(home, "type")) || existsSync(join(home, "tun_flags"));
+}
+
+/**
+ * The fastest network card below an interface, and the speed that it has negotiated. A bridge, a bond or a VLAN lists
+ * its members as `lower_*`. Null if no card reports a speed, as Wi-Fi and virtio do not.
+ */
+export function negotiatedLink(
+  name: string,
+  directory = systemDirectory,
+): { readonly interface: string; readonly megabits: number } | null {
+  const home = join(directory, deviceOf(name));
+  if (existsSync(join(home, "device"))) {
+    const megabits = Number(attribute(home, "speed"));
+    return megabits > 0 ? { interface: deviceOf(name), megabits } : null;
+  }
+  const links = entries(home)
+    .filter((entry) => entry.startsWith("lower_"))
+    .flatMap((entry) => negotiatedLink(entry.slice("lower_".length), directory) ?? []);
+  return links.sort((a, b) => b.megabits - a.megabits)[0] ?? null;
+}
+
+function entries(home: string): string[] {
+  try {
+    return readdirSync(home);
+  } catch {
+    return [];
+  }
 }
 
 function attribute(home: string, name: string): string {

@@ -30,6 +30,15 @@ export class SlowDisk {
     this.#limit(isVersion1 ? "1" : "rbps=2");
   }
 
+  /** From now on the process can send the device this many writes per second. */
+  limitWrites(pid: number, perSecond: number): void {
+    writeFileSync(`${this.#group}/cgroup.procs`, String(pid));
+    const [file, value] = isVersion1
+      ? ["blkio.throttle.write_iops_device", perSecond]
+      : ["io.max", `wiops=${perSecond}`];
+    for (const device of this.#devices) writeFileSync(`${this.#group}/${file}`, `${device} ${value}`);
+  }
+
   /** The reads that were held back complete. */
   release(): void {
     this.#limit(isVersion1 ? "0" : "rbps=max");

@@ -15,12 +15,14 @@ import { productVersion } from "../../version/version.ts";
 import { publishedAddresses } from "../interface-facts.ts";
 import { fetchAccess } from "./ceph-access.ts";
 import { cephLinks } from "./ceph-links.ts";
+import { networksOf } from "./cluster-facts.ts";
 import { type DaemonFacts, readDaemonFacts } from "./daemon-facts.ts";
 import { heldVirtualIps } from "./held-virtual-ips.ts";
 import { LinkUpkeep } from "./link-upkeep.ts";
 import type { MemberContext } from "./member-context.ts";
 import { dropMonitor } from "./own-monitor.ts";
 import { RollbackWatch } from "./rollback-watch.ts";
+import { slowLinks } from "./slow-links.ts";
 import { TaskRunner } from "./upkeep-task.ts";
 
 const periodMs = 10_000;
@@ -208,6 +210,8 @@ export class MemberUpkeep {
     this.#virtualIps = heldVirtualIps(cephNode.deps.memory, this.#virtualIps, now());
     const virtualIps = this.#virtualIps.slice(0, mostOfFacts.virtualIps);
     const rollback = this.#rollback.facts;
+    const networks = networksOf(this.#runtime.journal.entries());
+    const slow = slowLinks(interfaces(), [networks?.publicNetwork, networks?.clusterNetwork].join());
     const facts: NodeFacts = {
       name: settings.name,
       addresses: publishedAddresses(interfaces(), this.#runtime.publicNetwork()),
@@ -223,6 +227,7 @@ export class MemberUpkeep {
       ...(virtualIps.length > 0 && { virtualIps }),
       ...(rollback && { rollback }),
       ...(this.#failedProbes.size > 0 && { notAnswering: [...this.#failedProbes.values()] }),
+      ...(slow.length > 0 && { slowLinks: slow }),
       namesMemory: true,
       knowsOrigin: true,
       cephLinks: cephLinks(interfaces(), this.#runtime.publicNetwork()),

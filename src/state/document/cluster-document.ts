@@ -83,6 +83,8 @@ export interface NodeFacts {
   readonly knowsOrigin?: boolean | undefined;
   /** Absent from nodes of an earlier version, which cannot move monitors on request. */
   readonly cephLinks?: readonly CephLink[] | undefined;
+  /** Network cards in Ceph's networks that have negotiated 100 Mbit/s or less. Absent if there are none. */
+  readonly slowLinks?: readonly SlowLink[] | undefined;
   /** Absent while it holds none. */
   readonly virtualIps?: readonly HeldVirtualIp[] | undefined;
   /** Absent unless the node has evidence that a monitor or the only voter was rolled back. */
@@ -161,4 +163,9 @@ export interface DocumentProblem {
   /** Key of the entry, such as `node/12D3…`. */
   readonly path: string;
   readonly text: string;
+}
+
+export interface SlowLink {
+  readonly interface: string;
+  readonly megabits: number;
 }

@@ -143,6 +143,10 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
     )
     .max(mostOfFacts.cephLinks)
     .optional(),
+  slowLinks: z
+    .array(z.object({ interface: z.string().max(32), megabits: z.number() }))
+    .max(mostOfFacts.cephLinks)
+    .optional(),
   virtualIps: z
     .array(z.object({ address: ipAddress, since: time }))
     .max(mostOfFacts.virtualIps)
