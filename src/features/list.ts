@@ -6,6 +6,7 @@ export const list = {
   doctor: { api: await import("./doctor/routes.ts"), words: ["doctor"] },
   alerts: { api: await import("./alerts/routes.ts"), words: ["alert"] },
   bench: { api: await import("./bench/routes.ts"), words: ["bench"] },
+  crashes: { api: await import("./crashes/routes.ts"), words: [] },
   capacity: { api: await import("./capacity/routes.ts"), words: ["capacity"] },
   ui: { api: await import("./ui/routes.ts"), words: ["ui", "disable"] },
   members: { api: await import("./members/routes.ts"), words: ["cluster", "init"] },
