@@ -1,4 +1,6 @@
 // Real failures, with Ceph's default timers. The webhook server runs on a fourth host that is not a member.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,7 +10,7 @@ import { checkout } from "../../scripts/lab/layout.ts";
 import { isRootless } from "../../scripts/lab/machine.ts";
 import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
 import { openAfterMs } from "../../src/features/alerts/incident-tracker.ts";
-import { type WebhookRequest, webhookServer } from "../lab/support/alert-receivers.ts";
+import { inNetworkOf, type WebhookRequest, webhookServer } from "../lab/support/alert-receivers.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { makeHealthy } from "../lab/support/healthy-trio.ts";
 import { Lab } from "../lab/support/lab.ts";
@@ -113,5 +115,28 @@ labSuite("alerts", () => {
     });
     await cluster.run("n2", "disk", "replace", String(osd), spare);
     await receive(`resolved osd:${osd}`, test);
+  });
+
+  it("reports an S3 gateway that cannot start, and its return", async (test) => {
+    await cluster.run("n1", "enable", "rgw", "--target", "n2", "--port", "8080");
+    await cluster.healthy("n1");
+    const occupy = `import socket, time
+s = socket.socket()
+s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+print(flush=True)
+while True:
+    try: s.bind(("", 8080)); break
+    except OSError: time.sleep(0.01)
+s.listen(); time.sleep(300)`;
+    const [nsenter = "", ...network] = inNetworkOf(lab, "n2");
+    const occupant = spawn(nsenter, [...network, "python3", "-c", occupy]);
+    try {
+      await once(occupant.stdout, "data");
+      process.kill(await pidOf(lab, "n2", "rgw.n2"), "SIGKILL");
+      expect(await receive("opened service:rgw:n2", test)).toMatchObject({ severity: "error" });
+    } finally {
+      occupant.kill("SIGKILL");
+    }
+    await receive("resolved service:rgw:n2", test);
   });
 });
