@@ -52,6 +52,17 @@ class Backend(Changes):
         except OrchestratorError as error:
             return False, str(error), {}
 
+    # Ceph's module prometheus makes the next two calls, the second one at every scrape. A manager writes a crash dump
+    # for each call that is not implemented.
+
+    @handle_orch_error
+    def get_security_config(self) -> Dict[str, bool]:
+        return {"security_enabled": False, "mgmt_gw_enabled": False}
+
+    @handle_orch_error
+    def node_proxy_fullreport(self, hostname: Optional[str] = None) -> Dict[str, Any]:
+        return {}
+
     @handle_orch_error
     def get_hosts(self) -> List[HostSpec]:
         return self._hosts()

@@ -137,6 +137,11 @@ describe.skipIf(!existsSync(system))("ceph orch", { timeout: 120_000 }, () => {
     expect(await answer(`pools_made(${maps})`)).toMatchObject({ said });
   });
 
+  it("answers the calls of Ceph's Prometheus module, each of which would otherwise leave a crash dump", async () => {
+    expect(await answer("orch.get_security_config()")).toMatchObject({ said: { security_enabled: false } });
+    expect(await answer("orch.node_proxy_fullreport()")).toEqual({ said: {}, changes: [] });
+  });
+
   it("sees that cephfs-mirror runs", async () => {
     expect(await answer("orch.list_daemons().result[0].status_desc")).toMatchObject({ said: "running" });
   });
