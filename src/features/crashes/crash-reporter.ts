@@ -13,6 +13,7 @@ import {
   removeLog,
   wasStopping,
 } from "./dump-directory.ts";
+import { type Decision, isDuringMonitorChange, isFalseAlarm } from "./expected-dumps.ts";
 
 const dayMs = 86_400_000;
 const keptMs = 30 * dayMs;
@@ -27,6 +28,8 @@ const writingMs = 5_000;
 const callMs = 20_000;
 
 const storeKey = "crashes/reported";
+/** When this node began to report crashes, in milliseconds since the epoch. */
+export const sinceKey = "crashes/since";
 const reported = z.record(
   z.string(),
   z.object({
@@ -42,11 +45,19 @@ type Reported = z.infer<typeof reported>;
 
 type Ceph = Pick<CephCommands, "mgrStat" | "run" | "runWithInput">;
 
+interface Osd {
+  readonly osd: number;
+  readonly uuid: string;
+  /** Milliseconds since the epoch. A replacement disk reuses the number of its predecessor. */
+  readonly createdAt: number;
+}
+
 export interface CrashReporterDeps {
   readonly directory: () => string;
   /** Null while Ceph does not answer. */
   readonly ceph: () => Ceph | null;
-  readonly osds: () => Promise<readonly { readonly osd: number; readonly uuid: string }[]>;
+  readonly osds: () => Promise<readonly Osd[]>;
+  readonly decisions: () => readonly Decision[];
   readonly store: { get(key: string): unknown; put(key: string, value: Json): void };
   readonly now: () => number;
   readonly log: Pick<Logger, "warn" | "debug">;
@@ -65,6 +76,7 @@ export class CrashReporter {
 
   async run(signal: AbortSignal): Promise<void> {
     const dumps = await this.#prune();
+    if (this.#deps.store.get(sinceKey) === undefined) this.#deps.store.put(sinceKey, this.#deps.now());
     const records = reported.safeParse(this.#deps.store.get(storeKey)).data ?? {};
     const unreported = dumps.filter(
       ({ id, at }) =>
@@ -127,26 +139,23 @@ export class CrashReporter {
   async #report(
     { id, at }: Dump,
     records: Reported,
-    osds: Awaited<ReturnType<CrashReporterDeps["osds"]>>,
+    osds: readonly Osd[],
     ceph: Ceph,
     call: CallOptions,
   ): Promise<Reported[string] | null> {
     const { now, log } = this.#deps;
     const meta = this.#metadata.get(id);
     if (!meta) return null;
-    const entity = meta.mgr_module === undefined ? meta.entity_name : `${meta.entity_name} modules`;
-    const skipped = { entity, at, osd: null, isPosted: false };
+    const entity = meta.entity_name;
+    const osd = osds.find((one) => `osd.${one.osd}` === entity && one.createdAt <= at)?.uuid ?? null;
+    const isArchived = !(await this.#deservesWarning({ id, at }, meta, osd));
+    // Archived reports have a limit of their own, so that they cannot crowd out a warning.
+    const counted = isArchived ? `${entity} archived` : entity;
+    const skipped = { entity: counted, at, osd: null, isPosted: false };
     const sameDay = Object.values(records).filter(
-      (record) => record.isPosted && record.entity === entity && Math.abs(at - record.at) < dayMs,
+      (record) => record.isPosted && record.entity === counted && Math.abs(at - record.at) < dayMs,
     );
     if (sameDay.length >= reportsPerDay) return skipped;
-    const osd = osds.find((one) => `osd.${one.osd}` === entity)?.uuid ?? null;
-    // An archived report raises no warning. Ceph writes a dump for every exception that leaves a module's method, and
-    // has another check for failed modules. A monitor can abort harmlessly while it shuts down.
-    const isArchived =
-      meta.mgr_module !== undefined ||
-      (entity.startsWith("osd.") && osd === null) ||
-      (await wasStopping(this.#deps.directory(), id));
     const { archived: _, ...fields } = meta;
     const report = {
       ...fields,
@@ -164,7 +173,20 @@ export class CrashReporter {
       return skipped;
     }
     if (!isArchived) log.warn({ crash: id, daemon: entity }, "a daemon has crashed");
-    return { entity, at, osd, isPosted: true };
+    return { entity: counted, at, osd: isArchived ? null : osd, isPosted: true };
+  }
+
+  /** Other crashes are posted as archived reports. `osd` is the UUID of the crashed OSD if that OSD still exists. */
+  async #deservesWarning({ id, at }: Dump, meta: CrashMetadata, osd: string | null): Promise<boolean> {
+    const { store, decisions, directory } = this.#deps;
+    // An upgrade does not raise warnings about the dumps that an earlier version left behind.
+    if (at < Number(store.get(sinceKey))) return false;
+    // Ceph writes a dump for every exception that leaves a module's method, and has another check for failed modules.
+    if (meta.mgr_module !== undefined) return false;
+    if (meta.entity_name.startsWith("osd.") && osd === null) return false;
+    if (meta.entity_name.startsWith("mon.") && isDuringMonitorChange(at, decisions())) return false;
+    // A monitor can abort harmlessly while it shuts down.
+    return !(await wasStopping(directory(), id));
   }
 
   /** A record is kept while its dump exists, while it counts towards the daily limit, or until its OSD is gone. */
@@ -174,13 +196,4 @@ export class CrashReporter {
       (isPosted && this.#deps.now() - at < (osd === null ? dayMs : keptMs));
     this.#deps.store.put(storeKey, Object.fromEntries(Object.entries(records).filter(isNeeded)));
   }
-}
-
-/** A manager that was started without `mgr-module.py` writes such a dump for nearly every module. */
-function isFalseAlarm({ mgr_module_caller, mgr_python_exception, backtrace }: CrashMetadata): boolean {
-  return (
-    mgr_module_caller === "PyModule::load_subclass_of" &&
-    mgr_python_exception === "AttributeError" &&
-    backtrace?.length === 0
-  );
 }

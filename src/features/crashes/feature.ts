@@ -1,4 +1,6 @@
-import { listLocalOsds } from "../../ceph/daemons/osd.ts";
+import { stat } from "node:fs/promises";
+import { join } from "node:path";
+import { listLocalOsds, readyMarker } from "../../ceph/daemons/osd.ts";
 import type { Feature } from "../../node/feature.ts";
 import { CrashReporter } from "./crash-reporter.ts";
 
@@ -11,7 +13,14 @@ export const feature: Feature<Record<never, never>> = {
     const reporter = new CrashReporter({
       directory: () => cephNode.deps.paths.crash,
       ceph: () => (member.cephView.answers ? cephNode.commands : null),
-      osds: () => listLocalOsds(cephNode.deps),
+      osds: async () =>
+        Promise.all(
+          (await listLocalOsds(cephNode.deps)).map(async ({ osd, uuid }) => {
+            const { mtimeMs } = await stat(join(cephNode.deps.paths.dataDir("osd", osd), readyMarker));
+            return { osd, uuid, createdAt: mtimeMs };
+          }),
+        ),
+      decisions: () => member.journal.entries(),
       store,
       now,
       log,

@@ -9,8 +9,10 @@ import {
   keptDumps,
   keptLogs,
   reportsPerDay,
+  sinceKey,
 } from "../../../../src/features/crashes/crash-reporter.ts";
 import { removeDump } from "../../../../src/features/crashes/dump-directory.ts";
+import type { Decision } from "../../../../src/features/crashes/expected-dumps.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 
 const now = Date.parse("2026-03-01T12:00:00Z");
@@ -20,7 +22,8 @@ let root = "";
 let directory = "";
 let posted: Record<string, Json>[];
 let commands: string[];
-let osds: { osd: number; uuid: string }[];
+let osds: { osd: number; uuid: string; createdAt: number }[];
+let decisions: Decision[];
 let hasManager: boolean;
 let refused: string | null;
 let stored: Map<string, Json>;
@@ -29,14 +32,13 @@ beforeEach(async () => {
   root = await mkdtemp(join(tmpdir(), "crashes-"));
   directory = join(root, "crash");
   await mkdir(directory);
-  [posted, commands, osds, hasManager, refused, stored] = [
-    [],
-    [],
-    [{ osd: 1, uuid: "first" }],
-    true,
-    null,
-    new Map(),
-  ];
+  posted = [];
+  commands = [];
+  osds = [{ osd: 1, uuid: "first", createdAt: 0 }];
+  decisions = [];
+  hasManager = true;
+  refused = null;
+  stored = new Map([[sinceKey, 0]]);
 });
 afterEach(() => rm(root, { recursive: true }));
 
@@ -54,6 +56,7 @@ function run(): Promise<void> {
       },
     }),
     osds: async () => osds,
+    decisions: () => decisions,
     store: { get: (key) => stored.get(key), put: (key, value) => void stored.set(key, value) },
     now: () => now,
     log: { warn: () => undefined, debug: () => undefined },
@@ -69,6 +72,9 @@ async function dump(entity: string, minutesAgo: number, fields: object = {}): Pr
   await writeFile(join(directory, id, "log"), "the last lines");
   return id;
 }
+
+/** The IDs of the posted reports that raise RECENT_CRASH. */
+const warnings = (): unknown[] => posted.flatMap((report) => ("archived" in report ? [] : [report.crash_id]));
 
 it("posts each dump once, as soon as a manager runs", async () => {
   const id = await dump("mds.n1", 1, { assert_line: 7 });
@@ -114,10 +120,59 @@ it("archives the crashes of an OSD once its disk is replaced", async () => {
   await run();
   expect(posted.map((report) => "archived" in report)).toEqual([true, false]);
   expect(commands).toEqual([]);
-  osds = [{ osd: 1, uuid: "second" }];
+  osds = [{ osd: 1, uuid: "second", createdAt: now }];
   await run();
   await run();
   expect(commands).toEqual([`crash archive ${id}`]);
+});
+
+it("does not blame a new disk for the crash of its predecessor", async () => {
+  await dump("osd.1", 1);
+  osds = [{ osd: 1, uuid: "second", createdAt: now - 30_000 }];
+  await run();
+  expect(warnings()).toEqual([]);
+  expect(posted).toHaveLength(1);
+});
+
+it("raises no warning for the dumps of an earlier version, and keeps its real ones among many false ones", async () => {
+  stored.clear();
+  const real = await dump("mds.n1", 600);
+  const probe = { mgr_module: "microceph", mgr_python_exception: "NotImplementedError" };
+  for (let minutes = 1; minutes <= keptDumps + 5; minutes += 1) await dump("mgr.n1", minutes, probe);
+  await run();
+  expect(await readdir(directory)).toEqual([real]);
+  expect(posted).toMatchObject([{ crash_id: real, archived: expect.any(String) }]);
+  const later = await dump("mds.n1", -1);
+  await run();
+  expect(warnings()).toEqual([later]);
+});
+
+it("raises no warning for a monitor that aborts while the cluster changes the monitor map", async () => {
+  const ago = (minutes: number): string => new Date(now - minutes * 60_000).toISOString();
+  decisions = [
+    { kind: "ceph.mon", openedAt: ago(60), closedAt: null },
+    { kind: "ceph.mon-out", openedAt: ago(10), closedAt: ago(9.99) },
+    { kind: "ceph.daemon", openedAt: ago(6), closedAt: ago(4) },
+  ];
+  await dump("mon.n1", 59);
+  await dump("mon.n1", 9.9);
+  const unexpected = [
+    await dump("mon.n1", 30),
+    await dump("mds.n1", 10),
+    await dump("mon.n1", 9),
+    await dump("mon.n1", 5),
+  ];
+  await run();
+  expect(warnings()).toEqual(unexpected);
+  expect(posted).toHaveLength(6);
+});
+
+it("warns of a crash that follows many archived reports of the same daemon", async () => {
+  for (let minutes = 2; minutes < reportsPerDay + 5; minutes += 1)
+    await dump("mgr.n1", minutes, { mgr_module: "status" });
+  const real = await dump("mgr.n1", 1);
+  await run();
+  expect(warnings()).toEqual([real]);
 });
 
 it("limits the reports and the files of a daemon that keeps crashing", async () => {
