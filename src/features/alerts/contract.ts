@@ -33,7 +33,7 @@ const notice = z.object({
   incident: name,
   version: z.int().min(0).describe("of two notices about one incident, the higher version is the later one"),
   event: z.enum(["opened", "worsened", "resolved"]),
-  level: z.int().min(1).describe("grows with the incident's severity and its effect on data"),
+  level: z.int().min(1).describe("grows with the incident's stage, its severity and its effect on data"),
   code: z.string().max(64),
   severity: z.enum(["warning", "error"]),
   title: z.string().max(300),
@@ -70,6 +70,7 @@ export type Ledger = Shape<typeof ledger>;
 export const senderState = z.object({
   ledger,
   sending: z.boolean().describe("true while the member delivers messages or is about to"),
+  restarting: z.boolean().describe("true while the member runs a job that restarts daemons one at a time"),
   incidents: z.array(name).max(1024).describe("IDs of the incidents that the member sees now"),
   destinations: z.array(channelId).max(256).describe("channels whose destination the member stores"),
 });

@@ -27,6 +27,8 @@ export interface DispatcherDeps extends Omit<SharedLedgerDeps, "channelIds"> {
   /** True during a silence, and while this member's view is expected to be misleading. */
   readonly isQuiet: () => boolean;
   readonly hasQuorum: () => boolean;
+  /** True while this member runs a job that restarts daemons one at a time, such as an upgrade. */
+  readonly isRestarting: () => boolean;
   readonly shareDestination: (peer: PeerId, id: string, destination: Destination) => Promise<void>;
   readonly send: (destination: Destination, message: Message) => Promise<Delivery>;
   /** Resolves after a short, random time. */
@@ -49,6 +51,8 @@ export class Dispatcher {
   /** By channel, the last successful heartbeat of any member, and the steady time at which this member learned of it. */
   readonly #heartbeats = new Map<string, { readonly revision: number; readonly at: number }>();
   #isSender = false;
+  /** True if this member had a quorum and an answer from Ceph at its last observation. */
+  #isClusterAlive = false;
   #isSending = false;
   #work: Promise<void> | null = null;
   /** The channels and peers of the last complete synchronisation. Null calls for another one. */
@@ -76,6 +80,7 @@ export class Dispatcher {
       if (channels().length === 0) return;
       const observation = observe();
       this.#isSender = observation !== null;
+      this.#isClusterAlive = observation?.isComplete ?? false;
       if (observation !== null) this.#tracker.observe(observation, this.ledger);
       this.#noteHeartbeats();
       this.#work ??= this.#doWork().finally(() => {
@@ -190,11 +195,11 @@ export class Dispatcher {
   }
 
   #isDue(channel: Channel): boolean {
-    const { destinations, hasQuorum, steadyNow } = this.#deps;
+    const { destinations, steadyNow } = this.#deps;
     if (destinations.get(channel.id) === undefined) return false;
     if (channel.kind !== "heartbeat") return this.#nextNotice(channel) !== null;
     const lastAt = this.#heartbeats.get(channel.id)?.at ?? -Infinity;
-    return hasQuorum() && steadyNow() - lastAt >= heartbeatMs && this.#mayTry(channel, null);
+    return this.#isClusterAlive && steadyNow() - lastAt >= heartbeatMs && this.#mayTry(channel, null);
   }
 
   /** An open notice is delivered only while this member sees its incident, so nobody gets an outdated alarm. */
@@ -248,7 +253,10 @@ export class Dispatcher {
   }
 
   async #exchange(): Promise<Exchange> {
-    const exchange = await this.#ledger.exchange(this.#state());
+    const own = this.#state();
+    const exchange = await this.#ledger.exchange(own);
+    if ([own, ...exchange.replies.values()].some(({ restarting }) => restarting))
+      this.#tracker.noteRestarts();
     for (const { incidents } of exchange.replies.values())
       this.#tracker.seenElsewhere(incidents, this.ledger);
     this.#noteHeartbeats();
@@ -260,6 +268,7 @@ export class Dispatcher {
     return {
       ledger: this.ledger,
       sending: this.#isSending,
+      restarting: this.#deps.isRestarting(),
       incidents: this.#isSender ? [...new Set(this.#tracker.lasting)].slice(0, 1024) : [],
       destinations: this.#deps.destinations.ids().slice(0, 256),
     };

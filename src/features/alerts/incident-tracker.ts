@@ -2,15 +2,22 @@ import { randomUUID } from "node:crypto";
 import type { Incident } from "../incidents/contract.ts";
 import { incidentBody } from "../incidents/incident-text.ts";
 import type { Ledger, Notice } from "./contract.ts";
+import { followsFromRestart, levelOf } from "./incident-level.ts";
 import { union } from "./ledger.ts";
 
 /** An incident is reported when it has lasted this long, which a restart of a daemon does not. */
 export const openAfterMs = 20_000;
+/** An OSD on a hard disk can need minutes to restart, which is no news during an upgrade. */
+const openDuringRestartsAfterMs = 300_000;
+/** The word of a member that it runs a rolling restart is valid for this long. */
+const restartsValidMs = 20_000;
 /** An incident that disappears for less than this keeps its age, so a daemon that crashes in a loop is reported. */
 const gapMs = 12_000;
 export const resolveAfterMs = 30_000;
 /** An incident that returns within `recurrenceMs` of its end must stay away for longer before it counts as resolved. */
 export const resolveRecurringAfterMs = 600_000;
+/** An incident that has been less severe than reported for this long is reported again when it worsens. */
+const easedAfterMs = 600_000;
 const recurrenceMs = 3_600_000;
 /** Two members that report incidents this close in time are assumed to describe the same failure. */
 const sameFailureMs = 120_000;
@@ -39,13 +46,12 @@ interface Tracked {
   readonly lastSeen: number;
 }
 
-/** Level 0 is never reported. A higher level than the reported one means that the incident has worsened. */
-function levelOf({ code, severity, planned, data }: Incident): number {
-  if (planned || severity === "info") return 0;
-  // Ceph catches up after every maintenance and every repair, and needs nobody for that.
-  if (code === "RECOVERING" && severity === "warning") return 0;
-  const isDataAffected = data?.state === "blocked" || data?.state === "damaged";
-  return (severity === "error" ? 2 : 1) + Number(isDataAffected);
+/** How far an incident has eased since a notice about it. */
+interface Easing {
+  readonly level: number;
+  readonly since: number;
+  /** The lowest level that the incident has kept for long. A rise above it is reported again. */
+  readonly baseline: number;
 }
 
 /** Follows the incidents that this member sees over time, and derives the notices that they call for. */
@@ -54,7 +60,10 @@ export class IncidentTracker {
   readonly #tracked = new Map<string, Tracked>();
   /** By the ID of an open notice, the steady time since which its incident is known to be gone. */
   #goneSince = new Map<string, number>();
+  /** By the ID of an open notice. */
+  #easing = new Map<string, Easing>();
   #incidents: readonly Incident[] = [];
+  #restartsUntil = -Infinity;
 
   constructor(deps: TrackerDeps) {
     this.#deps = deps;
@@ -103,6 +112,12 @@ export class IncidentTracker {
         isComplete && notice.event !== "resolved" && !lasting.includes(notice.incident) && !isHidden(notice),
     );
     this.#goneSince = new Map(gone.map(({ id }) => [id, this.#goneSince.get(id) ?? now]));
+    this.#easing = new Map(notices.map((notice) => [notice.id, this.#easingOf(notice, isComplete)]));
+  }
+
+  /** Some member is restarting daemons one at a time. */
+  noteRestarts(): void {
+    this.#restartsUntil = this.#deps.steadyNow() + restartsValidMs;
   }
 
   /** An incident that another member still sees is not resolved. */
@@ -119,6 +134,17 @@ export class IncidentTracker {
     ];
   }
 
+  /** Each member judges this by its own view only, so that members whose views differ do not contradict each other. */
+  #easingOf(notice: Notice, isComplete: boolean): Easing {
+    const now = this.#deps.steadyNow();
+    const before = this.#easing.get(notice.id);
+    const seen = isComplete ? this.#tracked.get(notice.incident) : undefined;
+    const level = seen === undefined ? notice.level : levelOf(seen.incident);
+    const since = before?.level === level ? before.since : now;
+    const baseline = before?.baseline ?? notice.level;
+    return { level, since, baseline: now - since >= easedAfterMs ? Math.min(baseline, level) : baseline };
+  }
+
   #opening(
     id: string,
     last: Notice | undefined,
@@ -130,7 +156,10 @@ export class IncidentTracker {
     const { incident, firstSeen, levelSince } = tracked;
     const open = last?.event === "resolved" ? undefined : last;
     const ageMs = this.#deps.steadyNow() - (open === undefined ? firstSeen : levelSince);
-    if (ageMs < openAfterMs || levelOf(incident) <= (open?.level ?? 0)) return null;
+    const isRestart = this.#deps.steadyNow() < this.#restartsUntil && followsFromRestart(incident);
+    const reported = open === undefined ? 0 : (this.#easing.get(open.id)?.baseline ?? open.level);
+    if (ageMs < (isRestart ? openDuringRestartsAfterMs : openAfterMs) || levelOf(incident) <= reported)
+      return null;
     const began = this.#deps.now() - ageMs;
     const at = new Date(began).toISOString();
     return {

@@ -3,6 +3,7 @@ import { notInitialized } from "../../api/not-initialized.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
+import type { Jobs } from "../../node/jobs.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import {
   memberStatuses,
@@ -18,6 +19,7 @@ import type { NodeContext, Resident } from "../../node/node-context.ts";
 import type { Incident } from "../incidents/contract.ts";
 import { currentIncidents } from "../incidents/current.ts";
 import { shutdownRecords } from "../shutdown/records.ts";
+import { isRollingRestart } from "../upgrade/restart-turn.ts";
 import { ChannelAdmin } from "./channel-admin.ts";
 import { channelsIn, silencedUntil } from "./channels.ts";
 import { senderState } from "./contract.ts";
@@ -46,7 +48,8 @@ export class Alerts implements Resident {
     const { cluster } = this.#node;
     if ((this.#current?.cluster ?? null) !== cluster) {
       void this.#current?.stop();
-      this.#current = cluster && new MemberAlerts(cluster, () => currentIncidents(this.#node));
+      this.#current =
+        cluster && new MemberAlerts(cluster, this.#node.jobs, () => currentIncidents(this.#node));
     }
     return this.#current;
   }
@@ -81,7 +84,7 @@ class MemberAlerts {
   readonly #startedAt: number;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(cluster: MemberContext, incidents: () => readonly Incident[]) {
+  constructor(cluster: MemberContext, jobs: Pick<Jobs, "list">, incidents: () => readonly Incident[]) {
     const { document, self } = cluster;
     const { store, now, steadyNow, log } = cluster.deps;
     const { signal } = this.#stop;
@@ -105,6 +108,7 @@ class MemberAlerts {
       observe: () => (this.#isSender() ? this.#observe(incidents()) : null),
       isQuiet: () => this.#isQuiet(),
       hasQuorum: () => cluster.quorum.report().ok,
+      isRestarting: () => jobs.list().some(isRollingRestart),
       peers: () => this.#peers(),
       exchange: async (peer, state) =>
         senderState.parse(await post(peer, routes.exchangeAlertState.path, state)),

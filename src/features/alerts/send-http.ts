@@ -34,7 +34,7 @@ function requestFor(kind: HttpKind, url: URL, message: Message): HttpRequest {
       return { url };
     case "webhook":
       // Chat servers with a Slack-compatible webhook display the field `text`.
-      return json({ ...message, text: `${title}\n${body}` });
+      return json({ ...message, text: escapedForSlack(`${title}\n${body}`) });
     case "gotify":
       return json({ title, message: body, priority: gotifyPriorities[severity] });
     case "ntfy": {
@@ -47,6 +47,11 @@ function requestFor(kind: HttpKind, url: URL, message: Message): HttpRequest {
       return { url, content: { type: "text/plain; charset=utf-8", bytes } };
     }
   }
+}
+
+/** Slack would turn `<...>` in a name or in a daemon's error into a link or a mention. */
+function escapedForSlack(text: string): string {
+  return text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;");
 }
 
 /** Redirects are not followed and the response body is not read, because either could reveal the URL's secret. */

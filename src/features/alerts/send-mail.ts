@@ -27,6 +27,16 @@ export async function sendMail(
     disableFileAccess: true,
     disableUrlAccess: true,
   });
+  // Nodemailer reads the message only after the server has accepted the sender and the recipient.
+  let isHandedOver = false;
+  transport.use("stream", (mail, next) => {
+    mail.message.processFunc((stream) =>
+      stream.once("end", () => {
+        isHandedOver = true;
+      }),
+    );
+    next();
+  });
   try {
     await transport.sendMail({
       from: { name: "MicroCeph", address: from },
@@ -39,6 +49,10 @@ export async function sendMail(
     });
     return { outcome: "delivered" };
   } catch (error) {
+    // A server that is slow to confirm a mail still delivers it (RFC 1047), so the mail must not be repeated for ever.
+    if (signal.aborted && isHandedOver) {
+      return { outcome: "unconfirmed", error: `${url.host} received the mail but did not answer` };
+    }
     const reason = signal.aborted ? "the server did not answer in time" : reasonOf(error as NodemailerError);
     const safe = auth?.pass ? reason.replaceAll(auth.pass, "***") : reason;
     return { outcome: "failed", error: `cannot send mail through ${url.host}: ${safe}`.slice(0, 300) };

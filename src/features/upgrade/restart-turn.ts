@@ -40,7 +40,12 @@ async function runningOnes(cluster: KnowsMembers & CallsMembers, signal: AbortSi
       return jobs.map((one) => ({ ...one, on: name }));
     }),
   );
-  return found.flat().filter(({ kind, state }) => rollingJobs.includes(kind) && state === "running");
+  return found.flat().filter(isRollingRestart);
+}
+
+/** True for a running job that restarts daemons one at a time. */
+export function isRollingRestart({ kind, state }: Pick<RollingJob, "kind" | "state">): boolean {
+  return rollingJobs.includes(kind) && state === "running";
 }
 
 /** Throws UPGRADE_BLOCKED when another member is upgrading already. */

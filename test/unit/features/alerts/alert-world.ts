@@ -69,6 +69,8 @@ export class Member {
   /** Members reach each other if their sides are equal. */
   side = 0;
   hasRoute = true;
+  isRestarting = false;
+  reachesCeph = true;
   /** `hung` counts as online but never answers, and `old` lacks the routes. */
   api: "working" | "hung" | "old" = "working";
 
@@ -157,13 +159,14 @@ export class AlertWorld {
       origin: () => ({ cluster: "home", node: member.name }),
       observe: () => ({
         incidents: member.incidents,
-        isComplete: hasQuorum(),
+        isComplete: hasQuorum() && member.reachesCeph,
         hiddenNodes: this.members.flatMap((other) =>
           other === member || peers().includes(other) ? [] : other.name,
         ),
       }),
       isQuiet: () => silencedUntil(this.settings, Date.now()) !== null,
       hasQuorum,
+      isRestarting: () => member.isRestarting,
       peers: () => peers().map(({ name }) => name as PeerId),
       exchange: (peer, state) =>
         call(peer, (other) => senderState.parse(other.dispatcher.answer(senderState.parse(state)))),

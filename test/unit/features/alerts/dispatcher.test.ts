@@ -39,6 +39,48 @@ describe("an incident that every member sees", () => {
     },
   );
 
+  it.each([
+    ["DISK_FAILING", "DISK_FAILED"],
+    ["DAEMON_DOWN", "HOST_DOWN"],
+    ["FULL_SOON", "OSD_NEARFULL"],
+    ["OSD_NEARFULL", "OSD_BACKFILLFULL"],
+  ])("worsens from %s to %s, although both are warnings", async (...codes) => {
+    for (const code of [...codes, ...codes]) {
+      world.see({ ...disk, code });
+      await world.pass(60);
+    }
+    expect(world.events).toEqual(["opened osd:3", "worsened osd:3"]);
+  });
+
+  it("is reported when it worsens again after it had eased for long", async () => {
+    for (const code of ["DISK_FAILING", "OSD_DOWN", "DISK_FAILING", "DISK_FAILED"]) {
+      world.see({ ...disk, code });
+      await world.pass(900);
+    }
+    expect(world.received.map(({ message }) => message.code)).toEqual([
+      "DISK_FAILING",
+      "OSD_DOWN",
+      "DISK_FAILED",
+    ]);
+  });
+
+  it("is not repeated if the members disagree about its severity", async () => {
+    world.see(disk);
+    await world.pass(60);
+    world.n2.incidents = [{ ...disk, severity: "error" }];
+    await world.pass(1800);
+    expect(world.events).toEqual(["opened osd:3", "worsened osd:3"]);
+  });
+
+  it("waits five minutes for a daemon during an upgrade, but not for a host", async () => {
+    world.n2.isRestarting = true;
+    world.see({ ...disk, code: "OSD_DOWN" }, incident("host:n4"));
+    await world.pass(290);
+    expect(world.events).toEqual(["opened host:n4"]);
+    await world.pass(30);
+    expect(world.events).toEqual(["opened host:n4", "opened osd:3"]);
+  });
+
   it("stays quiet if it is short, planned, or only information", async () => {
     world.see(disk);
     await world.pass(19);
@@ -255,6 +297,13 @@ describe("a heartbeat", () => {
     world.n2.kill();
     await world.pass(600);
     expect(world.received).toHaveLength(10);
+  });
+
+  it("stops while Ceph answers no member", async () => {
+    for (const member of world.members) member.reachesCeph = false;
+    await world.finish(world.n1.admin.add("alive", { kind: "heartbeat", url: "https://ping.example/id" }));
+    await world.pass(300);
+    expect(world.received).toEqual([]);
   });
 });
 

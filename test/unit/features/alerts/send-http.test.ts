@@ -42,6 +42,15 @@ it("posts JSON to a webhook, with the URL's credentials", async () => {
   });
 });
 
+it("keeps a chat server from turning a name into a link or a mention", async () => {
+  const body = "pool <!channel> & <https://example.org|more>";
+  await send({ kind: "webhook", url: `http://${host}/` }, { ...message, body }, signal);
+  expect(JSON.parse(requests[0]?.body ?? "")).toMatchObject({
+    body,
+    text: `${message.title}\npool &lt;!channel&gt; &amp; &lt;https://example.org|more&gt;`,
+  });
+});
+
 it("posts Gotify's fields, and requests a heartbeat URL without a body", async () => {
   await send(
     { kind: "gotify", url: `http://${host}/message?token=T` },
