@@ -1,7 +1,8 @@
-// Ordinary operations must not end in a crash warning.
+// A daemon that crashes is reported, but ordinary operations must not end in a crash warning.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
 import { healthyTrio } from "../lab/support/healthy-trio.ts";
+import { LabIncidents } from "../lab/support/incidents.ts";
 import type { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 
@@ -24,7 +25,9 @@ labSuite("crash dumps", () => {
   });
 
   it("are not written when Prometheus's exporter collects its metrics", async () => {
-    await cluster.run("n1", "enable", "prometheus");
+    // On a busy machine, the three managers can need longer to restart than the command waits.
+    const enable = (): Promise<string> => cluster.run("n1", "enable", "prometheus");
+    await enable().catch(enable);
     const manager = await lab.waitFor(
       "the exporter's first metrics",
       async () => {
@@ -42,7 +45,33 @@ labSuite("crash dumps", () => {
     expect(found).toMatchObject({ exitCode: 1, stdout: "" });
   });
 
+  it("of a metadata server become an incident, which its action ends", async () => {
+    const pid = await lab.waitFor("mds.n2", async () => cluster.daemons("n2").get("mds.n2"), minutes(1));
+    process.kill(pid, "SIGABRT");
+    const incidents = new LabIncidents(cluster);
+    await incidents.follow("n1", await incidents.only("n1", "DAEMON_CRASHED", "mds.n2 on n2 has crashed"));
+    await cluster.healthy("n1");
+  });
+
+  it("are missing for a daemon that keeps being killed, which is an incident all the same", async () => {
+    let last: number | undefined;
+    for (let kills = 0; kills < 3; kills += 1) {
+      last = await lab.waitFor(
+        "mds.n3 to run again",
+        async () => {
+          const pid = cluster.daemons("n3").get("mds.n3");
+          return pid !== last && pid;
+        },
+        { ...minutes(1), everyMs: 1000 },
+      );
+      process.kill(last, "SIGKILL");
+    }
+    await new LabIncidents(cluster).only("n1", "DAEMON_KILLED", "mds.n3 on n3 keeps being killed");
+  });
+
   it("raise no warning if a monitor aborts because the cluster removes it", async ({ annotate }) => {
+    const allDumps = async (): Promise<string[]> => [...(await dumpsOn("n2")), ...(await dumpsOn("n3"))];
+    const earlier = await allDumps();
     await lab.kill("n1", "all");
     const presence = async (): Promise<string | undefined> =>
       (await lab.mesh("n2")).members.find(({ name }) => name === "n1")?.presence;
@@ -52,7 +81,7 @@ labSuite("crash dumps", () => {
     const monitors = async (): Promise<string[]> =>
       (await cluster.cephJson<{ quorum_names: string[] }>("n2", "quorum_status")).quorum_names;
     await expect.poll(monitors, { timeout: 60_000, interval: 1000 }).toHaveLength(1);
-    const dumps = [...(await dumpsOn("n2")), ...(await dumpsOn("n3"))];
+    const dumps = (await allDumps()).filter((id) => !earlier.includes(id));
     await annotate(`The monitors wrote ${dumps.length} dumps.`);
     await expect
       .poll(() => reports("ls"), { timeout: 90_000, interval: 2000 })

@@ -1,13 +1,21 @@
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import { listLocalOsds, readyMarker } from "../../ceph/daemons/osd.ts";
+import type { PeerId } from "../../ids/ids.ts";
 import type { Feature } from "../../node/feature.ts";
+import { killConditions } from "./conditions.ts";
 import { CrashReporter } from "./crash-reporter.ts";
 
-/** Posts the crash dumps of this member's daemons to Ceph, and deletes old dumps. */
+/** Posts the crash dumps of this member's daemons to Ceph, deletes old dumps, and reports killed daemons. */
 export const feature: Feature<Record<never, never>> = {
   endpoints: {},
   handlers: {},
+  conditions: (node, { members }) => {
+    const nodes = node.cluster?.document.view().nodes ?? {};
+    return members.flatMap(({ id, name, presence }) =>
+      presence === "failed" ? [] : killConditions(name, nodes[id as PeerId]?.killed ?? []),
+    );
+  },
   upkeep: (member) => {
     const { cephNode, store, now, log } = member.deps;
     const reporter = new CrashReporter({

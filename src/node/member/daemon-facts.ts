@@ -9,11 +9,12 @@ export interface DaemonFacts {
   readonly facts: Pick<NodeFacts, "osds" | "services" | "failing" | "exits" | "missingExports">;
   /** True if all daemons are running and none has a fault. */
   readonly isWell: boolean;
+  readonly units: readonly UnitStatus[];
 }
 
 /** How long a daemon that has exited repeatedly must run before it no longer counts as failing. */
 const probationMs = 10_000;
-const killedExit = 128 + 9;
+export const killedExit = 128 + 9;
 
 /**
  * The facts that a member publishes about its Ceph daemons. This reads about twenty files per OSD. `now` is a Unix time
@@ -56,6 +57,7 @@ export async function readDaemonFacts(cephNode: CephNode, now: number): Promise<
       ...(exits.length > 0 && { exits }),
       ...faults,
     },
+    units,
     isWell:
       allRun &&
       failing.length + Object.keys(faults).length === 0 &&

@@ -18,6 +18,7 @@ import { cephLinks } from "./ceph-links.ts";
 import { networksOf } from "./cluster-facts.ts";
 import { type DaemonFacts, readDaemonFacts } from "./daemon-facts.ts";
 import { heldVirtualIps } from "./held-virtual-ips.ts";
+import { KillWatch } from "./kill-watch.ts";
 import { LinkUpkeep } from "./link-upkeep.ts";
 import type { MemberContext } from "./member-context.ts";
 import { dropMonitor } from "./own-monitor.ts";
@@ -52,6 +53,7 @@ export class MemberUpkeep {
   #monitorsDecided = 0;
   readonly #pace: BuildPace;
   readonly #reports: OsdReports;
+  readonly #kills = new KillWatch();
   readonly #rollback: RollbackWatch;
   #stop = new AbortController();
   #daemons: DaemonFacts | null = null;
@@ -210,6 +212,7 @@ export class MemberUpkeep {
     this.#virtualIps = heldVirtualIps(cephNode.deps.memory, this.#virtualIps, now());
     const virtualIps = this.#virtualIps.slice(0, mostOfFacts.virtualIps);
     const rollback = this.#rollback.facts;
+    const killed = this.#kills.note(this.#daemons.units, this.#runtime.deps.steadyNow());
     const networks = networksOf(this.#runtime.journal.entries());
     const slow = slowLinks(interfaces(), [networks?.publicNetwork, networks?.clusterNetwork].join());
     const facts: NodeFacts = {
@@ -227,6 +230,7 @@ export class MemberUpkeep {
       ...(virtualIps.length > 0 && { virtualIps }),
       ...(rollback && { rollback }),
       ...(this.#failedProbes.size > 0 && { notAnswering: [...this.#failedProbes.values()] }),
+      ...(killed.length > 0 && { killed: killed.slice(0, mostOfFacts.exits) }),
       ...(slow.length > 0 && { slowLinks: slow }),
       namesMemory: true,
       knowsOrigin: true,

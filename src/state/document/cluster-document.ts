@@ -68,6 +68,8 @@ export interface NodeFacts {
   readonly exits?:
     | readonly { readonly kind: string; readonly osd?: number | undefined; readonly error: string | null }[]
     | undefined;
+  /** Some of the daemons, such as `osd.3`, that keep being killed by signal 9; absent while there is none. */
+  readonly killed?: readonly string[] | undefined;
   /** Some of the exports that its NFS gateway could not mount; absent while there is none. */
   readonly missingExports?: readonly string[] | undefined;
   /** The services that are deployed on the node and fail their probes; absent while there is none. */

@@ -118,6 +118,7 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
     )
     .max(mostOfFacts.exits)
     .optional(),
+  killed: z.array(z.string().max(128)).max(mostOfFacts.exits).optional(),
   missingExports: z.array(z.string().max(1024)).max(mostOfFacts.missingExports).optional(),
   unreached: z.array(z.string().max(128)).max(mostOfFacts.unreached).optional(),
   notAnswering: z

@@ -1,0 +1,41 @@
+import type { UnitStatus } from "../../ceph/runner/runner.ts";
+import { killedExit } from "./daemon-facts.ts";
+
+type Unit = Pick<UnitStatus, "unit" | "supervisorPid" | "restarts" | "lastExit">;
+
+const killLimit = 3;
+const windowMs = 3_600_000;
+
+interface History {
+  readonly last: Unit;
+  readonly kills: readonly number[];
+  readonly isRepeated: boolean;
+}
+
+/**
+ * Finds the daemons that keep being killed by signal 9, which is what the kernel sends when memory runs out. Such a
+ * daemon writes no crash dump, and runs again too soon to be reported as down.
+ */
+export class KillWatch {
+  #histories = new Map<string, History>();
+
+  /** Returns the units that were killed three times within an hour, until an hour has passed without a kill. */
+  note(units: readonly Unit[], steadyNow: number): string[] {
+    this.#histories = new Map(
+      units.map((unit) => [unit.unit, nextHistory(this.#histories.get(unit.unit), unit, steadyNow)]),
+    );
+    return [...this.#histories].flatMap(([unit, { isRepeated }]) => (isRepeated ? [unit] : [])).sort();
+  }
+}
+
+function nextHistory(before: History | undefined, unit: Unit, now: number): History {
+  const fresh = { last: unit, kills: [], isRepeated: false };
+  if (before === undefined) return fresh;
+  // A restart on request starts a new supervisor.
+  if (before.last.supervisorPid !== unit.supervisorPid) return fresh;
+  // Only the last exit is known, so the other restarts since the last sample are assumed to have the same cause.
+  const count = unit.lastExit === killedExit ? unit.restarts - before.last.restarts : 0;
+  const added = Array.from({ length: Math.min(count, killLimit) }, () => now);
+  const kills = [...before.kills.filter((at) => now - at < windowMs), ...added];
+  return { last: unit, kills, isRepeated: kills.length >= (before.isRepeated ? 1 : killLimit) };
+}
