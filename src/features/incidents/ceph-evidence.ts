@@ -23,6 +23,8 @@ export interface Observation {
   readonly checks: CephHealth["checks"];
   readonly osdEpoch: number | null;
   readonly downOsds: readonly number[];
+  /** The number of missing copies of objects. */
+  readonly degraded: number;
   readonly snapshot: PlacementSnapshot | null;
 }
 
@@ -55,6 +57,7 @@ export class CephEvidence {
   readonly #downSince = new Map<number, number>();
   #healing: { readonly osds: string; readonly epoch: number; readonly isPossible: boolean } | null = null;
   #markOutSeconds: number | null = null;
+  #recovery: { readonly degraded: number; readonly osds: string; readonly progressAt: number } | null = null;
 
   /** The details of these checks. Those that were read for another summary are out of date, and are left out. */
   details(checks: CephHealth["checks"]): Record<string, string[]> {
@@ -88,6 +91,11 @@ export class CephEvidence {
     return this.#healing?.osds === downOsds.join() ? this.#healing.isPossible : null;
   }
 
+  /** When the number of missing copies last fell, or an OSD went down or came up. Null while no copy is missing. */
+  get recoveryProgressAt(): number | null {
+    return this.#recovery?.progressAt ?? null;
+  }
+
   get markOutSeconds(): number | null {
     return this.#markOutSeconds;
   }
@@ -96,9 +104,18 @@ export class CephEvidence {
   async update(seen: Observation, deps: EvidenceDeps, call: CallOptions): Promise<void> {
     for (const osd of this.#downSince.keys()) if (!seen.downOsds.includes(osd)) this.#downSince.delete(osd);
     for (const osd of seen.downOsds) if (!this.#downSince.has(osd)) this.#downSince.set(osd, seen.now);
+    this.#noteRecovery(seen);
     await this.#readDetails(seen, deps, call);
     await this.#predictHealing(seen, deps, call);
     await this.#locateDamage(deps, call);
+  }
+
+  #noteRecovery({ now, checks, downOsds, degraded }: Observation): void {
+    const before = this.#recovery;
+    const osds = downOsds.join();
+    const progressAt = before?.osds === osds && degraded >= before.degraded ? before.progressAt : now;
+    const isDegraded = checks.some(({ code }) => code === "PG_DEGRADED");
+    this.#recovery = isDegraded ? { degraded, osds, progressAt } : null;
   }
 
   async #readDetails(

@@ -112,7 +112,14 @@ export class MemberEvidence {
         .then((answer) => z.object({ [markOutOption]: z.string() }).parse(answer)[markOutOption])
         .catch(async () => (await commands.configGet("mon", markOutOption, call)) ?? null);
     await this.evidence.update(
-      { now: cluster.deps.now(), checks: health.checks, osdEpoch, downOsds: this.downOsds, snapshot },
+      {
+        now: cluster.deps.now(),
+        checks: health.checks,
+        osdEpoch,
+        downOsds: this.downOsds,
+        degraded: health.recovery?.degraded ?? 0,
+        snapshot,
+      },
       { ceph: commands, model: placement, listInconsistent, markOutInterval },
       { deadlineMs: callTimeoutMs, signal: this.#stop.signal },
     );

@@ -67,6 +67,8 @@ export interface IncidentFacts {
   readonly snapshot: PlacementSnapshot | null;
   /** Whether Ceph could restore all copies without the OSDs that are down; null if that is not known yet. */
   readonly canHeal: boolean | null;
+  /** When Ceph last restored a missing copy, in milliseconds since the epoch; null while no copy is missing. */
+  readonly recoveryProgressAt: number | null;
   readonly disks: readonly DiskFacts[];
   /** Empty disks that could replace a failed one. */
   readonly spares: readonly { readonly node: string; readonly path: string; readonly bytes: number }[];

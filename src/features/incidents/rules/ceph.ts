@@ -8,6 +8,9 @@ import { inconsistentGroups, repairCommand } from "./disks.ts";
 
 const reported = ({ text }: Symptom): string => sentence(`Ceph reports: ${text}`);
 
+/** A recovery that restores no copy for this long needs somebody to look at it. */
+const stalledMinutes = 30;
+
 export const noDisks: Rule = ({ health }, open) => {
   if (health === null || health.osds.total > 0) return [];
   return [
@@ -174,6 +177,21 @@ export const missingCopies: Rule = (situation, open) => {
   }
   const isHeldUp = hasCode(symptoms, "OBJECT_UNFOUND", "PG_BACKFILL_FULL", "PG_RECOVERY_FULL");
   if (isHeldUp || !hasCode(open, "PG_DEGRADED")) return [];
+  if (situation.now - (situation.recoveryProgressAt ?? situation.now) >= stalledMinutes * 60_000) {
+    return [
+      {
+        id: "recovery",
+        code: "RECOVERY_STALLED",
+        title: `Some copies are missing, and Ceph has restored none of them for over ${stalledMinutes} minutes.`,
+        data: situation.data(),
+        action: {
+          text: "Restart the primary OSD of each stuck placement group with `microceph disk restart OSD`, one at a time. To list these groups, run:",
+          command: "ceph pg dump_stuck unclean",
+        },
+        explains: withCodes(open, "PG_DEGRADED"),
+      },
+    ];
+  }
   return [
     {
       id: "recovery",

@@ -9,7 +9,7 @@ import { model, snapshotOf } from "../../../support/placement.ts";
 const summary = "Possible data damage: 1 pg inconsistent";
 const damaged = [{ code: "PG_DAMAGED", severity: "HEALTH_ERR", summary }];
 const detail = "pg 2.2 is active+clean+inconsistent, acting [2,1,3]";
-const calm: Observation = { now: 0, checks: [], osdEpoch: 1, downOsds: [], snapshot: null };
+const calm: Observation = { now: 0, checks: [], osdEpoch: 1, downOsds: [], degraded: 0, snapshot: null };
 
 function recordingDeps(): { deps: EvidenceDeps; asked: string[] } {
   const asked: string[] = [];
@@ -39,6 +39,19 @@ it("asks Ceph nothing while it is healthy, and once for each fault", async () =>
   expect([evidence.damagedGroups(2), evidence.damagedGroups(3)]).toEqual([[], ["2.2"]]);
   await evidence.update(calm, deps, {});
   expect(evidence.damagedGroups(3)).toEqual([]);
+});
+
+it("notes when a recovery last made progress, and starts again when an OSD returns", async () => {
+  const { deps } = recordingDeps();
+  const evidence = new CephEvidence();
+  const checks = [{ code: "PG_DEGRADED", severity: "HEALTH_WARN", summary: "degraded" }];
+  const steps = [{ downOsds: [1] }, { downOsds: [1] }, {}, { degraded: 12 }, {}, {}, { checks: [] }];
+  const times: (number | null)[] = [];
+  for (const [now, step] of steps.entries()) {
+    await evidence.update({ ...calm, now, checks, degraded: 9, ...step }, deps, {});
+    times.push(evidence.recoveryProgressAt);
+  }
+  expect(times).toEqual([0, 0, 2, 2, 4, 4, null]);
 });
 
 it("withholds details that were read for another summary, and does not blame a replaced disk", async () => {

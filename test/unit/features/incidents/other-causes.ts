@@ -285,6 +285,12 @@ export const otherCauses: Case[] = [
     "about 4 minutes",
   ],
   [
+    "a recovery that makes no progress",
+    all(check("PG_DEGRADED"), set({ groupStates: ["active+degraded"], recoveryProgressAt: 0 })),
+    "warning recovery RECOVERY_STALLED",
+    "restored none of them for over 30 minutes",
+  ],
+  [
     "more copies than hosts",
     all(check("PG_DEGRADED"), set({ snapshot: wider })),
     "warning disks TOO_FEW_DISKS",

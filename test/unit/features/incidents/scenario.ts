@@ -36,6 +36,7 @@ const healthy: IncidentFacts = {
   groupStates: ["active+clean"],
   snapshot: await threeHosts(),
   canHeal: false,
+  recoveryProgressAt: null,
   disks: [1, 2, 3].map((osd) => ({
     osd,
     node: `n${osd}`,
