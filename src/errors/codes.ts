@@ -178,7 +178,7 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "An earlier `enable` pins a daemon to the source member, or an earlier `disable` excludes it from the destination.",
+      "A daemon cannot move, because you enabled it on the source member or disabled it on the destination member.",
     remedy:
       "Undo that setting first (`microceph enable` or `disable` with `mon`, `mgr` or `mds`), or choose another member.",
   },
@@ -425,14 +425,14 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "Recovery is not possible or not needed on this node, or the nodes declared as lost are not the lost ones.",
+      "Recovery is not possible or not needed on this node, or --lost does not name exactly the unreachable nodes.",
     remedy: "Run `microceph cluster recover --dry-run` to see the last known state of each member.",
   },
   RECOVERY_UNCONFIRMED: {
     http: 409,
     exit: 4,
     meaning:
-      "Recovery discards decisions that only the lost voters stored, so you must confirm each lost voter by name.",
+      "You must name each lost voter, because a recovery discards the decisions that only those voters stored.",
     remedy: "Make sure that the lost voters are powered off and stay off, then specify each with --lost.",
   },
   PLACEMENT_REFUSED: {
@@ -536,9 +536,9 @@ export const errorCodes = {
   TOO_MANY_MONITORS: {
     http: 409,
     exit: 4,
-    meaning: "Monitors would be pinned to more members than the cluster has monitors.",
+    meaning: "You requested monitors on more members than a cluster of this size needs.",
     remedy:
-      "Disable one first: `microceph disable mon --target NODE`. A cluster has five monitors only from seven members on.",
+      "Disable another monitor first: `microceph disable mon --target NODE`. A cluster needs at least seven members to run five monitors.",
   },
   POOL_NEEDED: {
     http: 409,
@@ -551,7 +551,7 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "The setting cannot be changed this way, or the Ceph option would have no effect because MicroCeph writes it to every ceph.conf or the OSD scheduler overrides it.",
+      "The setting cannot be changed with this command. Some Ceph options would have no effect, because MicroCeph writes them to every ceph.conf, or because the OSD scheduler overrides them.",
     remedy:
       "Use the alternative that the message names. `microceph cluster network show` shows the networks, and `microceph cluster config list` shows the current options.",
   },

@@ -46,7 +46,7 @@ async function main(): Promise<void> {
   if (parsed === "version") return say(await installedVersions());
   const settings = parsed;
   const log = pino({ level: settings.logLevel, base: { node: settings.name } });
-  for (const mistake of settings.mistakes ?? []) log.warn({ mistake }, "ignored a mistake in the settings");
+  for (const mistake of settings.mistakes ?? []) log.warn({ mistake }, "ignored an invalid setting");
   const problem = interfaceProblem(settings.interfaces);
   if (problem !== null) log.warn({ problem }, "a configured interface is not usable");
   await makeStateDir(settings.stateDir);

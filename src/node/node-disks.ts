@@ -69,7 +69,7 @@ export class NodeDisks {
       if (this.#seen && JSON.stringify(before) !== JSON.stringify(disks)) this.#deps.onChange();
       this.#seen = true;
     } catch (error) {
-      this.#deps.log.warn({ error: messageOf(error) }, "the disks cannot be listed");
+      this.#deps.log.warn({ error: messageOf(error) }, "could not list the disks of this node");
     }
   }
 }

@@ -25,7 +25,7 @@ export async function fittingGroups(
   const fitting = fittingPgNum(room, { count, size, wanted: pgNum ?? usualPgs });
   if (fitting !== null && (pgNum === undefined || fitting === pgNum)) return fitting;
   const short = tooFewGroupsText(osds, room, count * size * (pgNum ?? usualPgs));
-  throw needed(`${short}${pgNum === undefined ? "" : ", or ask for fewer with --pg-num"}`);
+  throw needed(`${short}${pgNum === undefined ? "" : ", or request fewer placement groups with --pg-num"}`);
 }
 
 interface Room {

@@ -10,7 +10,7 @@ export class Residents {
   readonly upkeep: Upkeep = () => [
     {
       follows: ["document"],
-      trouble: "a feature could not apply the cluster document",
+      trouble: "could not apply a change of the cluster's settings",
       run: () => this.follow(),
     },
   ];

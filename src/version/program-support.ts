@@ -45,7 +45,7 @@ export function supportProblem(
   const ended = program === "ceph" ? cephEnds[major] : etcdEnds[`${major}.${minor}`];
   if (ended === undefined || today <= ended) return undefined;
   const name = program === "ceph" ? "Ceph" : "etcd";
-  return `${name} ${version} has had no fixes since ${ended}. Install a newer release.`;
+  return `${name} ${version} has not received fixes since ${ended}. Install a newer release.`;
 }
 
 /** The newest Ceph release that the test suite runs on. */

@@ -89,7 +89,7 @@ labSuite("the web page", () => {
       await button(`Add ${disks[at]}`, part(`Disks of ${node}`)).click();
     await picture(page, "disks");
     await open("Overview");
-    await page.getByText("The cluster is healthy: 3 nodes and 3 disks work.").waitFor();
+    await page.getByText("The cluster is healthy: 3 nodes and 3 disks are working.").waitFor();
     await part("Copies").getByText("3 copies, each on a different node.").waitFor();
     expect(await page.getByRole("article", { name: /^n\d$/ }).count()).toBe(3);
   });
@@ -198,7 +198,7 @@ labSuite("the web page", () => {
     await picture(page, "why");
     expect(await page.getByRole("dialog").innerText()).toContain("n3 is lost");
     await page.keyboard.press("Escape");
-    await part("In progress").getByText("Ceph has yet to restore").waitFor();
+    await part("In progress").getByText("Ceph must still restore").waitFor();
   });
 
   it("says that it knows nothing once the page is disabled, and has lost its session after", async () => {

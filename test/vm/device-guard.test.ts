@@ -39,7 +39,11 @@ vmSuite("a stopped OSD in a virtual machine", () => {
       luks: { osd: "cccccccc-bbbb-4ccc-8ddd-eeeeeeeeeeee" },
       left: { stranger: true, own: false },
       volume: [expect.stringContaining("is used by the LVM volume shelf-book"), is],
-      inactive: [expect.stringContaining("may hold osd.3, whose volume /dev/mapper/shelf-book is missing")],
+      inactive: [
+        expect.stringContaining(
+          "may hold osd.3, because the volume /dev/mapper/shelf-book of that OSD is missing",
+        ),
+      ],
     });
   });
 });

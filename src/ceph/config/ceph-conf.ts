@@ -227,7 +227,9 @@ function networksIn(list: string): string[] {
 function entry(key: string, value: string): string {
   // With a line break or a comment character, Ceph would read something other than this value.
   if (/[\n\r;#]/.test(value)) {
-    throw new MicrocephError("USAGE", `not a value for ceph.conf: ${key}`, { data: { key } });
+    throw new MicrocephError("USAGE", `the value of ${key} cannot be written to ceph.conf`, {
+      data: { key },
+    });
   }
   return `${key} = ${value}\n`;
 }

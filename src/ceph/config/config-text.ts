@@ -23,7 +23,7 @@ export function configText(lines: readonly string[]): string {
     if (/[\p{Cc}\u2028\u2029]/u.test(line.replaceAll("\t", ""))) {
       throw new MicrocephError(
         "USAGE",
-        `not a line of a configuration file: ${JSON.stringify(line.slice(0, 80))}`,
+        `this line is not valid in a configuration file: ${JSON.stringify(line.slice(0, 80))}`,
       );
     }
   }

@@ -92,7 +92,7 @@ export function renderKeyring(entries: readonly KeyringEntry[]): string {
       const lines = [`[${entity}]`, `\tkey = ${key}`];
       for (const [service, capability] of Object.entries(capabilities)) {
         if (!/^(mon|osd|mds|mgr)$/.test(service) || !capabilityPattern.test(capability)) {
-          throw new MicrocephError("USAGE", `not a capability of ${entity}: ${service}`);
+          throw new MicrocephError("USAGE", `the ${service} capability of ${entity} is not valid`);
         }
         lines.push(`\tcaps ${service} = "${capability}"`);
       }

@@ -60,7 +60,7 @@ async function empty(deps: DaemonDeps, path: string, own: OwnStore): Promise<voi
   if (device === null) {
     deps.log.warn(
       { path, osd: own.uuid },
-      "the device no longer contains the removed OSD, so it was not erased",
+      "the device was not erased, because it no longer contains the removed OSD",
     );
     return;
   }

@@ -332,6 +332,9 @@ async function readPlan(deps: Pick<DaemonDeps, "paths">, uuid: string): Promise<
 
 async function requirePlan(deps: DaemonDeps, uuid: string): Promise<OsdPlan> {
   const plan = await readPlan(deps, uuid);
-  if (!plan) throw new MicrocephError("NOT_FOUND", `there is no plan for an OSD ${uuid}`, { data: { uuid } });
+  if (!plan)
+    throw new MicrocephError("NOT_FOUND", `this node has no record of creating the OSD ${uuid}`, {
+      data: { uuid },
+    });
   return plan;
 }

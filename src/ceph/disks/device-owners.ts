@@ -116,7 +116,7 @@ export function osdsOn(
   if (reasons.length === 0 && holders.some((text) => text !== null && container.test(text))) {
     for (const { path, device: there, who } of owners) {
       if (path !== null && there === null && volume.test(path)) {
-        reasons.push(`may hold ${who}, whose volume ${path} is missing`);
+        reasons.push(`may hold ${who}, because the volume ${path} of that OSD is missing`);
       }
     }
   }

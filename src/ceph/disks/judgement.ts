@@ -53,7 +53,7 @@ export async function judge(
   if (isOnRbd(device, devices)) {
     return judged({
       ...found,
-      unreadable: "is a mapped RBD image or lies on one, and Ceph cannot store its data in itself",
+      unreadable: "is a mapped RBD image or part of one, and an OSD cannot be stored inside Ceph",
     });
   }
   // What is in use anyway is not read: a disk that hangs would only be asked once more.

@@ -32,7 +32,7 @@ export function planDepartures(facts: DepartureFacts): DeparturePlan {
     const osds = facts.osds.get(handle) ?? [];
     const why =
       leaving === "dead" && alive
-        ? "was to be removed as dead, but it is online"
+        ? "is online, so it cannot be removed with --dead"
         : !stays
           ? "cannot be removed because no other member that stays is online"
           : facts.etcd.includes(handle)

@@ -68,7 +68,7 @@ export function planRemoval(facts: RemovalFacts): {
     return { step: "drain", reason: `osd.${osd} is being removed: its data moves to other OSDs first` };
   if (isSafe === true) return { step: "purge", reason: `no data depends on osd.${osd}` };
   if (hold?.kind === "too-full" && drainedFrom !== null) {
-    return { step: "pause", reason: `the drain of osd.${osd} pauses: ${hold.reason}` };
+    return { step: "pause", reason: `pausing the drain of osd.${osd}: ${hold.reason}` };
   }
   if (hold?.kind === "too-full" || hold?.kind === "unmappable") {
     return { step: null, reason: `the drain of osd.${osd} cannot finish: ${hold.reason}` };

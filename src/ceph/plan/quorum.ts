@@ -89,7 +89,7 @@ export function planQuorum(facts: QuorumFacts): QuorumPlan {
   const target = quorumSize(staying.length);
   const reasons: string[] = [];
   for (const { handle, alive, leaving } of facts.members) {
-    if (leaving === "dead" && alive) reasons.push(`${handle} was to be removed as dead, but it is online`);
+    if (leaving === "dead" && alive) reasons.push(`${handle} is online, so it cannot be removed with --dead`);
   }
   const planned = (next: QuorumStep | null, beside: QuorumStep | null = null): QuorumPlan => ({
     target,
@@ -299,7 +299,7 @@ function growMonitors(
     (name) => !facts.monitorsInQuorum.includes(name) && !facts.monitorsLost.includes(name),
   );
   if (down.length > 0) {
-    reasons.push(`no monitor is added while a monitor is out of quorum: ${down.join(", ")}`);
+    reasons.push(`no new monitor is added while an existing monitor is out of quorum: ${down.join(", ")}`);
     return null;
   }
   // A newcomer that fails must not cost the quorum: it would not be made, and nothing else be decided meanwhile.

@@ -126,7 +126,7 @@ export function cephPlanners(
       // A monitor that was restored from a snapshot may answer alone. Acting on its map would remove the real ones.
       if (monmap.epoch < recordedEpoch(deps.entries())) {
         deps.explain("seats", [
-          `a monitor answers with an outdated map (epoch ${monmap.epoch}), so none is changed`,
+          `a monitor answers with an outdated map (epoch ${monmap.epoch}), so no monitor is added or removed for now`,
         ]);
         return [];
       }

@@ -181,7 +181,7 @@ export function cephExecutors(
         // This is safe even if the node is alive, because its agent confirms before each irreversible action that the
         // entry is open.
         if (entry.kind === kinds.voter) await deps.voters.takeOut(voterBody.parse(entry.body).handle, signal);
-        return agentGone("the node that had to carry out the decision was declared dead or removed");
+        return agentGone("the responsible node was declared dead or was removed");
       }
       try {
         return await executor(entry, signal);

@@ -34,7 +34,7 @@ export function isDeferred(entries: readonly Entry[]): boolean {
   return originOf(entries).deferCeph === true && bootstrapOf(entries) === undefined;
 }
 
-export const deferredText = "the cluster has no Ceph yet: microceph cluster bootstrap-ceph";
+export const deferredText = "the cluster has no Ceph yet; to start it, run: microceph cluster bootstrap-ceph";
 
 /**
  * Whether Ceph has been adopted but not taken over. The cluster then makes only the changes that an operator requests.

@@ -63,7 +63,7 @@ export function rebuildExecutor(deps: RebuildDeps): Executor {
     if (!(await deps.cancel(agent, current, signal))) {
       throw new MicrocephError(
         "RECOVERY_REFUSED",
-        `the monitor has already been rebuilt, although ${reason}`,
+        `${reason}, but the rebuild cannot be withdrawn because the monitor has already been rebuilt`,
       );
     }
     return { state: "abandoned", reason, cancelAcknowledged: true };

@@ -109,7 +109,7 @@ export function renumberExecutor(deps: RenumberDeps): Executor {
     if (isNeedless || targets.some(({ isThere }) => !isThere)) {
       const why = isNeedless
         ? "the monitors are answering at their old addresses"
-        : "the monitor hosts changed again";
+        : "the addresses of the monitor hosts changed again";
       const ended = await abandon(entry, peers, why, signal);
       if (ended !== null) return ended;
     }

@@ -45,6 +45,9 @@ async function restartManager(node: LocalNode, signal: AbortSignal): Promise<voi
   await waitForAdminSocket(node, "mgr", signal);
   await evictRestartedManager(handle, { ceph: node.commands, pid: () => mgrPid(node, handle), signal }).catch(
     (error: unknown) =>
-      node.log.warn({ error: messageOf(error) }, "could not close the manager's former CephFS sessions"),
+      node.log.warn(
+        { error: messageOf(error) },
+        "could not close the CephFS sessions of the manager's previous process",
+      ),
   );
 }

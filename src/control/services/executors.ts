@@ -6,7 +6,7 @@ import type { Executors } from "../engine/executor-deps.ts";
 import type { KindRegistry } from "./registry.ts";
 import { isStillWanted, whileWanted } from "./still-wanted.ts";
 
-const outdated = "the configuration has changed since";
+const outdated = "the service's configuration changed after this decision was made";
 
 /** Errors that a retry on the same host would meet again. */
 const permanentErrors = ["PORT_IN_USE", "MISSING_PROGRAM", "PATH_TOO_LONG", "ADDRESS_UNAVAILABLE"] as const;

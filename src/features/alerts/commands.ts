@@ -60,9 +60,9 @@ export const commands: CliCommand[] = [
 
   command(
     "alert silence",
-    "Hold back all alerts for a time; incidents that last longer are reported afterwards",
+    "Silence all alerts for a time; incidents that outlast the silence are reported when it ends",
   )
-    .argument("<duration>", "such as 30m, 2h or 7d; off ends the silence")
+    .argument("<duration>", "length of the silence, such as 30m, 2h or 7d, or off to end it")
     .run(({ client, print }, duration) =>
       print(client.silenceAlerts({ seconds: duration === "off" ? 0 : parseDuration(duration) }), silenceText),
     ),

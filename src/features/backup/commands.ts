@@ -26,7 +26,7 @@ export const commands: CliCommand[] = [
         tell(
           blank,
           (text) =>
-            `Warning: ${text}, which is part of it. If that is a mistake, remove the blank and back up again.\n`,
+            `Warning: ${text}, which counts as part of the passphrase. If that is a mistake, remove the space and back up again.\n`,
         );
       }
       const reply = await client.backup({ path: resolve(file), passphrase });
@@ -76,8 +76,8 @@ async function passphraseOf(io: CliIo, file: string | undefined): Promise<[strin
 
 /** Describes a blank at either end of a passphrase, where an editor does not show it. */
 function blankOf(passphrase: string): string | null {
-  if (passphrase !== passphrase.trimEnd()) return "the passphrase ends with a blank";
-  return passphrase === passphrase.trimStart() ? null : "the passphrase begins with a blank";
+  if (passphrase !== passphrase.trimEnd()) return "the passphrase ends with a space";
+  return passphrase === passphrase.trimStart() ? null : "the passphrase begins with a space";
 }
 
 function withBlankNamed(error: unknown, passphrase: string): unknown {
@@ -85,8 +85,8 @@ function withBlankNamed(error: unknown, passphrase: string): unknown {
   const blank = blankOf(passphrase);
   const hint =
     blank === null
-      ? "Check the passphrase. If the file that was used for the backup had a blank at the end of its line, that blank is part of the passphrase."
-      : `Note that ${blank}. Remove the blank and try again.`;
+      ? "Check the passphrase. If the file that was used for the backup had a space at the end of its line, that space is part of the passphrase."
+      : `Note that ${blank}. Remove the space and try again.`;
   return new MicrocephError(error.code, error.message, { data: error.data, hint });
 }
 

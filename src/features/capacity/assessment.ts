@@ -127,7 +127,7 @@ function doubtAboutOsds(view: SpaceView, now: SpaceView, { members, downOsds }: 
     ({ handle, alive }) => !alive && now.forecast.osds.some(({ host, up }) => up && host === handle),
   );
   if (silent.length > 0) {
-    return `there is no answer from ${listed(silent.map(({ name }) => name))}, where Ceph still counts OSDs as up`;
+    return `there is no answer from ${listed(silent.map(({ name }) => name))}, although Ceph still counts the OSDs there as up`;
   }
   return view.forecast.osds.some(({ id, up }) => up && downOsds.includes(id))
     ? "an OSD has just stopped"
@@ -152,7 +152,7 @@ function exposureFindings(survives: Survival, view: SpaceView, { members, monito
     {
       code: "FAILURE_NOT_SURVIVED",
       severity: "warning",
-      text: `the cluster has ${members.length} nodes, but does not survive the failure of every one: ${survives.reasons.join("; ")}`,
+      text: `the cluster has ${members.length} nodes, but the failure of a single node can stop it: ${survives.reasons.join("; ")}`,
       remedy:
         storageHosts.size < 3
           ? `add a disk on ${listed(diskless, "or")} so that three hosts have disks, or give two hosts at least two disks each and run \`microceph pool convert\`; \`microceph capacity --add NODE=SIZE\` shows the effect of a disk`
@@ -172,6 +172,6 @@ function growthFindings(pools: readonly PoolCapacity[], now: number): Finding[] 
   if (!first?.fullAt || Date.parse(first.fullAt) - now > warningDays * 86_400_000) return [];
   const text = `at the current rate of growth, pool ${first.pool} will be full on ${first.fullAt.slice(0, 10)}; ${first.limit}`;
   const remedy =
-    "delete data, or add a disk; `microceph capacity --add NODE=SIZE` shows what a disk would gain";
+    "delete data, or add a disk; `microceph capacity --add NODE=SIZE` shows how much space a disk would add";
   return [{ code: "FULL_SOON", severity: "warning", text, remedy }];
 }

@@ -10,12 +10,15 @@ import { headroomRows } from "./headroom-text.ts";
 import { listed, percent } from "./words.ts";
 
 export const commands: CliCommand[] = [
-  command("capacity", "Show free space and what the cluster survives; --add NODE=SIZE tries out a new disk"),
+  command(
+    "capacity",
+    "Show free space and what the cluster survives; --add NODE=SIZE predicts the effect of a new disk",
+  ),
 
   command("capacity [show]", "Show what the cluster survives and how much each pool can still store")
     .option(
       "--add <node=size>",
-      "show what a new disk would gain, for example n2=4T or n2=2x500GiB:ssd; T and TB are powers of ten, as on a disk's label; may be repeated",
+      "show how much space a new disk would add, for example n2=4T or n2=2x500GiB:ssd; T and TB are powers of ten, as on a disk's label; may be repeated",
       (disk: string, before: readonly string[] = []) => [...before, disk],
     )
     .run(({ client, print, paint }, { add }) =>
@@ -37,13 +40,13 @@ export const commands: CliCommand[] = [
       ),
     ),
 
-  command("capacity restore-full-ratio", "End a temporary raise of the full ratio now").run(
+  command("capacity restore-full-ratio", "Restore the full ratio now, after it was raised temporarily").run(
     ({ client, print }) =>
       print(client.restoreFullRatio(), ({ ratio, changed }) =>
         line(
           changed
             ? `Restored the full ratio to ${percent(ratio)}.`
-            : `The full ratio is ${percent(ratio)}; no raise is in effect.`,
+            : `The full ratio is ${percent(ratio)} and is not temporarily raised.`,
         ),
       ),
   ),
@@ -60,7 +63,9 @@ export function capacityText(report: Capacity, now: string, paint: Paint): strin
     pool.survives.hosts === null ? "unknown" : pool.survives.text,
   ]);
   const notes = [
-    ...(pools.length > 1 ? ["Pools share the disks: WRITABLE applies if only that pool grows."] : []),
+    ...(pools.length > 1
+      ? ["Pools share the disks, so each WRITABLE figure assumes that no other pool grows."]
+      : []),
     ...(pools.some((pool) => fullText(pool) === "unknown")
       ? ["FULL BY needs one day of usage history."]
       : []),
@@ -121,7 +126,7 @@ function hostTable(hosts: readonly HostCapacity[], paint: Paint): string {
       size(usedBytes),
       size(strandedBytes),
     ]);
-  const note = "STRANDED space stays empty, because a smaller host or a fuller disk runs out first.\n";
+  const note = "STRANDED space cannot be used, because a smaller host or a fuller disk fills up first.\n";
   return rows.length === 0 ? "" : table(["HOST", "SIZE", "USED", "STRANDED"], rows, paint) + note;
 }
 

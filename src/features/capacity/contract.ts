@@ -88,15 +88,15 @@ export const capacityEndpoints = {
     body: z.strictObject({
       seconds: z
         .int()
-        .min(10, "a raise lasts at least 10 seconds")
-        .max(longestRaiseSeconds, "a raise lasts at most 4 hours")
+        .min(10, "the full ratio must be raised for at least 10 seconds")
+        .max(longestRaiseSeconds, "the full ratio can be raised for at most 4 hours")
         .default(1800),
       confirmed: flag("allow a ratio above 0.97, which uses the reserve of an OSD's database"),
     }),
     reply: z.object({ original: z.number(), raised: z.number(), until: time }),
   },
   restoreFullRatio: {
-    summary: "End a temporary raise of the full ratio now",
+    summary: "Restore the full ratio now, after it was raised temporarily",
     reply: z.object({ ratio: z.number(), changed: z.boolean() }),
   },
 } as const satisfies Record<string, Endpoint>;

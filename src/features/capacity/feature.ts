@@ -62,7 +62,7 @@ export const feature: Feature<typeof capacityEndpoints> = {
     (node.resident(CapacityWatch).member?.assessment().findings ?? []).map(({ code, severity, text }) => ({
       code,
       severity,
-      text: `${text}; \`microceph doctor\` shows what helps`,
+      text: `${text}; \`microceph doctor\` shows what to do`,
     })),
   handlers: {
     capacity: async (_, { daemon }) => (await memberWatchOf(daemon).renewed()).report,

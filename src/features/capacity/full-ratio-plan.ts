@@ -62,7 +62,7 @@ export function planRaise(facts: RaiseFacts, confirmed: boolean): Pick<Raise, "o
   if (fullest.fill < original) {
     throw refusal(
       `no OSD is full: the fullest, ${state}, and writes stop at ${percent(original)}`,
-      "Deleting data works without a raise. Run `microceph capacity` to see how much can still be written.",
+      "You can delete data without raising the full ratio. Run `microceph capacity` to see how much can still be written.",
     );
   }
   const needed = fullest.fill + leastRoom;

@@ -30,7 +30,7 @@ export function fullnessFindings(view: SpaceView): Finding[] {
     const main = mainPoolOn(view, fullest);
     const cause = main === undefined ? "" : `; ${causeOf(view, fullest, main)}`;
     const deletion = isFull
-      ? "To delete data instead, stop the programs that write, run `microceph capacity raise-full-ratio`, and then delete images, files or objects. `microceph pool remove` works without that"
+      ? "To delete data instead, stop the programs that write, run `microceph capacity raise-full-ratio`, and then delete images, files or objects. `microceph pool remove` works without raising the ratio"
       : "Alternatively, delete data";
     const remedy = `${diskAdvice(view, osds, main)}. ${deletion}`;
     return [{ code, severity: isFull ? "error" : "warning", text: `${state}${effect}${cause}`, remedy }];

@@ -55,7 +55,7 @@ export const narrowCapabilities: Upkeep = (member) => {
     const narrowed = narrowedCapabilities(present, cephx, services);
     if (Object.keys(present).some((service) => narrowed[service] !== present[service])) {
       await ceph.run(["auth", "caps", entity, ...Object.entries(narrowed).flat()], call);
-      log.info({ entity, capabilities: narrowed }, "narrowed the capabilities of a daemon's key");
+      log.info({ entity, capabilities: narrowed }, "removed permissions that a daemon's key does not need");
     }
     store.put(storePrefix + entity, [...settled, ...services]);
     if (obstacle === null) return;
@@ -76,5 +76,11 @@ export const narrowCapabilities: Upkeep = (member) => {
       if (!users.has(key.slice(storePrefix.length))) store.delete(key);
     for (const [entity, cephx] of users) await narrow(entity, cephx, ceph, { deadlineMs: callMs, signal });
   };
-  return [{ follows: [], trouble: "could not narrow the capabilities of this node's daemons yet", run }];
+  return [
+    {
+      follows: [],
+      trouble: "could not yet remove unneeded permissions from the keys of this node's daemons",
+      run,
+    },
+  ];
 };

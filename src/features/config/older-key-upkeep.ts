@@ -41,5 +41,11 @@ export const reconcileOlderKeys: Upkeep = (member) => {
       await reconcileMutes(member, call);
     }
   };
-  return [{ follows: ["document"], trouble: "the health mutes for older keys could not be updated", run }];
+  return [
+    {
+      follows: ["document"],
+      trouble: "could not mute or unmute Ceph's health warnings about older keys",
+      run,
+    },
+  ];
 };

@@ -45,7 +45,10 @@ const connect =
 export const commands: CliCommand[] = [
   command("connect", "Give an outside client a key and the commands that set it up"),
 
-  kindCommand("linux", "Mount a file system and map an image on a Linux machine; without options, both")
+  kindCommand(
+    "linux",
+    "Mount a file system and map an image on a Linux machine; with options, set up only the storage that they name",
+  )
     .option(...fsOption)
     .option("--folder <name>", "confine the client to /volumes/NAME (default: the whole file system)")
     .option("--mount <path>", "mount point on the client (default: /mnt/FS)")
@@ -58,7 +61,10 @@ export const commands: CliCommand[] = [
     .option(...poolOption)
     .run(connect("libvirt")),
 
-  kindCommand("proxmox", "Add RBD and CephFS storage to Proxmox VE; without options, both")
+  kindCommand(
+    "proxmox",
+    "Add RBD and CephFS storage to Proxmox VE; with options, add only the storage that they name",
+  )
     .option(...poolOption)
     .option(...fsOption)
     .option(...folderOption)
@@ -70,7 +76,10 @@ export const commands: CliCommand[] = [
     .option(...folderOption)
     .run(connect("incus")),
 
-  kindCommand("kubernetes", "Add ceph-csi storage classes for RBD and CephFS; without options, both")
+  kindCommand(
+    "kubernetes",
+    "Add ceph-csi storage classes for RBD and CephFS; with options, add only the storage that they name",
+  )
     .option(...poolOption)
     .option(...fsOption)
     .option(...folderOption)

@@ -10,7 +10,7 @@ export const adoptCommand = command(
   .option("--dry-run", "list the OSDs found, without starting them")
   .option(
     "--without-monitors",
-    "trust the metadata on the disks when no monitor is available, for example after a restore",
+    "adopt the OSDs without checking them with Ceph's monitors, for example after a restore",
   )
   .option("--target <node>", "node whose disks are scanned (default: this node)")
   .run(async (session, { dryRun, withoutMonitors }) => {

@@ -137,7 +137,7 @@ export async function cancelDiskRemoval(
     throw new MicrocephError("REMOVAL_TOO_LATE", `osd.${osd} is not being removed, or is already removed`);
   }
   for (const [uuid] of open) cluster.document.setRemoval(uuid, null);
-  cluster.wake("disk removal called off");
+  cluster.wake("disk removal cancelled");
   return { osd };
 }
 

@@ -54,7 +54,9 @@ export async function judgeRemoval(
   const going = [...question.alsoLeaving, ...osds];
   const down = snapshot.osds.filter(({ id, up, reweight }) => !up && reweight > 0 && !going.includes(id));
   const downNote =
-    down.length === 0 ? "" : `. Not counted, because down: ${down.map(({ id }) => `osd.${id}`).join(", ")}`;
+    down.length === 0
+      ? ""
+      : `. These OSDs are down and were not counted: ${down.map(({ id }) => `osd.${id}`).join(", ")}`;
   const changes: Change[] = [
     ...modelChanges(snapshot, { moves: question.dueMoves ?? [], domain: question.dueStep }),
     // An OSD that is down cannot take data, and may never come back.
@@ -146,7 +148,7 @@ function unconfirmed(
     `without ${name}, only ${counted(left, level)} would have OSDs, but replicas are spread over ${level}s (--prohibit-crush-scaledown keeps the rule, with fewer replicas)${instead}${note}`,
     {
       data: { osds: [...osds], level },
-      hint: `The safe way is to add a disk first, so that enough ${level}s keep one, or to use \`microceph disk replace\`.${level === "rack" ? "" : risk}`,
+      hint: `The safe way is to add a disk first, so that enough ${level}s still have a disk, or to use \`microceph disk replace\`.${level === "rack" ? "" : risk}`,
     },
   );
 }

@@ -20,11 +20,11 @@ export const cephChecks: Readonly<Record<string, { readonly text: string; readon
   },
   MON_DISK_LOW: {
     text: "a monitor's file system is filling up; a monitor stops when it is full",
-    remedy: "free space on the file system of the state directory",
+    remedy: "free up space in the file system of the state directory",
   },
   MON_DISK_CRIT: {
     text: "a monitor's file system is nearly full; the monitor stops when it is full",
-    remedy: "free space on the file system of the state directory immediately",
+    remedy: "free up space in the file system of the state directory immediately",
   },
   OSD_DOWN: {
     text: "an OSD is down; its data has fewer replicas until it is back",
@@ -57,11 +57,11 @@ export const cephChecks: Readonly<Record<string, { readonly text: string; readon
   },
   POOL_FULL: { text: "a pool has reached its quota", remedy: "ceph osd pool get-quota POOL" },
   POOL_APP_NOT_ENABLED: {
-    text: "a pool is not marked with its use",
+    text: "a pool has no application tag, such as rbd, cephfs or rgw",
     remedy: "ceph osd pool application enable POOL APPLICATION",
   },
   OBJECT_UNFOUND: {
-    text: "the newest version of some objects is on no running disk",
+    text: "no running disk has the newest version of some objects",
     remedy: "bring back every host and disk that was down or was removed recently, and erase none of them",
   },
   POOL_NO_REDUNDANCY: {

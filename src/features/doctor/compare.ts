@@ -71,7 +71,7 @@ function littleRoom({ name, seen: { room } }: Examined): Finding[] {
     {
       ...{ code: "LITTLE_ROOM", severity: "error" },
       text: `${name} has only ${free} free in ${path}; its monitor and etcd store their data there and stop when it is full`,
-      remedy: `free space on that file system of ${name}`,
+      remedy: `free up space in that file system on ${name}`,
     },
   ];
 }

@@ -43,8 +43,10 @@ const unblock: Handler<"unblock"> = async ({ confirm }, { daemon }) => {
   if (!confirm) {
     throw new MicrocephError(
       "RECOVERY_UNCONFIRMED",
-      "this machine lacks everything that was written to the other machine after the copy was made, and data without a replica on another member is lost. Make sure that the other machine stays off, then run: microceph cluster unblock --yes-i-really-mean-it",
-      { hint: "Compare `microceph status` on another member before you confirm." },
+      "this machine does not have the data that was written to the other machine after the cloning. That data is lost unless another member has a replica. Make sure that the other machine stays off, then run: microceph cluster unblock --yes-i-really-mean-it",
+      {
+        hint: "Before you confirm, run `microceph status` on another member to check that your data is available.",
+      },
     );
   }
   guard.unblock();

@@ -22,7 +22,11 @@ export const commands: CliCommand[] = [
     "cluster failure-domain plan",
     "Show how much data a different failure domain would move, without changing anything",
   )
-    .argument("<level>", "the failure domain; auto widens it as hosts and zones are added", levels)
+    .argument(
+      "<level>",
+      "the failure domain; with auto, it changes from osd to host to rack as hosts and zones are added",
+      levels,
+    )
     .run(({ client, printResult }, level) =>
       printResult(
         client.planFailureDomain({ level }),
@@ -32,11 +36,15 @@ export const commands: CliCommand[] = [
     ),
 
   command("cluster failure-domain set", "Set the failure domain, or return to automatic selection")
-    .argument("<level>", "the failure domain; auto widens it as hosts and zones are added", levels)
+    .argument(
+      "<level>",
+      "the failure domain; with auto, it changes from osd to host to rack as hosts and zones are added",
+      levels,
+    )
     .option("--yes", "accept the data movement, regardless of its size")
     .option(
       "--confirm-failure-domain-downgrade",
-      "confirm a narrower failure domain, in which replicas may share a host or rack",
+      "confirm that replicas of the same data may then share a host or rack",
     )
     .option(...dryRunOption)
     .run(({ client, printResult }, level, { yes, dryRun, confirmFailureDomainDowngrade: confirmDowngrade }) =>
@@ -91,7 +99,7 @@ function domainText(report: FailureDomainReport): string {
       : `custom: new pools use the CRUSH rule ${defaultRule ?? "that Ceph chooses"}`;
   const lines = [
     `Failure domain  ${current ?? other}`,
-    `Set to          ${wish === "auto" ? "auto: widens when enough hosts or zones have disks" : wish}`,
+    `Set to          ${wish === "auto" ? "auto: changes to host or rack when enough hosts or zones have disks" : wish}`,
   ];
   if (next !== null) {
     const free = next.moved.bytes <= allowedBytes;

@@ -48,7 +48,7 @@ export function crushExecutors(deps: CrushExecutorDeps): Record<string, Executor
         (followers === undefined || followers.includes(pool.name)),
     );
     for (const pool of pools) await ceph().setPool(pool.name, "crush_rule", ourRules[to], call);
-    return done(`failure domain ${to}, ${pools.length} pools moved`, {
+    return done(`the failure domain is now ${to}; pools changed: ${pools.length}`, {
       pools: pools.map((pool) => pool.name),
     });
   };

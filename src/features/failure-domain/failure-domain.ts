@@ -150,7 +150,7 @@ async function plan(
   const state = await readCrush(commandsOf(cluster), call);
   const asked = { wish: spec.level, next: null, allowedBytes: allowedMoveBytes(cluster), obstacles: [] };
   if (typeof state === "string") {
-    const reasons = [`${state} up: nothing can be planned yet`];
+    const reasons = [`${state} up, so no change can be planned yet`];
     return { current: null, defaultRule: null, ...asked, reasons };
   }
   const { defaultRule, pools } = state;

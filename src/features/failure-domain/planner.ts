@@ -92,7 +92,7 @@ export function crushPlanner(
     if (bytes <= allowed) return [proposal];
     const step = proposal.kind === kinds.topology ? "cluster zone set" : "cluster failure-domain set";
     deps.explain(proposal.kind, [
-      `${proposal.reason}; about ${bytes} bytes would move: consent is needed (\`microceph ${step} … --yes\`)`,
+      `${proposal.reason}; about ${bytes} bytes would move, so your consent is needed: run \`microceph ${step} … --yes\``,
     ]);
     return [];
   }

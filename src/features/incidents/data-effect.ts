@@ -27,7 +27,7 @@ export function dataEffect(
   const hasState = (pattern: RegExp): boolean => groupStates.some((state) => pattern.test(state));
   if (hasCode(symptoms, "OBJECT_UNFOUND") || hasState(/unfound/)) {
     const text =
-      "The newest version of some objects is on no running disk, so reads and writes of them wait.";
+      "No running disk has the newest version of some objects, so reads and writes of those objects are blocked.";
     return { state: "damaged", text };
   }
 

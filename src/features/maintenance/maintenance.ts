@@ -145,7 +145,7 @@ function maintenanceOf(member: NamedMember, { cluster, daemon, signal }: MemberW
         `Check if there are at least a majority of mon services, 1 mds service, and 1 mgr service in the cluster besides those in node '${name}'.`,
         othersServe,
       ),
-      change(`Remember that node '${name}' is in maintenance.`, async () => {
+      change(`Record that node '${name}' is in maintenance.`, async () => {
         const before = maintainedOf(cluster.document, handle);
         const flags = set_noout ? await hostFlags() : [];
         // One that somebody set before stays when maintenance ends.
@@ -157,7 +157,7 @@ function maintenanceOf(member: NamedMember, { cluster, daemon, signal }: MemberW
         });
       }),
       ...(set_noout ? nooutSteps("set") : []),
-      change(`Hand over what is active in node '${name}': manager and metadata server.`, handOver),
+      change(`Fail over the active manager and metadata server of node '${name}'.`, handOver),
     ];
     if (stop_osds) {
       steps.push(
@@ -186,7 +186,7 @@ function maintenanceOf(member: NamedMember, { cluster, daemon, signal }: MemberW
       steps.push(change(`Start osd service in node '${name}'.`, () => control("start", stopped)));
     }
     if (memory === null || memory.noout) steps.push(...nooutSteps("unset"));
-    steps.push(change(`Forget that node '${name}' is in maintenance.`, async () => remember(null)));
+    steps.push(change(`Record that node '${name}' has left maintenance.`, async () => remember(null)));
     return steps;
   }
 
@@ -242,7 +242,7 @@ function maintenanceOf(member: NamedMember, { cluster, daemon, signal }: MemberW
     if (missing.length === 0) return;
     throw new MicrocephError(
       "NO_QUORUM",
-      `besides those in node '${name}', there are fewer than ${missing.join(" and ")}${besides(others)}`,
+      `without node '${name}', the cluster would have less than ${missing.join(" and ")}${besides(others)}`,
     );
   }
 
@@ -259,7 +259,7 @@ function maintenanceOf(member: NamedMember, { cluster, daemon, signal }: MemberW
     if (osds.length === 0 || (await hostFlags()).includes("noout") === wanted) return;
     throw new MicrocephError(
       "PROGRAM_FAILED",
-      `the host ${handle} has ${wanted ? "no 'noout' flag" : "the 'noout' flag still"}`,
+      `the host ${handle} ${wanted ? "does not have" : "still has"} the 'noout' flag`,
     );
   }
 

@@ -129,7 +129,7 @@ export async function foundAlone(
     await daemon.settled();
   }
   const cluster = daemon.cluster as MemberContext | null;
-  if (cluster === null) throw new MicrocephError("INTERNAL", "the cluster did not start");
+  if (cluster === null) throw new MicrocephError("INTERNAL", "the new cluster did not start");
   return cluster;
 }
 

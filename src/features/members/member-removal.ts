@@ -349,7 +349,7 @@ function tolerance(members: number, votes: number, offline: readonly string[]): 
   const tolerated = Math.floor((votes - 1) / 2);
   const survives =
     tolerated === 0
-      ? "only as long as the node with the single voter and monitor keeps running"
+      ? "only while the node with the only voter and monitor keeps running"
       : tolerated === 1
         ? "the loss of one node"
         : `the loss of ${tolerated} nodes`;

@@ -12,7 +12,10 @@ export function admissionPeriodPlanner({
     const until = correctedAdmissionEnd(document.view().admission, deps.now());
     if (until === null) return [];
     document.setAdmission("auto", until);
-    deps.log.warn({ until }, "the period of automatic admission was dated in the future, and was shortened");
+    deps.log.warn(
+      { until },
+      "the period of automatic admission was set by a clock that ran ahead, so it was shortened",
+    );
     return [];
   };
 }

@@ -20,7 +20,7 @@ export const commands: CliCommand[] = [
       show(watch, () => print(client.mesh(), (status) => meshStatusText(status, paint))),
     ),
 
-  command("mesh approve", "Admit pending nodes to the cluster")
+  command("mesh approve", "Admit nodes that are waiting for approval")
     .argument("[node...]", "node names, or PeerId prefixes of at least six characters")
     .option("--all", "approve all nodes that are pending now")
     .run(async ({ client, print, tell }, nodes, options) => {

@@ -57,7 +57,7 @@ export function decisionsText(mesh: MeshStatus, paint: Paint): string {
   const { lease } = mesh;
   const last = `last decision ${lastDecision(mesh)}`;
   if (isElecting(mesh)) return `${paint("yellow", "the voters are electing a leader")}; ${last}`;
-  if (lease.quorum === "lost") return `${paint("red", "none possible: no quorum")}; ${last}`;
+  if (lease.quorum === "lost") return `${paint("red", "no quorum, so no decisions can be made")}; ${last}`;
   const leader =
     lease.holder === null ? "no leader yet" : `${nameOf(mesh, lease.holder)} leads (epoch ${lease.epoch})`;
   return `${paint("green", "quorum ok")}; ${leader}; ${last}`;
@@ -109,7 +109,7 @@ function selfText(mesh: MeshStatus, paint: Paint): string {
 
 function windowText(mesh: MeshStatus): string {
   const { open, until } = mesh.self.window;
-  if (!open) return "shut: no cluster may claim this node; `microceph mesh join` opens the window";
+  if (!open) return "closed: no cluster may claim this node; `microceph mesh join` opens the window";
   const rest = until === null ? undefined : left(until, mesh.asOf);
   return `open: a cluster may claim this node${rest ? ` for another ${rest}` : ""}`;
 }
@@ -195,7 +195,7 @@ function pendingBlock(mesh: MeshStatus, node: PendingNode, paint: Paint): string
 function nextStep(mesh: MeshStatus, node: PendingNode, paint: Paint): string {
   const mode = mesh.cluster?.admission.mode;
   if (!node.windowOpen)
-    return `its join window is shut: run ${paint("bold", "microceph mesh join")} on ${node.name}`;
+    return `its join window is closed: run ${paint("bold", "microceph mesh join")} on ${node.name}`;
   if (mode === "auto") return "nothing to do: the node is admitted automatically";
   const command = `microceph mesh approve ${referenceOf(mesh, node)}`;
   if (mode === "closed")

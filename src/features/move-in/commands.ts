@@ -15,7 +15,7 @@ export const commands: CliCommand[] = [
       "/var/snap/microceph",
     )
     .option("--back", "move the daemon back to the MicroCeph snap; possible until `cluster take-over`")
-    .option("--bypass-safety-checks", "stop the daemon even if that blocks clients")
+    .option("--bypass-safety-checks", "stop the daemon even if clients cannot read or write meanwhile")
     .run(async ({ client, print, printResult }, daemon, options) => {
       const from = resolve(options.from);
       if (daemon === undefined) {

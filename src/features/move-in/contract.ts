@@ -15,7 +15,7 @@ const source = z.strictObject({
 export const moveRequest = source.extend({
   daemon: z.string().max(300).describe("as the plan names it: osd.1, mon.n1"),
   back: flag("move the daemon back to the MicroCeph snap; possible until `cluster take-over`"),
-  bypass_safety_checks: flag("stop the daemon even if that blocks clients"),
+  bypass_safety_checks: flag("stop the daemon even if clients cannot read or write meanwhile"),
 });
 export type MoveRequest = Shape<typeof moveRequest>;
 

@@ -103,14 +103,15 @@ export async function obstacleOf(
     return `MicroCeph runs Ceph ${other}, but this node has ${installed}: install the same release first`;
   if (type === "osd") return osdObstacle(cluster, mover, call);
   if (id !== cluster.handle)
-    return `Ceph knows this member as ${cluster.handle}: ${type === "mon" ? "once other hosts have monitors, stop it, `ceph mon remove` it and" : "stop it and"} run \`microceph enable ${type}\``;
+    return `the daemon's name differs from this member's name in Ceph, ${cluster.handle}, so the daemon must be replaced: ${type === "mon" ? "once other hosts have monitors, stop this monitor, remove it with `ceph mon remove`, and" : "stop it and"} run \`microceph enable ${type}\``;
   const stop = `stop it first: snap stop --disable microceph.${type}`;
   if (type === "mon") {
     const endpoint = monitorEndpoint(cluster);
     if (endpoint === undefined || !cluster.mayHaveMonitor) return "it was removed from the monitor map";
     if (!cluster.deps.cephNode.deps.hasAddress(hostOf(endpoint))) return `${endpoint} is not on this host`;
     const isNeeded = (cluster.deps.cephNode.access?.monitors.length ?? 0) < 3;
-    if (await answersAt(endpoint)) return isNeeded ? `${stop} (Ceph has no quorum until it has moved)` : stop;
+    if (await answersAt(endpoint))
+      return isNeeded ? `${stop} (Ceph then has no quorum until this monitor has moved)` : stop;
   }
   return (await runsThere(mover)) ? stop : null;
 }

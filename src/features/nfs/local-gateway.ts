@@ -124,7 +124,7 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
       signal.throwIfAborted();
       this.#node.log.warn(
         { error: messageOf(error) },
-        "could not close the former CephFS sessions of the NFS gateway",
+        "could not close the CephFS sessions of the NFS gateway's previous process",
       );
     });
   }

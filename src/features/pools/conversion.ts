@@ -114,7 +114,7 @@ function namedPools(layout: Layout, names: readonly string[], facts: LayoutFacts
     const remedy = `microceph pool set-rf --size ${twoHostTarget.size} ${wider.name}`;
     throw new MicrocephError(
       "USAGE",
-      `pool ${wider.name} keeps ${wider.size} copies; to give some up, first run: ${remedy}`,
+      `pool ${wider.name} keeps ${wider.size} copies; to reduce that number, first run: ${remedy}`,
     );
   }
   return named.filter(({ rule, size }) => rule !== twoHostTarget.rule || size !== twoHostTarget.size);

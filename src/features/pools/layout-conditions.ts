@@ -29,7 +29,7 @@ export function layoutConditions({
     const benefit = isAtRisk
       ? "Ceph's balancer may put three of them on one host, whose failure would then block I/O; to keep three copies on different hosts"
       : "to keep three copies on different hosts and free a quarter of their space";
-    const text = `${disks.size} hosts have disks, but four copies are still kept of ${wide}; ${benefit}, run: microceph pool convert --yes`;
+    const text = `${disks.size} hosts have disks, but the cluster still keeps four copies of ${wide}; ${benefit}, run: microceph pool convert --yes`;
     return [(isAtRisk ? warning : info)("POOLS_KEEP_FOUR_COPIES", text)];
   }
   // Without a third member, the monitors do not survive the loss of a host, whatever the pools do.
@@ -53,6 +53,8 @@ export function oneDiskText(disks: ReadonlyMap<string, number>): string {
     return `${small} and ${large} have one disk each. If either host or disk fails, reads and writes stop until it is back, but no data is lost. To keep working, add a disk to a third host, or a second disk to both hosts`;
   }
   const loss =
-    count >= fullSize ? `, and data that has all its copies on ${large} is lost if its disks are` : "";
+    count >= fullSize
+      ? `. Some data has all its copies on ${large}, and is lost if the disks of ${large} are lost`
+      : "";
   return `${small} has only one disk, so it cannot hold two copies. If ${large} fails, reads and writes stop until it is back${loss}. The failure of ${small} or of any one disk loses no data. To survive the failure of either host, add a second disk to ${small}, or a disk to a third host`;
 }

@@ -23,7 +23,7 @@ const resultSchema = z.object({ hosts: rebuildReply.shape.hosts, fileSystems: z.
 
 /** Why it cannot be done, whatever is declared lost; null when it can. Whoever acts on it asks the monitors once more. */
 function refusal(cluster: KnowsMembers & Pick<MemberContext, "cephView" | "quorum">): string | null {
-  if (fsidOf(cluster.journal.entries()) === null) return "there is no Ceph yet";
+  if (fsidOf(cluster.journal.entries()) === null) return "Ceph is not bootstrapped yet";
   if (!cluster.quorum.report().ok) {
     return "a majority of the voters is unreachable; recover the voters first: microceph cluster recover --dry-run";
   }
@@ -54,7 +54,7 @@ export const planMonitorRebuild: Handler<"planMonitorRebuild"> = (_, { cluster }
     steps: [
       "stop each reachable OSD briefly, read the cluster maps and its key, and start it again; its data is not modified",
       "build one monitor from those maps, with a new key so that no former monitor can rejoin",
-      "move the stores of former monitors aside without deleting them, and recreate the other monitors from the first",
+      "move the stores of former monitors aside without deleting them, and recreate the other monitors from the rebuilt monitor",
       "register the managers, metadata servers, gateways and OSDs again, and recover the file systems from their pools",
       "NOT recovered: keys of other users (`ceph auth`), settings (`ceph config`), dashboard users and modules, and disk encryption keys (disks that are locked now stay locked). A node that was restored from a backup restores these",
     ],

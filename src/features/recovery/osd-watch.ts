@@ -34,7 +34,7 @@ const osdMapSchema = z.object({
 type MappedOsd = z.infer<typeof osdMapSchema>["osds"][number];
 
 const failing = `it crashed or stalled ${failureLimit} times within an hour`;
-const unmapped = "it is not in Ceph's OSD map, as after `ceph osd purge`";
+const unmapped = "it is not in Ceph's OSD map, probably because of `ceph osd purge`";
 
 export interface OsdWatchDeps {
   readonly daemons: DaemonDeps;

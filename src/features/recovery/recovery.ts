@@ -68,7 +68,7 @@ async function survey(cluster: MemberContext, signal: AbortSignal): Promise<Surv
     if (quorum.report().ok || there.length * 2 > voting.length) {
       const majority = `a majority of the voters is reachable (${names || "another side"})`;
       return cluster.cephView.silent && fsidOf(journal.entries()) !== null
-        ? `${majority}, but Ceph's monitors do not answer; to see what the cluster does about that, run: microceph plan`
+        ? `${majority}, but Ceph's monitors do not answer; to see how the cluster will repair them, run: microceph plan`
         : `${majority}, so no recovery is needed`;
     }
     if (!cluster.voter.votes) {

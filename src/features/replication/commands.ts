@@ -137,7 +137,7 @@ export const commands: CliCommand[] = [
   siteCommand(
     "promote",
     "primary",
-    "promote even if the remote site is not demoted; changes that it has not sent are lost",
+    "promote even if the remote site is not demoted; changes that the remote site has not sent yet are lost",
   ),
   siteCommand("demote", "non-primary", "has no effect; accepted for compatibility with MicroCeph scripts"),
 ];

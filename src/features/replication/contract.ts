@@ -154,7 +154,7 @@ export const replicationEndpoints = {
   },
   enableFileMirror: {
     summary:
-      "Enable daemons that copy folders to other sites; the job ends when they run, with a PlacedReport",
+      "Enable daemons that copy directories to other sites; the job ends when they run, with a PlacedReport",
     body: placementRequest,
   },
   disableFileMirror: {
@@ -173,7 +173,7 @@ export const replicationEndpoints = {
     reply: z.array(remoteRow),
   },
   importRemote: {
-    summary: "Add another site by its token",
+    summary: "Add a remote site, using the token that it created",
     params: remoteParams,
     body: z.strictObject({
       token: z.string().min(1).max(8192),

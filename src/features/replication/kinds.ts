@@ -23,7 +23,7 @@ type MirrorType = "rbd-mirror" | "cephfs-mirror";
 export const imageMirrorKind: ServiceKind = {
   type: "rbd-mirror",
   title: "RBD mirror daemon",
-  outage: "The images of other sites are not replicated to this one.",
+  outage: "The images of other sites are not being replicated to this site.",
   spec: placementSpec,
   ...withoutConfig,
   configFor: () => ({}),
@@ -52,7 +52,7 @@ export const imageMirrorKind: ServiceKind = {
 export const fileMirrorKind: ServiceKind = {
   type: "cephfs-mirror",
   title: "CephFS mirror daemon",
-  outage: "Directories are not replicated to other sites.",
+  outage: "Directories are not being replicated to other sites.",
   spec: placementSpec,
   ...withoutConfig,
   configFor: () => ({}),

@@ -149,7 +149,7 @@ export async function writeRemoteFiles(
   if (await writeRemoteConf(cluster.deps.cephNode.deps.paths, name, { ...remote, keys })) return;
   cluster.deps.log.warn(
     { site: name },
-    "conf/ already contains files with this site's name; leaving them unchanged",
+    "the configuration directory already has files for a site with this name, so they are left unchanged",
   );
 }
 

@@ -13,7 +13,9 @@ import { type Asker, callMs, handOverMs, here, listReplication, lookMs, specOf }
 export async function startTurn(job: typeof promoteSiteJob, asked: Shape<typeof siteRequest>, call: Call) {
   const { remote } = asked;
   if ((await mirroredWith(call, remote)).length > 0) return call.start(job, asked);
-  throw new MicrocephError("NOT_FOUND", `nothing is mirrored with a site ${remote}`, { data: { remote } });
+  throw new MicrocephError("NOT_FOUND", `no images are mirrored with a site named ${remote}`, {
+    data: { remote },
+  });
 }
 
 async function mirroredWith(asker: Asker, remote: string): Promise<ReplicatedPool[]> {

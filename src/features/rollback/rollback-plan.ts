@@ -75,7 +75,7 @@ export function rollbackPlan(members: readonly RollbackMember[], journal: Journa
     rebuildsMonitor: maps !== undefined,
     lost: unreachable,
     steps: [
-      "take over the decisions that the other members recorded since the snapshot",
+      "copy the decisions that the other members recorded since the snapshot",
       ...(dropped.length === 0 ? [] : droppedSteps),
       ...(maps === undefined ? [] : rebuildSteps),
       ...unreachable.map(
@@ -86,7 +86,7 @@ export function rollbackPlan(members: readonly RollbackMember[], journal: Journa
 }
 
 export const conflictingMembers =
-  "some members have recorded decisions from before the rollback, and others contradicting decisions from after it. Power off the members of one group, declare them lost with --lost, and remove them after the recovery";
+  "the members disagree: some have the decisions from before the rollback, and others have conflicting decisions that were made after it. Power off the members of one group, declare them lost with --lost, and remove them after the recovery";
 
 function refusal(members: readonly RollbackMember[], { conflict }: JournalFindings): string | null {
   if (members.every(({ osdMaps, missesDecisions }) => osdMaps === undefined && !missesDecisions)) {

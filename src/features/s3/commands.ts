@@ -30,8 +30,8 @@ export const commands: CliCommand[] = [
 
   command("s3 user key", "Show a user's keys, and the settings for awscli, s3cmd, rclone and swift")
     .argument("<name>", "user name")
-    .option("--new", "create an additional key first")
-    .option("--swift", "with --new: create a Swift key, which replaces the existing Swift key")
+    .option("--new", "create an additional key, and show it with the existing keys")
+    .option("--swift", "with --new, replace the user's Swift key instead of adding an S3 key")
     .run(async ({ client, print }, name, options) => {
       if (options.swift && !options.new) throw new MicrocephError("USAGE", "--swift requires --new");
       const type = options.swift ? "swift" : "s3";

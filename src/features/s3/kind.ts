@@ -46,7 +46,9 @@ export const s3Kind: ServiceKind<GatewaySpec, GatewayConfig> = {
     await ensureGatewayPools(ceph, call);
     if (tls === undefined) return {};
     const pair = await readCertificate(ceph, tls.certificate, call);
-    return pair === undefined ? { abandon: "its certificate is gone" } : { secrets: { tls: pair } };
+    return pair === undefined
+      ? { abandon: "the gateway's certificate is no longer stored" }
+      : { secrets: { tls: pair } };
   },
   daemon: (node) => new LocalS3Gateway(node),
 };

@@ -5,7 +5,7 @@ import type { Upkeep } from "../../node/member/upkeep-task.ts";
 export const removeDaemons: Upkeep = (member) =>
   member.deps.cephNode.daemons.all().map(({ kind: { type }, daemon }) => ({
     follows: ["journal"],
-    trouble: `could not clean up ${type} yet`,
+    trouble: `could not clean up the removed ${type} service yet`,
     run: async () => {
       const decision = daemonRemovedBy(member.journal.entries(), type, member.handle);
       if (decision === null || !(await daemon.remove(decision))) return;

@@ -9,5 +9,5 @@ export function recoveryText({ degraded, misplaced, secondsLeft }: Recovery): st
   ];
   const time =
     secondsLeft === null ? "no data is moving right now" : `about ${duration(secondsLeft * 1000)} left`;
-  return `Ceph has yet to ${work.join(" and ")}; ${time}`;
+  return `Ceph must still ${work.join(" and ")}; ${time}`;
 }

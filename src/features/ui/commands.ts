@@ -13,7 +13,10 @@ export const commands: CliCommand[] = [
     )
     .option(...certificateOption)
     .option(...keyOption)
-    .option("--target <node>", "member that the link points to and that gets the certificate")
+    .option(
+      "--target <node>",
+      "member that the link points to; a given certificate is installed on that member",
+    )
     .run(async ({ client, print }, options) => {
       const request = { port: options.port, ...(await pairOf(options)) };
       await print(client.openPage(request), linksText);

@@ -40,7 +40,7 @@ export function verdictOf(status: StatusReport): Verdict {
   const doubt = doubtOf(status);
   if (doubt !== null) return { tone: "warning", sentence: sentence(doubt), more: [] };
   const parts = `${counted(members.length, "node")} and ${counted(health?.osds.up ?? 0, "disk")}`;
-  return { tone: "ok", sentence: `The cluster is healthy: ${parts} work.`, more: [] };
+  return { tone: "ok", sentence: `The cluster is healthy: ${parts} are working.`, more: [] };
 }
 
 /** States that are too brief or too early to be an incident, but in which the cluster must not be called healthy. */

@@ -29,7 +29,7 @@ export const commands: CliCommand[] = [
     .option("--force", "continue even if data is degraded or becomes unavailable")
     .option(
       "--yes",
-      "also replace the older keys of clients, except keys that you chose or that are in use. Each client then needs its new key",
+      "also replace the older keys of clients, except keys that you chose to keep or that are in use. Each client then needs its new key",
     )
     .option(...disconnectOption)
     .option("--dry-run", "run the checks and show the restarts, without restarting anything")

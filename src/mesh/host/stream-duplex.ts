@@ -66,7 +66,7 @@ export class StreamDuplex extends Duplex {
   #onClose(error: Error | undefined): void {
     // The muxer reports a lost connection as a close without an error.
     if (error === undefined && this.#remoteClosed && this.#closing) return;
-    const message = "the stream to the other node was cut";
+    const message = "the connection to the other node was interrupted";
     this.destroy(new MicrocephError("PEER_UNREACHABLE", message, { cause: error }));
   }
 

@@ -95,7 +95,7 @@ function whyAbandoned(
   node: SeenNode | undefined,
 ): string | undefined {
   if (facts.journal.tombstones.has(peer)) return "this identity was removed from the cluster";
-  if (facts.verdicts.get(peer)?.verdict === "deny") return "an operator denied it";
+  if (facts.verdicts.get(peer)?.verdict === "deny") return "an operator denied the node";
   const outcome = facts.outcomes.get(entry);
   if (outcome?.outcome === "refused") return `the node refused the claim: ${refusalText(outcome.code)}`;
   if (outcome?.outcome === "accepted") return undefined;
@@ -146,7 +146,7 @@ function planStranger(draft: Draft, facts: AdmissionFacts, node: SeenNode): void
   if (!ours && report.state !== "fresh") return;
   if (facts.verdicts.get(peer)?.verdict === "deny") {
     if (ours) draft.steps.push({ do: "release", peer, via });
-    show(draft, facts, node, "denied", "an operator denied it");
+    show(draft, facts, node, "denied", "an operator denied the node");
     return;
   }
   const obstacle = whyNot(draft, facts, node, ours);

@@ -115,7 +115,7 @@ export class ClaimedRole implements Role {
     if (state.state !== "claimed" || state.claim !== asked) return;
     if (asked.by === "member" || peer === asked.founder) this.heard();
     this.#lastAnswer = reply.status;
-    if (reply.status === "unknown") this.#release("the cluster has no record of the claim");
+    if (reply.status === "unknown") this.#release("the cluster has no record of having claimed this node");
     if (reply.status !== "admitted") return;
     const { self } = this.#context;
     const certificate = verifyCertificate(reply.certificate, { cluster: asked.cluster, peer: self });

@@ -160,7 +160,7 @@ function read(value: Json | undefined): Lifecycle {
   if (!parsed.success) {
     throw new MicrocephError(
       "STATE_CORRUPT",
-      `the stored lifecycle cannot be read: ${parsed.error.message}`,
+      `the stored membership state of this node cannot be read: ${parsed.error.message}`,
       {
         data: { key: lifecycleKey },
       },

@@ -180,7 +180,7 @@ export class LobbyDoor {
           ));
       if (spared) return refused("no-claim");
     }
-    this.#context.become({ state: "fresh" }, "released by the node that claimed it");
+    this.#context.become({ state: "fresh" }, "the node that had claimed this node withdrew its claim");
     return done();
   }
 

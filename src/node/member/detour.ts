@@ -83,7 +83,9 @@ export class Detour {
     else if (this.#isRestoreDue()) await this.#restorePrimaries(ceph, call);
     if (store.get(keys.elections) !== undefined && this.#isCalm("anywhere")) {
       if (await electByRank(ceph, call))
-        this.#deps.log.info("all network links work again: the monitor with the lowest rank leads again");
+        this.#deps.log.info(
+          "all network links work again: the monitor with the lowest rank is the monitors' leader again",
+        );
       store.delete(keys.elections);
     }
   }

@@ -25,7 +25,7 @@ export async function forwardTo(
   const reply = await member.mesh.request(peer, methods.forward, { ...request }, rest);
   const { status, body = null } = fieldsOf(reply);
   if (typeof status !== "number") {
-    throw new MicrocephError("PEER_UNREACHABLE", "the other member's answer cannot be read");
+    throw new MicrocephError("PEER_UNREACHABLE", "the other member sent an invalid reply");
   }
   return { status, body };
 }

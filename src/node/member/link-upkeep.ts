@@ -86,7 +86,7 @@ export class LinkUpkeep {
     const signal = AbortSignal.any([this.#stop.signal, over.signal]);
     electWithout(silent, { ask: this.#askMonitor, isReached: () => presence.isReached(peer), signal })
       .then((called) => {
-        if (called) log.info({ silent }, "the monitors held an election without an unresponsive host");
+        if (called) log.info({ silent }, "the monitors held an election that left out an unresponsive host");
       })
       .catch((error) => log.debug({ error: messageOf(error) }, "no election was called"))
       .finally(() => over.abort());

@@ -63,7 +63,10 @@ export class MemberUpkeep {
   readonly #failedProbes = new Map<string, FailedProbe>();
   readonly #publishSoon = sharedLook(() =>
     this.#gatherFacts().catch((error) =>
-      this.#runtime.deps.log.warn({ error: messageOf(error) }, "could not publish this node's facts"),
+      this.#runtime.deps.log.warn(
+        { error: messageOf(error) },
+        "could not publish this node's addresses, disks and services to the other members",
+      ),
     ),
   );
   readonly #publishInTurn = sharedLook(async () => {
@@ -173,7 +176,10 @@ export class MemberUpkeep {
     try {
       this.#runtime.document.flushFacts();
     } catch (error) {
-      this.#runtime.deps.log.warn({ error: messageOf(error) }, "could not write this node's facts yet");
+      this.#runtime.deps.log.warn(
+        { error: messageOf(error) },
+        "could not store this node's addresses, disks and services yet",
+      );
     }
   }
 

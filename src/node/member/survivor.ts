@@ -62,10 +62,7 @@ export class Survivor extends Poller {
 
   protected poll(signal: AbortSignal): Promise<void> {
     return this.#look(signal).catch((error) =>
-      this.#deps.log.warn(
-        { error: messageOf(error) },
-        "this voter could not take over as the only voter yet",
-      ),
+      this.#deps.log.warn({ error: messageOf(error) }, "this node could not become the only voter yet"),
     );
   }
 

@@ -131,7 +131,12 @@ export async function openParts(
     lease.on("shaky", () => controller.leaseLost()),
     lease.on("steady", () => controller.wake()),
     runtime.journal.on("change", () => {
-      followVoters().catch((error) => log.warn({ error: messageOf(error) }, "voters' sockets not updated"));
+      followVoters().catch((error) =>
+        log.warn(
+          { error: messageOf(error) },
+          "could not update the sockets that connect etcd to the other voters",
+        ),
+      );
     }),
   ];
   return {

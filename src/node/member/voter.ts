@@ -274,7 +274,10 @@ export class Voter {
     const isAlone = await made;
     await this.#beginVoting(isAlone ? record : present.data);
     if (!isAlone)
-      throw new MicrocephError("NOT_READY", "the other voter was reachable again during the takeover");
+      throw new MicrocephError(
+        "NOT_READY",
+        "the other voter came back before this node had become the only voter",
+      );
   }
 
   /** What the own etcd says without asking the others; null on a member that has none. */
@@ -310,7 +313,10 @@ export class Voter {
       .then(() => this.#stopParts())
       .then(() => this.#giveUp(reason))
       .catch((error) =>
-        this.#runtime.deps.log.error({ error: messageOf(error) }, "could not give up the voter role"),
+        this.#runtime.deps.log.error(
+          { error: messageOf(error) },
+          "could not finish removing this node's voter role",
+        ),
       );
   }
 

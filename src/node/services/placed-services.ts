@@ -86,7 +86,7 @@ export function disablePlaced(
         : `The service is enabled on ${namesOf(cluster, before.targets).join(", ")}. Choose a member with --target, or use --all.`;
     throw new MicrocephError(
       "NOT_FOUND",
-      `the ${service} service was not enabled on ${stranger.name} by name`,
+      `the ${service} service was not enabled on ${stranger.name} with --target`,
       { hint },
     );
   }

@@ -82,7 +82,11 @@ export class DocumentStore {
     this.#factsWriter = new FactsWriter<NodeFacts>({
       write: (facts) => this.#writeFacts(facts),
       now: deps.now,
-      onError: (error) => deps.log.warn({ error: messageOf(error) }, "could not write this node's facts"),
+      onError: (error) =>
+        deps.log.warn(
+          { error: messageOf(error) },
+          "could not store this node's addresses, disks and services",
+        ),
     });
   }
 
@@ -102,7 +106,10 @@ export class DocumentStore {
     try {
       this.#factsWriter.stop();
     } catch (error) {
-      this.#deps.log.warn({ error: messageOf(error) }, "could not write this node's facts");
+      this.#deps.log.warn(
+        { error: messageOf(error) },
+        "could not store this node's addresses, disks and services",
+      );
     }
     this.#raw = undefined;
     this.#entries = undefined;

@@ -206,7 +206,7 @@ export class DurableDocument {
     const reason = damage[0] ?? `epoch ${stored.epoch}, this is ${this.epoch}`;
     this.#log.warn(
       { reason, pieces: damage.length },
-      "stored document is damaged, fetching it from other members",
+      "the stored cluster document is damaged; fetching it from the other members",
     );
     this.#storage.copyAside(reason, new Date(this.#now()).toISOString());
     this.#refetching = true;
@@ -225,7 +225,7 @@ export class DurableDocument {
       // The change itself is stored already; it is only not compact yet.
       this.#log.warn(
         { error: messageOf(error) },
-        "document snapshot failed, trying again with the next change",
+        "could not save a snapshot of the cluster document; retrying after the next change",
       );
     }
   }

@@ -85,7 +85,10 @@ export class SyncLink {
       const parts = await this.#rest(session.id, reply, signal);
       if (session.sync.receive(join(parts)) === "refused") throw new Refused("damaged");
     }
-    throw new MicrocephError("DEADLINE_EXCEEDED", "the documents did not converge");
+    throw new MicrocephError(
+      "DEADLINE_EXCEEDED",
+      "the members' copies of the document still differ after a sync",
+    );
   }
 
   async #say(
@@ -126,7 +129,11 @@ export class SyncLink {
 }
 
 function unexpected(reply: SyncReply): MicrocephError {
-  return new MicrocephError("INTERNAL", "an answer of another kind than asked for", {
-    data: { kind: reply.kind },
-  });
+  return new MicrocephError(
+    "INTERNAL",
+    "another member sent the wrong kind of reply during a document sync",
+    {
+      data: { kind: reply.kind },
+    },
+  );
 }

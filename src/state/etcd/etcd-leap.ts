@@ -1,4 +1,4 @@
-const leap = "install etcd 3.5.26, or a later 3.5, and start this node with it once";
+const leap = "install etcd 3.5.26, or a later 3.5, and start microcephd once with that version";
 
 /**
  * Why the installed version must not take over data that `before` ran with last; null when nothing is against it, or

@@ -249,7 +249,7 @@ export class Decider<Key = unknown> {
       const written = await this.#writer.write(lease, view, draft);
       if (written !== "overtaken") return written;
     }
-    throw new MicrocephError("NO_QUORUM", `decision ${id} could not be re-stamped`);
+    throw new MicrocephError("NO_QUORUM", `the new leader could not take over decision ${id}`);
   }
 
   async #openEntries(): Promise<StoredEntry[]> {

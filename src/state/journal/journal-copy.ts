@@ -94,9 +94,13 @@ export class JournalCopy implements RecordSink {
     this.#table.create();
     const stored = store.get<string>(clusterRow);
     if (stored !== undefined && stored !== cluster) {
-      throw new MicrocephError("STATE_CORRUPT", `the journal in ${store.path} is of cluster ${stored}`, {
-        data: { path: store.path, stored, cluster },
-      });
+      throw new MicrocephError(
+        "STATE_CORRUPT",
+        `the journal in ${store.path} belongs to another cluster, ${stored}`,
+        {
+          data: { path: store.path, stored, cluster },
+        },
+      );
     }
     store.put(clusterRow, cluster);
     const { dropped } = this.#table.dropDamaged();

@@ -35,9 +35,13 @@ export async function catchUp(
     copy.append(kvs.map((kv) => parsed(kv.value)));
     // Another writer of the copy (a watch) may have been faster: what counts is that it moved.
     if ((copy.head()?.revision ?? 0) <= after) {
-      throw new MicrocephError("STATE_CORRUPT", `the journal in etcd does not continue record ${after}`, {
-        data: { after },
-      });
+      throw new MicrocephError(
+        "STATE_CORRUPT",
+        `the journal in etcd has no valid record after record ${after}`,
+        {
+          data: { after },
+        },
+      );
     }
   }
 }

@@ -172,7 +172,7 @@ describe("mesh status says what to do", () => {
     ["auto", true, "nothing to do"],
     ["approve", true, "microceph mesh approve n4, if `microceph mesh fingerprint` on n4"],
     ["closed", true, "admission is closed: microceph mesh admission approve, then microceph mesh approve n4"],
-    ["approve", false, "its join window is shut: run microceph mesh join on n4"],
+    ["approve", false, "its join window is closed: run microceph mesh join on n4"],
   ] as const)("under %s, window open %s", (mode, open, says) => {
     expect(meshStatusText(withAdmission(mode, open), plain)).toContain(says);
   });

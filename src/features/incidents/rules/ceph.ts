@@ -44,7 +44,7 @@ export const clusterFlags: Rule = (situation, open) =>
         title: `Ceph's ${flags.length === 1 ? "flag" : "flags"} ${listed(flags)} ${flags.length === 1 ? "is" : "are"} set, which ${effect}.`,
         data: isPaused || holdsRecovery ? situation.data() : null,
         action: {
-          text: "When the work that needed this is done, run:",
+          text: "When you no longer need the flags, run:",
           command: flags.map((flag) => `ceph osd unset ${flag}`).join(" && "),
         },
         explains: [symptom, ...(holdsRecovery ? withCodes(open, "PG_DEGRADED") : [])],
@@ -68,7 +68,7 @@ export const hostFlags: Rule = ({ details, mesh }, open) => {
       code: "FLAGS_SET",
       title: `Ceph has flags that keep it from healing itself: ${listed(flagged.map(({ target, flags }) => `${flags} on ${target}`))}.`,
       action: {
-        text: "When the work that needed this is done, run:",
+        text: "When you no longer need the flags, run:",
         command: flagged
           .map(({ target, flags }) => `ceph osd unset-group ${flags} ${shellWord(target)}`)
           .join(" && "),
@@ -108,7 +108,7 @@ export const systemDisks: Rule = (situation, open) =>
       code: "SYSTEM_DISK_FULL",
       title: `The system disk of ${node} is filling up, and its monitor stops when that disk is full.`,
       evidence: explains.map(reported),
-      action: { text: `Free space on ${node}, in the file system of the state directory.`, command: null },
+      action: { text: `Free up space on ${node}, in the file system of the state directory.`, command: null },
       nodes: [node],
       explains,
     };

@@ -185,7 +185,7 @@ function daemonAction(node: string, subject: string, error: string): Action {
     };
   }
   if (/No space|insufficient|disk full/i.test(error)) {
-    return { text: `Free space on the system disk of ${node}.`, command: null };
+    return { text: `Free up space on the system disk of ${node}.`, command: null };
   }
   return {
     text: `If it does not recover within a few minutes, read its log on ${node}. This command shows what the cluster has tried:`,

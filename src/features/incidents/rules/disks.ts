@@ -121,7 +121,7 @@ function outage(situation: Situation, disk: DiskFacts, own: readonly Symptom[]):
   const restart = {
     text: isRunning
       ? `If it is not up in a few minutes, check the network of ${node} and restart it:`
-      : "Correct the cause if one is named, and restart it:",
+      : "If an error is shown above, correct its cause. Then restart the OSD:",
     command: `microceph disk restart ${osd}`,
   };
   return {

@@ -69,7 +69,7 @@ describe("a configuration file", () => {
   it("has as many lines as were written", () => {
     expect(configText(["a", "\tb"])).toBe("a\n\tb\n");
     for (const text of ["a\nb", "a\rb", "a\0", "a\u2028b"])
-      expect(() => configText([text])).toThrow("not a line");
+      expect(() => configText([text])).toThrow("this line is not valid");
   });
 
   it("names an interface of the host", () => {

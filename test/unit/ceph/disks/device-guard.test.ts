@@ -113,7 +113,9 @@ describe.skipIf(!hasLoopDevices)("before a device is written to", () => {
     const disk = devices.add("sda");
     devices.write(disk, Buffer.from("LABELONE"), 512);
     has("/dev/mapper/ceph-osd3");
-    await expect(wipe(disk)).rejects.toThrow("may hold osd.3, whose volume /dev/mapper/ceph-osd3 is missing");
+    await expect(wipe(disk)).rejects.toThrow(
+      "may hold osd.3, because the volume /dev/mapper/ceph-osd3 of that OSD is missing",
+    );
     owners = [];
     await wipe(disk);
   });

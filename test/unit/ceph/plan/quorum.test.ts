@@ -302,7 +302,7 @@ describe("seats of those who leave", () => {
     const alive = members(3, (n) => ({ leaving: n === 3 ? "dead" : null }));
     const plan = planQuorum(facts({ members: alive, ...seated(three) }));
     expect(plan.next).toMatchObject({ kind: "monitor-out", handle: "n2" });
-    expect(plan.reasons.join()).toContain("n3 was to be removed as dead, but it is online");
+    expect(plan.reasons.join()).toContain("n3 is online, so it cannot be removed with --dead");
   });
 
   it("are never all gone at once, and never held by the lease holder for good", () => {

@@ -418,7 +418,10 @@ describe("a gateway", () => {
     working = new Promise(() => undefined);
     const outcome = run(kinds.daemon, body);
     services = { rgw: later };
-    const withdrawn = { state: "abandoned", reason: "the configuration has changed since" };
+    const withdrawn = {
+      state: "abandoned",
+      reason: "the service's configuration changed after this decision was made",
+    };
     expect(await outcome).toEqual({ ...withdrawn, cancelAcknowledged: true });
     expect(calls).toEqual(["handed", "order 5 to true", "cancel"]);
     expect(await run(kinds.daemon, body), "not begun").toEqual({ ...withdrawn, cancelAcknowledged: false });
@@ -441,7 +444,7 @@ describe("a gateway", () => {
     expect(payloads.at(-1)).toMatchObject({ tls: { certificate: "C", key: "K" } });
     secrets.clear();
     expect(await run(kinds.daemon, { ...body, port: null, tls })).toMatchObject({
-      ...{ state: "abandoned", reason: "its certificate is gone" },
+      ...{ state: "abandoned", reason: "the gateway's certificate is no longer stored" },
     });
   });
 

@@ -145,7 +145,7 @@ describe("the decision that renumbers all monitors", () => {
     entry = decided("open", true);
     expect(await carryOut()).toMatchObject({
       state: "abandoned",
-      reason: "the monitor hosts changed again",
+      reason: "the addresses of the monitor hosts changed again",
     });
     promises = false;
     maps = [null, ranked("10.9.0")];

@@ -34,19 +34,19 @@ it("opens a backup that was sealed with the byte-order mark", async () => {
   expect(code).toBe(0);
 });
 
-it("names a blank at the end of the passphrase when it seals, and when the backup does not open", async () => {
+it("names a space at the end of the passphrase when it seals, and when the backup does not open", async () => {
   await using api = await runServer();
   const file = join(api.stateDir, "passphrase");
   writeFileSync(file, `${passphrase} \n`);
   const type = (verb: string) =>
     microceph(api.stateDir, ["cluster", verb, "/srv/one", "--passphrase-file", file]);
   const backup = vi.spyOn(api.operations, "backup");
-  expect((await type("backup")).stderr).toContain("the passphrase ends with a blank");
+  expect((await type("backup")).stderr).toContain("the passphrase ends with a space");
   expect(backup.mock.calls[0]?.[0]).toMatchObject({ passphrase: `${passphrase} ` });
   vi.spyOn(api.operations, "restore").mockRejectedValue(
     new MicrocephError("BACKUP_REFUSED", "the passphrase is wrong"),
   );
-  expect((await type("restore")).stderr).toContain("the passphrase ends with a blank");
+  expect((await type("restore")).stderr).toContain("the passphrase ends with a space");
   writeFileSync(file, `${passphrase}\n`);
   expect((await type("backup")).stderr).toBe("");
 });

@@ -128,7 +128,7 @@ describe("the failure domain", () => {
   it("does not count an OSD that is being removed or is down", async () => {
     expect(await remove([5], data(1), { alsoLeaving: 6 })).toContain("only 2 hosts");
     expect(await remove([5], data(1), { before: [{ kind: "stop-osds", osds: [6] }] })).toMatch(
-      /only 2 hosts.*because down: osd\.6/,
+      /only 2 hosts.*were not counted: osd\.6/,
     );
   });
 

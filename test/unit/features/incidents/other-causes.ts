@@ -176,7 +176,7 @@ export const otherCauses: Case[] = [
     "a monitor on a full disk",
     all(monitorDown("n2"), set({ exits: [{ node: "n2", kind: "mon", error: "No space left on device" }] })),
     "warning service:mon:n2 MON_DOWN",
-    "Free space on the system disk of n2.",
+    "Free up space on the system disk of n2.",
   ],
   [
     "monitors that lost their stores",
@@ -229,7 +229,7 @@ export const otherCauses: Case[] = [
     "a full system disk",
     check("MON_DISK_CRIT!", "mon n1 is very low on available space", "mon.n1 has 4% avail"),
     "error system-disk:n1 SYSTEM_DISK_FULL",
-    "Free space on n1",
+    "Free up space on n1",
   ],
   [
     "a pause",

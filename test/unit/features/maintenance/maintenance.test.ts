@@ -120,7 +120,7 @@ it("data of the host alone stays where it is, also when the host's name is that 
 it("a second host is not maintained where both away would leave no quorum, until the first is back", async () => {
   expect(await set("n2", "maintenance")).toEqual([]);
   expect(await set("n3", "maintenance")).toEqual([
-    "besides those in node 'n3', there are fewer than a majority of mon services and a majority of voters: n2 is in maintenance, too",
+    "without node 'n3', the cluster would have less than a majority of mon services and a majority of voters: n2 is in maintenance, too",
   ]);
   expect(await set("n2", "non-maintenance")).toEqual([]);
   expect(await set("n3", "maintenance")).toEqual([]);
@@ -147,7 +147,7 @@ it("a dry run is refused as the command would be, shows the whole plan, and chan
   expect([refused.done, forced.done]).toEqual([false, true]);
   expect(refused.steps).toEqual(forced.steps);
   expect(refused.steps.filter(({ error }) => error.includes("n2 is in maintenance, too"))).toHaveLength(1);
-  expect(refused.steps.at(-1)?.name).toMatch(/^Hand over/);
+  expect(refused.steps.at(-1)?.name).toMatch(/^Fail over/);
   expect([settings, [...flagged]]).toEqual([before, []]);
 });
 

@@ -14,7 +14,7 @@ it("names each installed version without fixes once, and who has it", () => {
     { name: "n3", ceph: "20.2.4", etcd: "" },
   ];
   expect(versionConditions(members, now).map(({ text }) => text)).toEqual([
-    "Ceph 18.2.7 has had no fixes since 2026-03-20. Install a newer release. This affects n1, n2.",
+    "Ceph 18.2.7 has not received fixes since 2026-03-20. Install a newer release. This affects n1, n2.",
     "etcd 3.5.2 may lose writes when it is killed. Install 3.5.3 or later. This affects n1.",
   ]);
   expect(versionConditions(members.slice(0, 1), now)).toMatchObject([

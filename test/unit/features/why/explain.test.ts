@@ -140,7 +140,9 @@ describe("why something is as it is", () => {
     expect(await why("rgw", n2)).toEqual(["as n2 says"]);
     expect(asked).toEqual(["n2 /1.0/mesh/explain/rgw"]);
     await expect(why("rgw", null)).rejects.toMatchObject({ code: "NO_QUORUM" });
-    await expect(why("nothing")).rejects.toThrow(/nothing is called nothing: .*a planned subject \(rgw\)/);
+    await expect(why("nothing")).rejects.toThrow(
+      /there is nothing named nothing: .*a planned subject \(rgw\)/,
+    );
   });
 
   it("the monitors: under the subject that older holders know, too", async () => {

@@ -306,7 +306,7 @@ describe("JournalCopy", () => {
   test("a copy of another cluster is refused until it is cleared", () => {
     const copy = opened();
     copy.append(threeRecords().records);
-    expect(() => opened({ cluster: clusterId("f".repeat(32)) })).toThrow(/is of cluster/);
+    expect(() => opened({ cluster: clusterId("f".repeat(32)) })).toThrow(/belongs to another cluster/);
     copy.clear();
     expect(copy.head()).toBe(null);
     expect(opened({ cluster: clusterId("f".repeat(32)) }).entries()).toEqual([]);
