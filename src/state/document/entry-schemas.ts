@@ -72,6 +72,9 @@ export const mostOfFacts = {
   cephLinks: 4,
   virtualIps: 4,
   notAnswering: 16,
+  devicesOfOsd: 8,
+  /** Characters of the problem of a failed probe. */
+  probeProblem: 500,
 } as const;
 
 const osdDevice = z.object({
@@ -102,7 +105,7 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
         uuid: z.string().max(64),
         state: z.string().max(32).optional(),
         reason: z.string().max(1000).optional(),
-        devices: z.array(osdDevice).max(8).optional(),
+        devices: z.array(osdDevice).max(mostOfFacts.devicesOfOsd).optional(),
       }),
     )
     .max(mostOfFacts.osds),
@@ -125,7 +128,7 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
     .array(
       z.object({
         service: z.string().max(128),
-        problem: z.string().max(500),
+        problem: z.string().max(mostOfFacts.probeProblem),
         lastError: z.string().max(500).nullable(),
       }),
     )

@@ -15,8 +15,13 @@ export function fitFacts(facts: NodeFacts): NodeFacts {
   let fitting: NodeFacts = {
     ...facts,
     addresses: facts.addresses.slice(0, mostOfFacts.addresses),
-    osds: facts.osds.slice(0, mostOfFacts.osds),
+    osds: facts.osds.slice(0, mostOfFacts.osds).map(withFittingDevices),
     services: facts.services.slice(0, mostOfFacts.services),
+    ...(facts.notAnswering && {
+      notAnswering: facts.notAnswering
+        .slice(0, mostOfFacts.notAnswering)
+        .map((probe) => ({ ...probe, problem: probe.problem.slice(0, mostOfFacts.probeProblem) })),
+    }),
   };
   if (disks !== null) {
     const room = mostLength - lengthOf({ ...fitting, disks: [] });
@@ -33,6 +38,13 @@ export function fitFacts(facts: NodeFacts): NodeFacts {
     }),
   );
   return Object.keys(leftOut).length === 0 ? fitting : { ...fitting, leftOut };
+}
+
+/** An OSD on a logical volume can span any number of disks. The disks with signs of failure are kept first. */
+function withFittingDevices(osd: NodeFacts["osds"][number]): NodeFacts["osds"][number] {
+  if (osd.devices === undefined || osd.devices.length <= mostOfFacts.devicesOfOsd) return osd;
+  const sorted = osd.devices.toSorted((a, b) => (b.signs?.length ?? 0) - (a.signs?.length ?? 0));
+  return { ...osd, devices: sorted.slice(0, mostOfFacts.devicesOfOsd) };
 }
 
 /** As many disks as have room (characters), in their order. */

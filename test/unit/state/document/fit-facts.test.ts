@@ -33,6 +33,19 @@ describe("facts", () => {
     expect(fitFacts(facts("n1"))).toEqual(facts("n1"));
   });
 
+  it("are published although many services fail with long errors", () => {
+    const failed = { problem: "p".repeat(600), lastError: null };
+    const notAnswering = many(20, (i) => ({ service: `s${i}`, ...failed }));
+    expect(heard(facts("n1", { notAnswering }))?.notAnswering).toHaveLength(16);
+  });
+
+  it("keep the failing disk of an OSD that spans many disks", () => {
+    const device = { role: "data", model: "", serial: "", bytes: 1 } as const;
+    const devices = many(12, (i) => ({ ...device, name: `sd${i}`, signs: i === 11 ? ["It fails."] : [] }));
+    const [known] = heard(facts("n1", { osds: [{ ...osd(1), devices }] }))?.osds ?? [];
+    expect(known?.devices?.map(({ name }) => name)).toContain("sd11");
+  });
+
   it("of a host with hundreds of addresses count all the same", () => {
     const addresses = many(100, (i) => `10.0.${i}.1`);
     const known = heard(facts("n1", { addresses }));
