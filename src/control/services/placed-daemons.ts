@@ -24,13 +24,17 @@ export interface DaemonDecision {
   readonly removes: boolean;
 }
 
+/** Entries never change, and the probes and reconcilers read them every few seconds, so each is parsed only once. */
+const parsedBodies = new WeakMap<Entry, DaemonBody>();
+
 /** The last decision about each daemon that was not abandoned. */
 export function lastDaemonDecisions(entries: readonly Entry[]): DaemonDecision[] {
   const last = new Map<string, DaemonDecision>();
   for (const entry of entries) {
     if (entry.state === "abandoned" || (entry.kind !== kinds.daemon && entry.kind !== kinds.daemonOut))
       continue;
-    const body = daemonBody.parse(entry.body);
+    const body = parsedBodies.get(entry) ?? daemonBody.parse(entry.body);
+    parsedBodies.set(entry, body);
     last.set(`${body.type}.${body.handle}`, { entry, body, removes: entry.kind === kinds.daemonOut });
   }
   return [...last.values()];
