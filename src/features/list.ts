@@ -20,7 +20,7 @@ export const list = {
   rollback: { api: await import("./rollback/routes.ts"), words: [] },
   backup: { api: await import("./backup/routes.ts"), words: ["cluster"] },
   networks: { api: await import("./networks/routes.ts"), words: ["cluster"] },
-  upgrade: { api: await import("./upgrade/routes.ts"), words: ["cluster"] },
+  upgrade: { api: await import("./upgrade/routes.ts"), words: ["cluster", "restart"] },
   "failure-domain": { api: await import("./failure-domain/routes.ts"), words: ["cluster"] },
   disks: { api: await import("./disks/routes.ts"), words: ["disk"] },
   incidents: { api: await import("./incidents/routes.ts"), words: ["disk"] },

@@ -8,7 +8,23 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { RotationReply, UpgradePlan, UpgradeReply } from "./contract.ts";
 import { refreshObstacles } from "./refresh-obstacles.ts";
 
+type RestartableService = Parameters<Session["client"]["restartService"]>[0]["service"];
+
 export const commands: CliCommand[] = [
+  command("restart", "Restart one daemon that hangs, and wait until it serves. Its clients are interrupted")
+    .argument(
+      "<service>",
+      "the service as `microceph enable` names it, such as mon; for an OSD, use `disk restart`",
+    )
+    .option("--target <node>", "node that runs the daemon (default: this node)")
+    .run(async (session, name, { target }) => {
+      const client = session.client.withTarget(target);
+      // The daemon validates the name, and its error lists the services.
+      const service = name as RestartableService;
+      await session.finish(await client.restartService({ service }), client);
+      await session.print({ service }, () => `Restarted ${service}.\n`);
+    }),
+
   command("cluster upgrade", "Restart Ceph's daemons with the installed version, one at a time"),
 
   command("cluster upgrade plan", "List the daemons that do not run the installed version, in restart order")
