@@ -1,12 +1,13 @@
 import type { CephHealth, Condition } from "../api/contract/health.ts";
 
-/** Conditions under which writes wait or lose a copy, and which Ceph tells of later or never; with a check's words. */
+/** Conditions that affect clients or copies, and that Ceph reports later or never, each with the summary of its check. */
 const beforeCeph = new Map([
   ["LINK_BROKEN", "some members cannot reach each other"],
   ["DUPLICATE_RUNNING", "two machines are running as the same member"],
   ["MONITOR_ROLLED_BACK", "the monitors have older maps than the OSDs"],
   ["OSD_DOWN", "an OSD is not running"],
   ["OSD_FAILING", "an OSD is failing"],
+  ["SERVICE_NOT_ANSWERING", "a service does not answer"],
 ]);
 
 /** Ceph's health as `status` and events give it: not HEALTH_OK while the members know better. */

@@ -113,6 +113,8 @@ export interface ProbeFailure {
   readonly problem: string;
   /** True if the cause lies outside the daemon, so that a restart would not help. */
   readonly external?: boolean;
+  /** True if a daemon that is still starting cannot explain the failure. */
+  readonly conclusive?: boolean;
 }
 
 /** The daemon of one kind on this node. Every method can run again after a crash at any point. */

@@ -8,11 +8,13 @@ export interface HttpTarget {
   readonly host: string;
   readonly port: number;
   readonly tls: boolean;
+  /** Names of headers in lower case. An answer that has none of them comes from another program. */
+  readonly ownHeaders?: readonly string[];
 }
 
 /** Requests the headers of `/`. Any status below 500 counts as an answer. */
 export function probeHttp(
-  { host, port, tls }: HttpTarget,
+  { host, port, tls, ownHeaders }: HttpTarget,
   signal: AbortSignal,
 ): Promise<ProbeFailure | null> {
   const { promise, resolve } = Promise.withResolvers<ProbeFailure | null>();
@@ -29,7 +31,15 @@ export function probeHttp(
   };
   const sent = request(options, (response) => {
     const status = response.statusCode ?? 0;
-    resolve(status < 500 ? null : { problem: `answers on port ${port} with HTTP status ${status}` });
+    if (ownHeaders?.every((name) => response.headers[name] === undefined)) {
+      resolve({
+        problem: `does not serve port ${port}, which is already in use by another program`,
+        conclusive: true,
+      });
+    } else if (status >= 500) {
+      // An overloaded server answers with 503, and a restart would only break the requests that it is serving.
+      resolve({ problem: `answers on port ${port} with HTTP status ${status}`, external: status === 503 });
+    } else resolve(null);
     response.destroy();
   });
   sent.on("timeout", () => {

@@ -2,6 +2,8 @@ import type { ProbeFailure } from "../../control/services/daemon-kind.ts";
 
 /** A process that has answered before is reported once its probes have failed for this long: at the second failure. */
 const reportAfterMs = 5_000;
+/** The clients of a service notice if it does not come back from a restart, so it is reported at the third failure. */
+const returnGraceMs = 15_000;
 /** A daemon that has not answered yet may still be starting. */
 const startGraceMs = 120_000;
 /** How long a reported daemon gets to recover by itself before it is restarted. */
@@ -40,9 +42,13 @@ export class ServiceWatch {
       return false;
     }
     this.#failingSince ??= now;
-    const graceMs = pid !== null && pid === this.#answeringPid ? reportAfterMs : startGraceMs;
-    if (this.#problem === null && now - this.#failingSince < graceMs) return false;
+    const failingMs = now - this.#failingSince;
+    const isNewProcess = pid === null || pid !== this.#answeringPid;
+    const startMs = this.#answeringPid === null ? startGraceMs : returnGraceMs;
+    const graceMs = isNewProcess && !failure.conclusive ? startMs : reportAfterMs;
+    if (this.#problem === null && failingMs < graceMs) return false;
     this.#problem = failure.problem;
+    if (isNewProcess && failingMs < startGraceMs) return false;
     // The wait starts again after an outage of Ceph, because the daemon needs time to recover from that.
     this.#restartableSince = mayRestart && !failure.external ? (this.#restartableSince ?? now) : null;
     if (this.#restartableSince === null || now - this.#restartableSince < restartAfterMs) return false;

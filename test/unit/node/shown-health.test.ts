@@ -6,6 +6,7 @@ import { shownHealth } from "../../../src/node/shown-health.ts";
 it.each([
   ["HEALTH_OK", "LINK_BROKEN", "HEALTH_WARN", ["LINK_BROKEN"]],
   ["HEALTH_OK", "OSD_DOWN", "HEALTH_WARN", ["OSD_DOWN"]],
+  ["HEALTH_OK", "SERVICE_NOT_ANSWERING", "HEALTH_WARN", ["SERVICE_NOT_ANSWERING"]],
   ["HEALTH_OK", "REMOVED_NODE", "HEALTH_OK", []],
   ["HEALTH_ERR", "LINK_BROKEN", "HEALTH_ERR", []],
 ] as const)("Ceph's %s with %s is shown as %s, with the checks %j", (status, code, shown, checks) => {

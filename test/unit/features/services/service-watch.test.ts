@@ -31,16 +31,20 @@ it("reports a daemon that hangs at the second probe, and restarts it at most eve
   });
 });
 
-it("gives a new process two minutes to start", () => {
+it("reports a service that does not come back from a restart at the third probe, but lets it start", () => {
   const restarting = (second: number) => (second < 10 ? answers : { ...hangs, pid: 8 });
-  expect(run(120, restarting).reported).toBeNull();
-  expect(run(130, restarting).reported).toBe(130);
+  expect(run(200, restarting)).toMatchObject({ reported: 30, restarts: [190] });
 });
 
 it("reports a daemon that never answers although its pid keeps changing, until it answers", () => {
   const looping = (second: number) => (second < 300 ? { ...hangs, pid: second } : answers);
   expect(run(290, looping)).toMatchObject({ reported: 120, problem: "hangs" });
   expect(run(300, looping).problem).toBeNull();
+});
+
+it("does not wait for a start while another program answers on the port", () => {
+  const taken = { ...hangs, failure: { problem: "does not serve", conclusive: true } };
+  expect(run(60, () => taken).reported).toBe(10);
 });
 
 it("restarts nothing while storage is unavailable, nor in the first minute afterwards", () => {
