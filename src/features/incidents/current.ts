@@ -50,6 +50,7 @@ export function currentIncidents(
       markOut: member?.evidence.markOutSeconds ?? null,
       moveService: graceOf("service", cluster?.document.view().settings[graceSettings.service]),
     },
+    silentStartMs: member?.silentStartMs ?? 0,
     snap: node.settings.snap,
   });
 }

@@ -32,18 +32,25 @@ export function dataEffect(
   }
 
   const pools = reportedPools(facts, stopped);
-  const blockage = modelledBlockage(pools ?? []) ?? reportedBlockage(symptoms, hasState);
+  const hasDamage = hasCode(symptoms, "PG_DAMAGED", "OSD_SCRUB_ERRORS") || hasState(/inconsistent/);
+  const blockage = modelledBlockage(pools ?? [], hasDamage) ?? reportedBlockage(symptoms, hasState);
   if (blockage !== null) return blockage;
   const [worst] = (pools ?? [])
     .filter(({ degraded }) => degraded > 0)
     .toSorted((a, b) => a.keepsData.osds - b.keepsData.osds);
-  if (hasCode(symptoms, "PG_DAMAGED", "OSD_SCRUB_ERRORS") || hasState(/inconsistent/)) {
+  if (hasDamage) {
     const missing = worst === undefined ? "" : ` In addition, only ${remaining(worst)}.`;
     return { state: "damaged", text: `Some of your data has a damaged copy until it is repaired.${missing}` };
   }
+  if (hasCode(symptoms, "MDS_DAMAGE")) {
+    return {
+      state: "damaged",
+      text: "The metadata of a file system is damaged, so files may be unreadable.",
+    };
+  }
   if (pools === null || hasCode(symptoms, "MGR_DOWN"))
     return unknown("this node has no current report from a Ceph manager");
-  if (pools.some((pool) => pool.unknown > 0) || hasState(/unknown|stale|peering/)) {
+  if (pools.some((pool) => pool.unknown > 0) || hasState(/stale|laggy|^(?!.*\bactive\b)/)) {
     return unknown("Ceph has no current report on parts of it");
   }
 
@@ -73,6 +80,14 @@ export function dataEffect(
   return { state: "reduced", text: `Your data is safe and available: ${remaining(worst)}.${next}` };
 }
 
+/** Whether clients wait for data. An outage is then no longer planned, and no stopped disk may be given up. */
+export function isDataUnavailable(
+  { symptoms }: { readonly symptoms: readonly Symptom[] },
+  data: DataEffect | null,
+): boolean {
+  return data?.state === "blocked" || (data?.state === "damaged" && hasCode(symptoms, "OBJECT_UNFOUND"));
+}
+
 /** The pools that hold the user's data, or all pools while there is no such pool; null if any is unreported. */
 function reportedPools({ snapshot }: IncidentFacts, stopped: readonly DiskFacts[]): PoolForecast[] | null {
   if (snapshot === null) return null;
@@ -83,7 +98,7 @@ function reportedPools({ snapshot }: IncidentFacts, stopped: readonly DiskFacts[
   return [...evaluateNow({ ...snapshot, pools }, osds).pools];
 }
 
-function modelledBlockage(pools: readonly PoolForecast[]): DataEffect | null {
+function modelledBlockage(pools: readonly PoolForecast[], hasDamage: boolean): DataEffect | null {
   const unreadable = pools.filter((pool) => pool.unreadable > 0);
   if (unreadable.length > 0) {
     return blocked(
@@ -93,9 +108,10 @@ function modelledBlockage(pools: readonly PoolForecast[]): DataEffect | null {
   const waiting = pools.filter((pool) => pool.belowMinSize > 0);
   const [worst] = waiting.toSorted((a, b) => a.keepsData.osds - b.keepsData.osds);
   if (worst === undefined) return null;
-  return blocked(
-    `Reads and writes wait in ${poolList(waiting)}, because only ${remaining(worst)}. No data is lost.`,
-  );
+  const loss = hasDamage
+    ? "A scrub has found damaged copies, so the stopped disks may hold the only intact ones."
+    : "No data is lost.";
+  return blocked(`Reads and writes wait in ${poolList(waiting)}, because only ${remaining(worst)}. ${loss}`);
 }
 
 function reportedBlockage(

@@ -6,6 +6,7 @@ import { osdHosts } from "../../node/member/cluster-report.ts";
 import type { NodeContext, Resident } from "../../node/node-context.ts";
 import { sharedLook } from "../../process/shared-look.ts";
 import { CapacityWatch, type MemberWatch } from "../capacity/capacity-watch.ts";
+import { shutdownRecords } from "../shutdown/records.ts";
 import { CephEvidence, type EvidenceDeps } from "./ceph-evidence.ts";
 
 const callTimeoutMs = 8_000;
@@ -55,6 +56,8 @@ export class MemberEvidence {
   );
   /** The uuid of each OSD at the last update. */
   #uuids = new Map<number, string>();
+  /** The steady time since which this member has been back from a shutdown, while Ceph has not answered. */
+  #silentStartAt: number | null = null;
 
   constructor(capacity: MemberWatch) {
     this.capacity = capacity;
@@ -77,6 +80,10 @@ export class MemberEvidence {
     return this.capacity.cluster.cephView.maps.osds.flatMap(({ id, up }) => (up ? [] : [id]));
   }
 
+  get silentStartMs(): number {
+    return this.#silentStartAt === null ? 0 : this.capacity.cluster.deps.steadyNow() - this.#silentStartAt;
+  }
+
   /** Updates the evidence now, and again each time that `next` resolves. */
   async #watch(next: () => Promise<void>): Promise<void> {
     while (!this.#stop.signal.aborted) {
@@ -91,6 +98,9 @@ export class MemberEvidence {
     const { cluster, snapshot } = this.capacity;
     const { health, osdEpoch } = cluster.cephView;
     const { commands, placement, deps } = cluster.deps.cephNode;
+    const isSilentStart =
+      !cluster.cephView.answers && shutdownRecords(cluster.document).get(cluster.handle)?.returned;
+    this.#silentStartAt = isSilentStart ? (this.#silentStartAt ?? cluster.deps.steadyNow()) : null;
     if (commands === null || health === null || health.answers === false) return;
     if (health.checks.length > 0) this.#forgetReplacedDisks();
     const listInconsistent: EvidenceDeps["listInconsistent"] = async (group, call) => {

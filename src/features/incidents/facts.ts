@@ -76,6 +76,8 @@ export interface IncidentFacts {
   readonly services: readonly ServiceFacts[];
   /** Seconds until Ceph marks a down OSD out (null if unknown), and until a service of a lost member is moved. */
   readonly delays: { readonly markOut: number | null; readonly moveService: number };
+  /** How long this member has been back from a planned shutdown without an answer from Ceph. */
+  readonly silentStartMs: number;
   /** The name of the snap, which is a prefix of Ceph's programs there. */
   readonly snap?: string | undefined;
 }

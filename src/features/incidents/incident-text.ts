@@ -22,7 +22,6 @@ export function besidesIncidents<Item extends { readonly code: string }>(
   incidents: readonly Incident[],
 ): Item[] {
   return items.filter(
-    ({ code }) =>
-      !incidents.some((one) => one.symptoms.includes(code) || (code === "NO_DISKS" && one.code === code)),
+    ({ code }) => !incidents.some((one) => one.symptoms.includes(code) || one.code === code),
   );
 }

@@ -57,3 +57,7 @@ export const checksOfOsd = [
   "PG_AVAILABILITY",
   "OBJECT_UNFOUND",
 ];
+
+/** The health checks that follow when requests or heartbeats wait for an OSD. */
+export const slowRequests = ["SLOW_OPS", "MDS_SLOW_METADATA_IO", "MDS_SLOW_REQUEST", "MDS_TRIM"];
+export const slowPings = ["OSD_SLOW_PING_TIME_FRONT", "OSD_SLOW_PING_TIME_BACK"];

@@ -13,6 +13,7 @@ import { shownHealth } from "../../node/shown-health.ts";
 import { productVersion } from "../../version/version.ts";
 import { headroomOf } from "../capacity/capacity-watch.ts";
 import { currentIncidents } from "../incidents/current.ts";
+import { healthWithIncidents } from "../incidents/incident-health.ts";
 import { statusConditions } from "./conditions.ts";
 import type { Readiness, Service } from "./contract.ts";
 import { statusEndpoints } from "./contract.ts";
@@ -49,14 +50,15 @@ export const feature: Feature<typeof statusEndpoints> = {
       const mesh = meshStatusOf(daemon);
       const { cluster } = daemon;
       const conditions = daemon.conditions(mesh);
+      const incidents = currentIncidents(daemon, mesh, conditions);
       return {
         ...mesh,
-        health: shownHealth(cluster?.cephView.health ?? null, conditions),
+        health: healthWithIncidents(shownHealth(cluster?.cephView.health ?? null, conditions), incidents),
         ...headroomOf(daemon),
         disks: cluster === null ? [] : configuredDisks(cluster),
         services: services(daemon, cluster),
         conditions,
-        incidents: currentIncidents(daemon, mesh, conditions),
+        incidents,
       };
     },
     health: (_, { daemon }) => ({ conditions: daemon.conditions(meshStatusOf(daemon)) }),

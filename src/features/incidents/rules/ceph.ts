@@ -161,7 +161,7 @@ export const missingCopies: Rule = (situation, open) => {
   );
   if (unplaced.length > 0) {
     const action = {
-      text: "Lower the number of copies with `microceph pool set-rf`, or add a disk, preferably on a host that has none:",
+      text: "If you accept fewer copies, run `microceph pool set-rf --size N POOL`. Otherwise add a disk, on a host that has none if each copy needs its own host:",
       command: "microceph disk add PATH --target NODE",
     };
     return [

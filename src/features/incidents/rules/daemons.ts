@@ -92,7 +92,8 @@ export const daemons: Rule = (situation) => {
   // A gateway that waits for blocked storage is a consequence of the blockage.
   const isStorageBlocked = symptoms.some(
     ({ code, text }) =>
-      code === "PG_AVAILABILITY" || code === "OSD_FULL" || (code === "OSDMAP_FLAGS" && /\bpause/.test(text)),
+      ["PG_AVAILABILITY", "OSD_FULL", "NO_ANSWER"].includes(code) ||
+      (code === "OSDMAP_FLAGS" && /\bpause/.test(text)),
   );
   const probes = isStorageBlocked ? [] : withCodes(symptoms, notAnswering);
   return mesh.members.flatMap((member) => {
@@ -135,6 +136,7 @@ function daemonFailure(situation: Situation, { name, handle }: MemberStatus, kin
   const probes = withCodes(symptoms, notAnswering).filter(
     ({ subject }) => subject?.node === name && subject.service === kind,
   );
+  const daemon = service !== undefined || kind in daemonTitles ? kind : "mgr";
   const observed = probes[0]?.text ?? (exit?.error ? `Its last error: ${exit.error}` : null);
   const state =
     exit !== undefined ? "keeps exiting" : kind === "mon" ? "is out of quorum" : "does not answer";
@@ -151,11 +153,13 @@ function daemonFailure(situation: Situation, { name, handle }: MemberStatus, kin
     ],
     automatic:
       exit === undefined ? null : `${name} keeps restarting it, so it recovers as soon as the cause is gone.`,
-    action: daemonAction(
-      name,
-      service === undefined ? `${kind in daemonTitles ? kind : "mgr"}.${handle}` : kind,
-      `${observed} ${exit?.error}`,
-    ),
+    action: daemonAction({
+      node: name,
+      daemon,
+      subject: service === undefined ? `${daemon}.${handle}` : kind,
+      error: `${observed} ${exit?.error}`,
+      hasExited: exit !== undefined,
+    }),
     nodes: [name],
     explains: [
       ...probes,
@@ -177,16 +181,30 @@ function monitorEffect({ health }: Situation): string[] {
   return spare > 0 ? [] : ["Ceph keeps working, but it stops if another monitor fails."];
 }
 
-function daemonAction(node: string, subject: string, error: string): Action {
-  if (/already in use|failed to bind/i.test(error)) {
+interface FailedDaemon {
+  readonly node: string;
+  /** Its name for `microceph restart`. */
+  readonly daemon: string;
+  /** Its name for `microceph explain`. */
+  readonly subject: string;
+  readonly error: string;
+  readonly hasExited: boolean;
+}
+
+function daemonAction({ node, daemon, subject, error, hasExited }: FailedDaemon): Action {
+  const restart = `microceph restart ${shellWord(daemon)} --target ${shellWord(node)}`;
+  // A daemon that could not bind its port may hang instead of exiting, so freeing the port is not enough.
+  if (/already in use/i.test(error)) {
     return {
-      text: `Stop the program that uses its port. To find that program, run this on ${node}:`,
-      command: "ss -ltnp",
+      text: `Stop the program that uses its port. \`ss -ltnp\` on ${node} names that program. Then run:`,
+      command: restart,
     };
   }
   if (/No space|insufficient|disk full/i.test(error)) {
     return { text: `Free up space on the system disk of ${node}.`, command: null };
   }
+  if (!hasExited)
+    return { text: "If it does not recover within a few minutes, restart it:", command: restart };
   return {
     text: `If it does not recover within a few minutes, read its log on ${node}. This command shows what the cluster has tried:`,
     command: `microceph explain ${shellWord(subject)}`,

@@ -3,9 +3,10 @@ import { shellWord } from "../../../ids/shell-word.ts";
 import type { OsdDevice } from "../../../state/document/cluster-document.ts";
 import { listed } from "../../capacity/words.ts";
 import type { Action } from "../contract.ts";
+import { isDataUnavailable } from "../data-effect.ts";
 import type { DiskFacts } from "../facts.ts";
 import { healingOf } from "../healing.ts";
-import { checksOfOsd } from "../service-effect.ts";
+import { checksOfOsd, slowPings, slowRequests } from "../service-effect.ts";
 import type { Cause, Rule, Situation } from "../situation.ts";
 import { hasCode, type Symptom, withCodes } from "../symptoms.ts";
 import { actionOf, problemAndRemedy, sentence } from "../words.ts";
@@ -15,46 +16,65 @@ const deviceFault =
   /bdev.label|(?:read|decode) label|Input\/output error|Unexpected IO error|unexpected aio|Corruption|bad crc|crashed or stalled/i;
 /** After these errors, such a message says nothing about the disk. Signal 9 usually means a lack of memory. */
 const hostFault = /signal 9\b|denied|not permitted|busy|No space|temporarily unavailable|allocate memory/i;
-/** Ceph's checks that accuse the device of one OSD. A single slow operation does not. */
+/** Ceph's checks that accuse the device of one OSD. */
 const deviceChecks = [
   "DEVICE_HEALTH",
   "DEVICE_HEALTH_IN_USE",
   "OSD_TOO_MANY_REPAIRS",
   "BLUESTORE_SPURIOUS_READ_ERRORS",
-  "BLOCK_DEVICE_STALLED_READ_ALERT",
 ];
+/** Ceph raises these checks for a day after a single delay of five seconds, as when a disk spins up. */
+const slowChecks: Readonly<Record<string, OsdDevice["role"]>> = {
+  BLUESTORE_SLOW_OP_ALERT: "data",
+  BLOCK_DEVICE_STALLED_READ_ALERT: "data",
+  DB_DEVICE_STALLED_READ_ALERT: "db",
+  WAL_DEVICE_STALLED_READ_ALERT: "wal",
+};
 /** From this number of recent crashes on, the disk is the likely cause. */
 const suspiciousCrashes = 3;
 /** Disks of the same nominal size differ slightly. */
 const sameSize = 0.99;
 
-/** One incident for each OSD that is down or whose disk shows signs of failing. */
-export const disks: Rule = (situation) =>
-  situation.disks.flatMap((disk): Cause[] => {
-    const own = situation.symptoms.filter(({ daemon }) => daemon === `osd.${disk.osd}`);
-    const finding = situation.stopped.includes(disk) ? outage(situation, disk, own) : null;
-    const cause = finding ?? warning(situation, disk, own);
-    if (cause === null) return [];
+/** One incident for each OSD that is down or whose disk shows signs of failing. A failed DB or WAL device is one incident. */
+export const disks: Rule = (situation) => {
+  const causes = situation.disks.flatMap((disk) => causeOf(situation, disk) ?? []);
+  const byDevice = Map.groupBy(causes, ({ id, nodes, device }) =>
+    device === undefined || device.role === "data" ? id : `${nodes} ${device.name}`,
+  );
+  return [...byDevice.values()].flatMap(([first, ...others]): Cause[] => {
+    if (first === undefined) return [];
+    if (others.length === 0) return [first];
+    const shared = `This device also serves ${listed(others.map(({ osd }) => `osd.${osd}`))}.`;
     return [
       {
-        id: `osd:${disk.osd}`,
-        data: situation.data(),
-        nodes: [disk.node],
-        ...cause,
-        explains: [
-          ...own,
-          ...(finding === null
-            ? []
-            : withCodes(situation.symptoms, ...checksOfOsd).filter(({ daemon }) => !daemon)),
-          ...(disk.damagedGroups.length > 0 && isAllDamageLocated(situation)
-            ? withCodes(situation.symptoms, "PG_DAMAGED", "OSD_SCRUB_ERRORS")
-            : []),
-        ],
+        ...first,
+        evidence: [...(first.evidence ?? []), shared],
+        absorbs: others.map(({ id }) => id),
+        explains: [first, ...others].flatMap(({ explains }) => explains),
       },
     ];
   });
+};
 
-type Finding = Omit<Cause, "id" | "explains">;
+/** `device` is the device that has failed or is failing. */
+type Finding = Omit<Cause, "id" | "explains"> & { readonly device?: OsdDevice | undefined };
+
+function causeOf(situation: Situation, disk: DiskFacts): (Cause & Finding & Pick<DiskFacts, "osd">) | null {
+  const { symptoms } = situation;
+  const { osd, node, damagedGroups } = disk;
+  const own = symptoms.filter(({ daemon }) => daemon === `osd.${osd}`);
+  const stop = situation.stopped.includes(disk) ? outage(situation, disk, own) : null;
+  const finding = stop ?? warning(situation, disk, own);
+  if (finding === null) return null;
+  const codes = [
+    ...(stop === null ? [] : checksOfOsd),
+    // An OSD that was stopped on purpose makes nobody wait.
+    ...(stop === null || stop.planned ? [] : [...slowRequests, ...slowPings]),
+    ...(damagedGroups.length > 0 && isAllDamageLocated(situation) ? ["PG_DAMAGED", "OSD_SCRUB_ERRORS"] : []),
+  ];
+  const explains = [...own, ...withCodes(symptoms, ...codes).filter(({ daemon }) => daemon === undefined)];
+  return { id: `osd:${osd}`, osd, data: situation.data(), nodes: [node], ...finding, explains };
+}
 
 /** Null for an OSD that is only starting, before Ceph misses it. */
 function outage(situation: Situation, disk: DiskFacts, own: readonly Symptom[]): Finding | null {
@@ -68,7 +88,7 @@ function outage(situation: Situation, disk: DiskFacts, own: readonly Symptom[]):
       command: "microceph jobs list",
     };
     const title = `osd.${osd} on ${node} is being removed or replaced.`;
-    return { code: "DISK_LEAVING", title, action, planned: situation.data()?.state !== "blocked" };
+    return { code: "DISK_LEAVING", title, action, planned: !isDataUnavailable(situation, situation.data()) };
   }
   if (reason === "stopped by an operator") {
     return {
@@ -76,7 +96,7 @@ function outage(situation: Situation, disk: DiskFacts, own: readonly Symptom[]):
       title: `osd.${osd} on ${node} was stopped by an operator.`,
       automatic,
       action: { text: "Start it again:", command: `microceph disk start ${osd}` },
-      planned: situation.data()?.state !== "blocked",
+      planned: !isDataUnavailable(situation, situation.data()),
     };
   }
   const { problem, remedy } = problemAndRemedy(reason.replace(/starts again in [\d.]+ s(?:; )?/, ""));
@@ -95,6 +115,7 @@ function outage(situation: Situation, disk: DiskFacts, own: readonly Symptom[]):
     );
     return {
       code: "DISK_MISSING",
+      device,
       title: titleOf(disk, device, "has disappeared"),
       evidence,
       automatic,
@@ -104,7 +125,14 @@ function outage(situation: Situation, disk: DiskFacts, own: readonly Symptom[]):
   if (deviceFault.test(reason) && !hostFault.test(reason)) {
     const device = suspectOf(disk);
     const action = replacement(situation, disk, device);
-    return { code: "DISK_FAILED", title: titleOf(disk, device, "has failed"), evidence, automatic, action };
+    return {
+      code: "DISK_FAILED",
+      device,
+      title: titleOf(disk, device, "has failed"),
+      evidence,
+      automatic,
+      action,
+    };
   }
   const isMissed = hasCode(situation.symptoms, "OSD_DOWN") || map?.in === false;
   if (exit === undefined && !isMissed) return null;
@@ -156,9 +184,34 @@ function warning(situation: Situation, disk: DiskFacts, own: readonly Symptom[])
       },
     };
   }
-  if (signs.length === 0) return null;
+  if (signs.length === 0) return slowness(disk, own);
   const action = reported?.remedy ? actionOf(reported.remedy) : replacement(situation, disk, device);
-  return { code: "DISK_FAILING", title: titleOf(disk, device, "is failing"), evidence: signs, action };
+  return {
+    code: "DISK_FAILING",
+    device,
+    title: titleOf(disk, device, "is failing"),
+    evidence: signs,
+    action,
+  };
+}
+
+/** Null if Ceph has seen no delay of the OSD's devices. */
+function slowness(disk: DiskFacts, own: readonly Symptom[]): Finding | null {
+  const delays = own.filter(({ code }) => code in slowChecks);
+  if (delays[0] === undefined) return null;
+  const role = slowChecks[delays[0].code];
+  const device = disk.devices.find((one) => one.role === role);
+  return {
+    code: "DISK_SLOW",
+    device,
+    title: titleOf(disk, device, "has been slow"),
+    evidence: delays.map(({ text }) => sentence(`Ceph reports: ${text.trim()}`)),
+    automatic: "This warning ends after a day without another delay.",
+    action: {
+      text: "A single delay is harmless. If the warning keeps returning, check the disk's cables, or replace the disk.",
+      command: null,
+    },
+  };
 }
 
 /** A long list is repaired in parts: the incident then names the remaining groups. */
@@ -211,10 +264,9 @@ function replacement(
   first?: string,
 ): Action {
   const { osd, node } = disk;
-  const state = situation.data()?.state;
+  const data = situation.data();
   const isNeeded =
-    situation.stopped.includes(disk) &&
-    (state === "blocked" || hasCode(situation.symptoms, "OBJECT_UNFOUND"));
+    situation.stopped.includes(disk) && (isDataUnavailable(situation, data) || data?.state === "unknown");
   if (isNeeded) {
     const text = `Do not erase or discard this disk, because it may hold the only copy of some data. Check its cables, and bring back all other hosts and disks first.`;
     return { text, command: null };

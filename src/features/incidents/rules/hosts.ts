@@ -2,6 +2,7 @@ import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 import { listed } from "../../capacity/words.ts";
 import { isElecting } from "../../mesh/election.ts";
+import { isDataUnavailable } from "../data-effect.ts";
 import { healingOf } from "../healing.ts";
 import {
   checksOfDaemon,
@@ -10,18 +11,25 @@ import {
   notAnswering,
   serviceEffect,
   servingNodes,
+  slowPings,
+  slowRequests,
 } from "../service-effect.ts";
 import { type Cause, cephNoticesMs, type Rule, type Situation } from "../situation.ts";
-import { type Symptom, withCodes } from "../symptoms.ts";
+import { hasCode, type Symptom, withCodes } from "../symptoms.ts";
 import { actionOf, problemAndRemedy, roughly, sentence } from "../words.ts";
 
 const noMonitors = ["NO_ANSWER", "MONITORS_SILENT"];
+const shutdownStates = ["CLUSTER_SHUT_DOWN", "CLUSTER_STARTING"];
+/** If Ceph has not answered this long after a shutdown has ended, a host or a monitor has failed to start. */
+const longestStartMs = 600_000;
+/** A standby metadata server takes over within this time, also if it must wait for a client that has vanished. */
+const longestTakeoverMs = 300_000;
 
 /** During a planned shutdown and the start after it, every host and daemon may be down. */
 export const shutdown: Rule = (situation) => {
   const { symptoms, mesh } = situation;
-  const [state] = withCodes(symptoms, "CLUSTER_SHUT_DOWN", "CLUSTER_STARTING");
-  if (state === undefined) return [];
+  const [state] = withCodes(symptoms, ...shutdownStates);
+  if (state === undefined || situation.silentStartMs >= longestStartMs) return [];
   const { problem, remedy } = problemAndRemedy(state.text);
   const { explains, absorbs } = outageOf(situation, mesh.members);
   const others = withCodes(symptoms, "QUORUM_LOST", "OSDMAP_FLAGS", "OSD_FLAGS", ...noMonitors);
@@ -74,13 +82,15 @@ export const lostMajority: Rule = (situation) => {
 
 export const maintenance: Rule = (situation, open) =>
   situation.mesh.members
-    .filter((member) => member.maintenance)
+    .filter((member) => isMaintainedByOperator(situation, member))
     .map((member): Cause => {
       const { name, handle } = member;
       const isOff = situation.silent.includes(member);
       const disks = situation.stopped.filter(({ node }) => node === name);
       const outage = outageOf(situation, isOff ? [member] : []);
       const data = isOff || disks.length > 0 ? situation.data() : null;
+      const offMs = isOff && member.lastSeen !== null ? situation.now - Date.parse(member.lastSeen) : 0;
+      const isTakeoverStuck = offMs >= longestTakeoverMs && fileSystemEffect(situation).length > 0;
       return {
         id: `maintenance:${handle}`,
         code: "IN_MAINTENANCE",
@@ -93,7 +103,7 @@ export const maintenance: Rule = (situation, open) =>
           command: `microceph cluster maintenance exit ${shellWord(name)}`,
         },
         nodes: [name],
-        planned: data?.state !== "blocked",
+        planned: !isDataUnavailable(situation, data) && !isTakeoverStuck,
         absorbs: [hostId(member), ...outage.absorbs, ...disks.map(({ osd }) => `osd:${osd}`)],
         explains: [
           ...outage.explains,
@@ -103,6 +113,12 @@ export const maintenance: Rule = (situation, open) =>
         ],
       };
     });
+
+/** A shutdown puts every member into maintenance too, but raises no condition for that, and ends it by itself. */
+function isMaintainedByOperator({ symptoms }: Situation, { name, maintenance }: MemberStatus): boolean {
+  if (!maintenance || !hasCode(symptoms, ...shutdownStates)) return maintenance === true;
+  return withCodes(symptoms, "IN_MAINTENANCE").some(({ text }) => text.startsWith(`${name} `));
+}
 
 export const silentHosts: Rule = (situation) =>
   situation.silent.map((member) =>
@@ -208,9 +224,8 @@ function outageOf(
   );
   const codes = [
     "MEMBER_FAILED",
-    "SLOW_OPS",
-    "OSD_SLOW_PING_TIME_FRONT",
-    "OSD_SLOW_PING_TIME_BACK",
+    ...slowRequests,
+    ...slowPings,
     ...kinds.flatMap((kind) => checksOfDaemon[kind] ?? []),
     ...(kinds.includes("mon") ? ["MON_DOWN", "MONITORS_FEW"] : []),
     ...(kinds.includes("mon") && isRecent ? ["NO_ANSWER"] : []),

@@ -1,10 +1,10 @@
 import { cephChecks, conditionRemedies } from "../../doctor/ceph-checks.ts";
-import { notAnswering } from "../service-effect.ts";
+import { notAnswering, slowPings, slowRequests } from "../service-effect.ts";
 import type { Cause, Situation } from "../situation.ts";
 import type { Symptom } from "../symptoms.ts";
 import { actionOf, problemAndRemedy, sentence } from "../words.ts";
 
-const waiting = ["SLOW_OPS", "MDS_SLOW_METADATA_IO", "MDS_SLOW_REQUEST", "MDS_TRIM", notAnswering];
+const waiting = [...slowRequests, notAnswering];
 const exposure = ["FAILURE_NOT_SURVIVED"];
 
 /** The symptoms that each symptom causes. They join its incident unless a rule has found another cause for them. */
@@ -17,13 +17,10 @@ export const consequences: Readonly<Record<string, readonly string[]>> = {
   POOL_FULL: ["POOL_NEAR_FULL"],
   OSDMAP_FLAGS: [notAnswering],
   FULL_RATIO_RAISED: ["OSD_OUT_OF_ORDER_FULL"],
-  LINK_BROKEN: [
-    "MON_NETSPLIT",
-    "OSD_SLOW_PING_TIME_FRONT",
-    "OSD_SLOW_PING_TIME_BACK",
-    "PG_AVAILABILITY",
-    ...waiting,
-  ],
+  NO_ANSWER: [notAnswering, "CLUSTER_STARTING"],
+  LINK_BROKEN: ["MON_NETSPLIT", "PG_AVAILABILITY", ...slowPings, ...waiting],
+  BLUESTORE_SLOW_OP_ALERT: slowRequests,
+  BLOCK_DEVICE_STALLED_READ_ALERT: slowRequests,
   OSD_SLOW_PING_TIME_FRONT: ["OSD_SLOW_PING_TIME_BACK"],
   OBJECT_UNFOUND: ["PG_DAMAGED", "PG_DEGRADED", ...waiting],
   PG_DAMAGED: ["OSD_SCRUB_ERRORS"],
@@ -61,7 +58,7 @@ const localCodes = new Set([
 ]);
 
 const concernsData =
-  /^(?:OSD_(?:FULL|DOWN|SCRUB)|PG_(?:AVAIL|DEGRADED|DAMAGED)|OBJECT_UNFOUND|LINK_BROKEN|MGR_DOWN)/;
+  /^(?:OSD_(?:FULL|DOWN|SCRUB)|PG_(?:AVAIL|DEGRADED|DAMAGED)|OBJECT_UNFOUND|LINK_BROKEN|MGR_DOWN|MDS_DAMAGE)/;
 const mostEvidence = 5;
 
 /** The incident for all symptoms with one code that no rule explains. Our conditions have better texts than Ceph's. */

@@ -12,10 +12,12 @@ import {
   hostDead,
   member,
   monitorDown,
+  monitorsSilent,
   osdDown,
   osdExited,
   quorumLost,
   set,
+  silent,
   threeHosts,
 } from "./scenario.ts";
 
@@ -76,6 +78,28 @@ it("does not call a maintenance planned once it blocks the data", () => {
   });
 });
 
+it.each<[string, Change]>([
+  ["objects are unfound", check("OBJECT_UNFOUND")],
+  ["a file system has not recovered after minutes", all(silent("n3", 400), check("FS_DEGRADED"))],
+])("does not call a maintenance planned if %s", (_, change) => {
+  const incidents = deriveIncidents(factsAfter(member("n3", { maintenance: true }), hostDead(3), change));
+  expect(incidents.map(({ id, planned }) => [id, planned])).toEqual([["maintenance:n3", false]]);
+});
+
+it.each<[string, Change, number, string]>([
+  ["is planned at first", all(silent("n2"), silent("n3"), quorumLost(100)), 9, "shutdown true"],
+  ["names the hosts later", all(silent("n2"), silent("n3"), quorumLost(100)), 11, "quorum false"],
+  ["names the monitors if the hosts run", all(), 11, "monitors false"],
+])("a start after a shutdown in which Ceph does not answer %s", (_, change, minutes, expected) => {
+  const starting = all(
+    condition("CLUSTER_STARTING", "The cluster is starting. Power them on."),
+    ...["n1", "n2", "n3"].map((name) => member(name, { maintenance: true })),
+    set({ silentStartMs: minutes * 60_000 }),
+  );
+  const incidents = deriveIncidents(factsAfter(starting, monitorsSilent, change));
+  expect(incidents.map(({ id, planned }) => `${id} ${planned}`)).toEqual([expected]);
+});
+
 it("does not advise replacing a disk that may hold the only copy", async () => {
   const [incident] = deriveIncidents(factsAfter(broken, set({ snapshot: await threeHosts({ size: 1 }) })));
   expect(incident).toMatchObject({
@@ -98,6 +122,8 @@ it.each<[string, Change, string, string]>([
   ["the model has no reading", set({ snapshot: null }), "unknown", "Ceph manager"],
   ["groups are peering", set({ groupStates: ["peering"] }), "unknown", "no current report"],
   ["Ceph knows of a blockage before the model", set({ groupStates: ["down"] }), "blocked", "cannot be read"],
+  ["groups are not active yet", set({ groupStates: ["activating"] }), "unknown", "no current report"],
+  ["a file system is damaged", check("MDS_DAMAGE!"), "damaged", "metadata of a file system"],
   ["another disk is full", check("OSD_FULL!"), "blocked", "a disk is full"],
   [
     "the pool has two copies",
@@ -109,6 +135,34 @@ it.each<[string, Change, string, string]>([
   const { data } = deriveIncidents(factsAfter(hostDead(3), change)).find(({ id }) => id === "host:n3") ?? {};
   expect(data).toEqual({ state, text: expect.stringContaining(words) });
   expect(data?.text).not.toContain("safe");
+});
+
+it.each<[string, Change]>([
+  ["its monitor is out of quorum", monitorDown("n3")],
+  [
+    "the flag nodown is set",
+    all(member("n3", { services: ["osd"] }), check("OSDMAP_FLAGS", "nodown flag(s) set")),
+  ],
+  [
+    "the host has the flag nodown",
+    all(member("n3", { services: ["osd"] }), check("OSD_FLAGS", "1 has flags", "host n3 has flags nodown")),
+  ],
+])("does not count the copies of a silent host whose OSDs are still marked up if %s", (_, change) => {
+  const incidents = deriveIncidents(factsAfter(silent("n3"), change));
+  expect(incidents.find(({ id }) => id === "host:n3")).toMatchObject({
+    code: "HOST_DOWN",
+    data: { state: "reduced" },
+  });
+});
+
+it("does not deny a loss of data while the last copy may be damaged", () => {
+  const incidents = deriveIncidents(factsAfter(hostDead(3), osdDown(2), check("PG_DAMAGED!")));
+  expect(incidents[0]?.data?.text).toMatch(/only 1 of 3 copies remains\. A scrub has found/);
+});
+
+it("does not advise giving up a stopped disk while the state of the data is unknown", () => {
+  const [incident] = deriveIncidents(factsAfter(broken, set({ snapshot: null })));
+  expect(incident?.action).toEqual({ text: expect.stringContaining("Do not erase"), command: null });
 });
 
 it("promises no healing while a flag prevents it", () => {

@@ -89,6 +89,30 @@ export const diskCauses: Case[] = [
   ],
   ["a hung OSD", osdDown(3), "warning osd:3 OSD_DOWN", "does not respond", "microceph disk restart 3"],
   [
+    "a hung OSD with waiting requests",
+    all(osdDown(3), check("SLOW_OPS"), check("OSD_SLOW_PING_TIME_BACK"), check("MDS_SLOW_METADATA_IO")),
+    "warning osd:3 OSD_DOWN",
+  ],
+  [
+    "a disk that stalls",
+    all(
+      check("BLOCK_DEVICE_STALLED_READ_ALERT", "1 OSD(s) stalled", "osd.2 observed stalled read indications"),
+      check("SLOW_OPS"),
+    ),
+    "warning osd:2 DISK_SLOW",
+  ],
+  [
+    "one slow operation of a disk",
+    check(
+      "BLUESTORE_SLOW_OP_ALERT",
+      "1 OSD(s) slow",
+      "osd.2 observed slow operation indications in BlueStore",
+    ),
+    "warning osd:2 DISK_SLOW",
+    "Disk sdb in n2 has been slow (osd.2, WD40EFRX",
+    "A single delay is harmless",
+  ],
+  [
     "a stopped OSD",
     all(
       osdDown(3, { process: "stopped", reason: "stopped by an operator" }),
@@ -123,6 +147,19 @@ export const diskCauses: Case[] = [
     "warning osd:3 DISK_FAILING",
     "Disk nvme0n1 in n3 is failing (DB of osd.3",
     "microceph disk remove 3",
+  ],
+  [
+    "a failing DB device that two OSDs share",
+    all(
+      ...[2, 3].map((osd) =>
+        disk(osd, {
+          node: "n3",
+          devices: [sdb, { ...sdb, role: "db", name: "nvme0n1", signs: ["It fails."] }],
+        }),
+      ),
+    ),
+    "warning osd:2 DISK_FAILING",
+    "This device also serves osd.3.",
   ],
   [
     "many repaired reads",

@@ -37,7 +37,7 @@ export const otherCauses: Case[] = [
     condition("SERVICE_NOT_ANSWERING", "refused", { subject: { node: "n2", service: "dashboard" } }),
     "warning service:dashboard:n2 SERVICE_DOWN",
     "The dashboard module on n2",
-    "microceph explain mgr.n2",
+    "microceph restart mgr --target n2",
   ],
   [
     "a gateway that waits for a paused cluster",
@@ -109,6 +109,18 @@ export const otherCauses: Case[] = [
     "data is unknown",
     "network of n1",
   ],
+  [
+    "two dead hosts and a gateway that waits for their monitors",
+    all(
+      gateway(["n1"]),
+      silent("n2"),
+      silent("n3"),
+      quorumLost(100),
+      monitorsSilent,
+      condition("SERVICE_NOT_ANSWERING", "refused", { subject: { node: "n1", service: "share" } }),
+    ),
+    "error quorum QUORUM_LOST",
+  ],
   ["an election", quorumLost(2), "warning quorum ELECTION", "No action is needed."],
   [
     "voters that are online without a quorum",
@@ -171,6 +183,7 @@ export const otherCauses: Case[] = [
     "warning service:mon:n2 MON_DOWN",
     "The monitor on n2 is out of quorum.",
     "stops if another monitor fails",
+    "microceph restart mon --target n2",
   ],
   [
     "a monitor on a full disk",
@@ -207,6 +220,7 @@ export const otherCauses: Case[] = [
     "error service:share:n2 SERVICE_DOWN",
     "All shares are offline.",
     "Stop the program that uses its port.",
+    "microceph restart share --target n2",
   ],
   [
     "a gateway that does not answer its probe",

@@ -37,6 +37,7 @@ const healthy: IncidentFacts = {
   snapshot: await threeHosts(),
   canHeal: false,
   recoveryProgressAt: null,
+  silentStartMs: 0,
   disks: [1, 2, 3].map((osd) => ({
     osd,
     node: `n${osd}`,
