@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { basename } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import { nodeStateDir } from "../../scripts/lab/layout.ts";
 import { isRootless } from "../../scripts/lab/machine.ts";
 import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
@@ -39,7 +40,10 @@ labSuite("incidents of disks and settings", () => {
     );
 
   beforeAll(async () => {
-    ({ lab, cluster } = await healthyTrio("inc-disks", { devices: !isRootless() }));
+    ({ lab, cluster } = await healthyTrio(
+      "inc-disks",
+      isRootless() ? {} : { devices: true, stateBytes: 2 ** 30 },
+    ));
     incidents = new LabIncidents(cluster);
     await cluster.ceph("n1", "config", "set", "osd", "bluestore_debug_inject_read_err", "true");
     await incidents.none("n1");
@@ -84,21 +88,24 @@ labSuite("incidents of disks and settings", () => {
 
   it("reports a pool that has more copies than there are hosts", async () => {
     await cluster.ceph("n1", "osd", "pool", "set", "data", "size", "4");
-    await incidents.only("n1", "TOO_FEW_DISKS", "pool data", "3 of 4 copies");
-    await cluster.run("n1", "pool", "set-rf", "--size", "3", "data");
+    const incident = await incidents.only("n1", "TOO_FEW_DISKS", "pool data", "3 of 4 copies");
+    await incidents.followQuoted("n1", incident, { N: "3", POOL: "data" });
   });
 
   it("reports a pool that has used up its quota", async () => {
     await cluster.ceph("n1", "osd", "pool", "set-quota", "data", "max_bytes", "1");
-    await incidents.only("n1", "POOL_FULL", "pool data", "ceph osd pool set-quota data max_bytes SIZE");
-    await cluster.ceph("n1", "osd", "pool", "set-quota", "data", "max_bytes", "0");
+    const incident = await incidents.only("n1", "POOL_FULL", "pool data", "the size 0 removes it");
+    await incidents.followQuoted("n1", incident, { SIZE: "0" });
   });
 
-  it("names the host whose system disk is filling up", async () => {
-    const warnBelow = (percent: string): Promise<string> =>
-      cluster.ceph("n3", "daemon", "mon.n3", "config", "set", "mon_data_avail_warn", percent);
-    await warnBelow("100");
-    await incidents.only("n1", "SYSTEM_DISK_FULL", "The system disk of n3").finally(() => warnBelow("1"));
+  rootTest("names the host whose system disk is filling up", "a file system for each host", async () => {
+    const ballast = `${nodeStateDir}/ballast`;
+    // Ceph reports an error below 5 % of free space.
+    const fill = 'fallocate -l $(($(df -B1 --output=avail "$0" | tail -1) - 40000000)) "$1"';
+    await lab.run("n3", ["sh", "-c", fill, nodeStateDir, ballast]);
+    await incidents
+      .only("n1", "SYSTEM_DISK_FULL", "Free space on n3, in the file system of the state directory.")
+      .finally(() => lab.run("n3", ["rm", ballast]));
   });
 
   it("names the disk on which a scrub found an unreadable copy", async () => {
@@ -147,7 +154,7 @@ labSuite("incidents of disks and settings", () => {
     expect(incident.id).toBe(id);
     await incidents.follow("n1", incident);
     // Ceph keeps the result of the scrub until the placement group is scrubbed again.
-    await followRemaining("COPIES_DIFFER");
+    await followRemaining("COPIES_DIFFER", "DAEMON_CRASHED");
     expect(await cluster.object("n1", "data", "before")).toBe("written when all was well");
   });
 

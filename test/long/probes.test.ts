@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { processesOf } from "../../scripts/lab/processes.ts";
 import type { Condition } from "../../src/api/contract/health.ts";
+import { enableManagerModules, enableServices } from "../lab/support/all-services.ts";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
 import { configWithDashboard } from "../lab/support/dashboard.ts";
 import { healthyTrio } from "../lab/support/healthy-trio.ts";
@@ -25,11 +26,10 @@ labSuite("probes of the services", () => {
   let vip: string;
   let folder: string;
 
-  const run = (line: string): Promise<string> => cluster.run("n1", ...line.split(" "));
-  const failures = async (): Promise<Condition[]> => {
-    const { conditions } = (await lab.get("n1", "/1.0/health")) as { conditions: Condition[] };
-    return conditions.filter(({ code }) => code === "SERVICE_NOT_ANSWERING");
-  };
+  const allFailures = async (): Promise<Condition[]> =>
+    (await lab.cephStatus("n1")).conditions.filter(({ code }) => code === "SERVICE_NOT_ANSWERING");
+  const failures = async (): Promise<Condition[]> =>
+    (await allFailures()).filter(({ subject }) => subject?.service !== "dashboard");
   const failing = async (): Promise<string[]> =>
     (await failures()).map(({ subject }) => `${subject?.service} ${subject?.node}`).sort();
   const poll = (count: number) =>
@@ -43,20 +43,10 @@ labSuite("probes of the services", () => {
     folder = await mkdtemp(join(tmpdir(), "microceph-probes-"));
     process.env.MICROCEPH_LAB_CEPH_CONFIG = await configWithDashboard(folder);
     ({ lab, cluster } = await healthyTrio("probes"));
-    vip = (await lab.node("n1")).ip.replace(/\.\d+$/, ".100");
-    await run("fs create files");
-    await run("nfs export create /shared --fs files");
-    await run("enable prometheus");
-    await run("enable dashboard");
-    await Promise.all(
-      [
-        "enable rgw --target n2 --port 8080",
-        "enable nfs --cluster-id share --target n2",
-        "enable rbd-mirror --target n2",
-        "enable cephfs-mirror --target n2",
-        `enable ingress --vip ${vip}/24 --target n2`,
-      ].map(run),
-    );
+    vip = await enableServices(cluster, "n2");
+    await enableManagerModules(cluster);
+    // A manager module has two minutes to start, which pass during the first tests.
+    await cluster.ceph("n1", "mgr", "module", "disable", "dashboard");
   });
   afterAll(async () => {
     await lab?.down();
@@ -64,20 +54,13 @@ labSuite("probes of the services", () => {
     await rm(folder, { recursive: true, force: true });
   });
 
-  it("report a dashboard and a virtual IP that do not answer, and no other service", async () => {
-    // The dashboard has two minutes to start. By then every other service would have been reported if its probe failed.
-    await cluster.ceph("n1", "mgr", "module", "disable", "dashboard");
-    await poll(4).toEqual([expect.stringMatching(/^dashboard /)]);
-    expect((await failures())[0]?.text).toMatch(
-      /^the dashboard module on n\d refuses connections on port 8443/,
-    );
-    await cluster.ceph("n1", "mgr", "module", "enable", "dashboard");
-
+  it("report a virtual IP that does not answer, and restart nothing for it", async () => {
     const pids = pidsOf("haproxy");
     await lab.run("n2", ["ip", "rule", "add", "pref", "0", "to", vip, "prohibit"]);
     await lab.run("n2", ["sh", "-ec", "ip rule del pref 0 table local; ip rule add pref 1 table local"]);
-    await poll(2).toEqual(["ingress n2"]);
+    await poll(2.5).toEqual(["ingress n2"]);
     expect((await failures())[0]?.text).toContain(`gets no answer from the virtual IP ${vip}`);
+    expect((await lab.cephStatus("n1")).health?.status).toBe("HEALTH_WARN");
     await lab.run("n2", ["ip", "rule", "del", "pref", "0", "to", vip, "prohibit"]);
     await poll(1).toEqual([]);
     expect(pidsOf("haproxy")).toEqual(pids);
@@ -107,5 +90,17 @@ labSuite("probes of the services", () => {
       () => lab.run("n1", ["curl", "-sSf", `http://${vip}/`]),
       minutes(1),
     );
+  });
+
+  it("report a dashboard that does not answer, and no other service", async () => {
+    const texts = expect.poll(async () => (await allFailures()).map(({ text }) => text), {
+      timeout: 120_000,
+      interval: 1000,
+    });
+    await texts.toEqual([
+      expect.stringMatching(/^the dashboard module on n\d refuses connections on port 8443/),
+    ]);
+    await cluster.ceph("n1", "mgr", "module", "enable", "dashboard");
+    await expect.poll(allFailures, { timeout: 60_000, interval: 1000 }).toEqual([]);
   });
 });

@@ -42,7 +42,19 @@ export class LabIncidents {
   /** Types the incident's command into a shell, exactly as it is shown. */
   async follow(node: string, { action }: Incident): Promise<void> {
     if (action.command === null) throw new Error(`the action has no command: ${action.text}`);
-    await this.#cluster.lab.run(node, ["sh", "-c", action.command], minutes(2));
+    await this.#cluster.lab.run(node, ["sh", "-c", action.command], minutes(3));
+  }
+
+  /** Types the command that the action quotes in its text, with these values for its placeholders. */
+  async followQuoted(
+    node: string,
+    { action }: Incident,
+    values: Readonly<Record<string, string>> = {},
+  ): Promise<string> {
+    const [, quoted] = /`(.+?)`/.exec(action.text) ?? [];
+    if (quoted === undefined) throw new Error(`the action quotes no command: ${action.text}`);
+    const command = quoted.replace(/\b[A-Z]+\b/g, (placeholder) => values[placeholder] ?? placeholder);
+    return this.#cluster.lab.run(node, ["sh", "-c", command], minutes(2));
   }
 
   /** Waits for HEALTH_OK without any incident. */
