@@ -1,24 +1,58 @@
 import { setTimeout as delay } from "node:timers/promises";
+import type { Incident } from "../../src/features/incidents/contract.ts";
 import type { LabCluster } from "../lab/support/cluster.ts";
 import { trio } from "../lab/support/healthy-trio.ts";
 import { LabIncidents, textOf } from "../lab/support/incidents.ts";
 import type { Fault, FaultName } from "./faults.ts";
 
 const pollMs = 2_000;
-/** The other faults do not always disturb the cluster, or leave no member that could report them. */
-const mustBeReported: readonly FaultName[] = ["power", "cable", "pause", "one-way"];
+/** A fault that has not been reported at its planned end is prolonged up to this duration. */
+const longestFaultMs = 60_000;
 
-/** Lets a fault last for its time. Returns a violation if an unaffected member names neither host in any incident. */
-export async function endure(cluster: LabCluster, fault: Fault): Promise<string[]> {
+/** The codes of which one must be reported for each kind of fault; null if no incident is expected. */
+const expectedCodes: Readonly<Record<FaultName, readonly string[] | null>> = {
+  power: ["HOST_DOWN"],
+  cable: ["HOST_DOWN"],
+  pause: ["HOST_DOWN"],
+  "one-way": ["LINK_BROKEN"],
+  "full-disk": ["SYSTEM_DISK_FULL", "MON_DOWN"],
+  // TCP repeats the lost packets, so every member and daemon keeps answering.
+  loss: null,
+  // Only the clock of microcephd is changed, and nothing depends on it. The monitors keep the right time.
+  clock: null,
+  // No member is left to report it.
+  "all-off": null,
+};
+
+export interface Endured {
+  /** The first incident that named the fault, with the seconds after which it was seen. */
+  readonly reported: { readonly code: string; readonly seconds: number } | null;
+  readonly violations: readonly string[];
+}
+
+/** Lets a fault last, and checks that an unaffected member reports it and does not count the copies of a lost host. */
+export async function endure(incidents: Pick<LabIncidents, "list">, fault: Fault): Promise<Endured> {
   const { name, host, other, seconds } = fault;
-  await delay(seconds * 1000);
-  if (!mustBeReported.includes(name)) return [];
+  const codes = expectedCodes[name];
+  if (codes === null) return delay(seconds * 1000, { reported: null, violations: [] });
   const witness = trio.find((node) => node !== host && node !== other) ?? other;
-  const incidents = await new LabIncidents(cluster).list(witness);
-  if (incidents.some(({ title }) => title.includes(host))) return [];
-  return [
-    `after ${seconds} s of ${name} on ${host}, no incident on ${witness} names it: ${JSON.stringify(incidents.map(textOf))}`,
-  ];
+  const start = performance.now();
+  const violations = new Set<string>();
+  let reported: Endured["reported"] = null;
+  let listed: Incident[] = [];
+  while (performance.now() - start < (reported === null ? longestFaultMs : seconds * 1000)) {
+    await delay(pollMs);
+    listed = await incidents.list(witness);
+    const found = listed.find(({ code, title }) => codes.includes(code) && title.includes(host));
+    if (found) reported ??= { code: found.code, seconds: (performance.now() - start) / 1000 };
+    if (codes.includes("HOST_DOWN") && listed.some(({ data }) => data?.state === "safe"))
+      violations.add(`during ${name} on ${host}, ${witness} reports that all copies exist`);
+  }
+  if (reported === null) {
+    const seen = JSON.stringify(listed.map(textOf));
+    violations.add(`${witness} does not report ${name} on ${host} as ${codes.join(" or ")}, but: ${seen}`);
+  }
+  return { reported, violations: [...violations] };
 }
 
 /** Watches a cluster without faults. Returns a violation for each incident that any member reports meanwhile. */

@@ -3,6 +3,7 @@ import { messageOf } from "../../src/errors/microceph-error.ts";
 import type { S3User } from "../../src/features/s3/contract.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { makeHealthy, trio } from "../lab/support/healthy-trio.ts";
+import { LabIncidents } from "../lab/support/incidents.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { Random } from "../support/virtual-time.ts";
 import { CheckingClient, type ClientKind, clientKinds, mostBlocks } from "./checking-client.ts";
@@ -56,9 +57,11 @@ export async function soak(options: SoakOptions): Promise<SoakReport> {
     try {
       await whole(cluster, clients);
       violations.push(...(await stayCalm(cluster, options.calm, options.signal)));
+      if (!options.signal?.aborted)
+        options.say(`${options.calm} calm minutes had ${violations.length} incidents`);
       for await (const found of troubles(cluster, clients, vip, options)) {
         outages.push(...found.outages);
-        violations.push(...found.unreported);
+        violations.push(...found.violations);
       }
       stop.abort();
       await working;
@@ -82,14 +85,16 @@ async function* troubles(
   clients: readonly CheckingClient[],
   vip: string,
   options: SoakOptions,
-): AsyncGenerator<{ outages: Outage[]; unreported: string[] }> {
+): AsyncGenerator<{ outages: Outage[]; violations: readonly string[] }> {
   const end = performance.now() + options.minutes * 60_000;
   for (const fault of drawFaults(new Random(options.seed), options.faults)) {
     const from = performance.now();
     if (from >= end || options.signal?.aborted) return;
     options.say(`${fault.name}${fault.name === "all-off" ? "" : ` on ${fault.host}`} for ${fault.seconds} s`);
     const mend = await inflict(cluster.lab, fault, vip);
-    const unreported = await endure(cluster, fault);
+    const { reported, violations } = await endure(new LabIncidents(cluster), fault);
+    if (reported !== null)
+      options.say(`  reported as ${reported.code} after ${reported.seconds.toFixed(0)} s`);
     await mend();
     await whole(cluster, clients);
     const to = performance.now();
@@ -101,7 +106,7 @@ async function* troubles(
     options.say(
       `  no writes for: ${found.map(({ client, seconds }) => `${client} ${seconds.toFixed(1)} s`).join(", ")}`,
     );
-    yield { outages: found, unreported };
+    yield { outages: found, violations };
   }
 }
 
