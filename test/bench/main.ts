@@ -21,6 +21,7 @@ const benches: Readonly<Record<string, () => Promise<{ readonly bench: Bench }>>
   lease: () => import("./lease.ts"),
   package: () => import("./package.ts"),
   placement: () => import("./placement.ts"),
+  probes: () => import("./probes.ts"),
   rest: () => import("./rest.ts"),
   runtime: () => import("./runtime.ts"),
   spread: () => import("./spread.ts"),

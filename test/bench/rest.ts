@@ -8,14 +8,14 @@ import { setTimeout as delay } from "node:timers/promises";
 import { processesOfProgram } from "../../scripts/lab/node-daemon.ts";
 import { processesOf } from "../../scripts/lab/processes.ts";
 import { LabCluster } from "../lab/support/cluster.ts";
-import { processorSeconds, residentMB } from "../lab/support/daemon-cost.ts";
+import { residentMB } from "../lab/support/daemon-cost.ts";
 import { Lab } from "../lab/support/lab.ts";
 import type { Bench, Comparison } from "./bench.ts";
+import { load } from "./processor-load.ts";
 
 const nodes = ["n1", "n2", "n3"];
 /** Milliseconds that everything is left alone first: memory is given back after 30 s of rest. */
 const settleMs = 60_000;
-const turnMs = 30_000;
 
 /** The pids of the references, which end with `stack`. */
 async function startReferences(stack: AsyncDisposableStack): Promise<{ hosts: number[]; etcds: number[] }> {
@@ -49,14 +49,6 @@ async function startReferences(stack: AsyncDisposableStack): Promise<{ hosts: nu
     etcds.push(etcd.pid ?? 0);
   }
   return { hosts, etcds };
-}
-
-/** Seconds of processor time a minute, the mean of these processes. */
-async function load(pids: readonly number[], signal: AbortSignal): Promise<number> {
-  const total = (): number => pids.reduce((sum, pid) => sum + processorSeconds(pid), 0);
-  const before = total();
-  await delay(turnMs, undefined, { signal });
-  return ((total() - before) / pids.length) * (60_000 / turnMs);
 }
 
 /** Both sides during the same seconds. */
