@@ -45,7 +45,7 @@ export async function endure(incidents: Pick<LabIncidents, "list">, fault: Fault
     listed = await incidents.list(witness);
     const found = listed.find(({ code, title }) => codes.includes(code) && title.includes(host));
     if (found) reported ??= { code: found.code, seconds: (performance.now() - start) / 1000 };
-    if (codes.includes("HOST_DOWN") && listed.some(({ data }) => data?.state === "safe"))
+    if (found?.code === "HOST_DOWN" && found.data?.state === "safe")
       violations.add(`during ${name} on ${host}, ${witness} reports that all copies exist`);
   }
   if (reported === null) {
