@@ -15,7 +15,7 @@ export const cephfsAsRoot = { CEPH_ARGS: "--client-mount-uid=0 --client-mount-gi
 
 interface Daemon extends Partial<Omit<Account, "user" | "home">> {
   readonly home: string;
-  /** Ceph's name of the daemon, such as `osd.3`. It names the daemon's log; omit it if the daemon has none. */
+  /** Ceph's name of the daemon, such as `osd.3`. It names the daemon's log and PID file. */
   readonly entity?: string;
 }
 
@@ -23,8 +23,8 @@ interface Daemon extends Partial<Omit<Account, "user" | "home">> {
 export function daemonAccount(paths: CephPaths, { args = [], ...daemon }: Daemon): Account {
   // Sticky, because microcephd keeps temporary directories there.
   const run = { path: paths.run, owner: `root:${daemonUser}`, mode: "1775" };
-  // No PID file: the daemon would not start if only root's reserved blocks are free. A stale file of another user would
-  // also stop Ceph's tools and earlier versions, which run as root (fs.protected_regular).
+  // Root writes the PID file. The daemon could not write it if only root's reserved blocks are free, and a stale file of
+  // another user would stop Ceph's tools and earlier versions, which run as root (fs.protected_regular).
   return account(paths, daemonUser, run, { ...daemon, args: ["--pid-file=", ...args] });
 }
 
@@ -51,6 +51,8 @@ function account(
     directories: [run, { path: paths.crash, owner: `${daemonUser}:${gatewayUser}`, mode: "1770" }],
     logs: [...ownLog, ...logs],
     staleFiles: [],
+    pidFile: entity === undefined ? null : join(paths.run, `${entity}.pid`),
+    socketLink: null,
     capabilities: [],
     args: [],
     env: {},

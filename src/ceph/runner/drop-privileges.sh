@@ -128,6 +128,24 @@ prepare_outputs() {
   return 0
 }
 
+# Prints a path with this process's ID in place of `$pid`. The daemon keeps that ID.
+with_pid() {
+  case $1 in
+    *\$pid*) printf '%s\n' "${1%\$pid*}$$${1##*\$pid}" ;;
+    *) printf '%s\n' "$1" ;;
+  esac
+}
+
+# Creates the PID file and the link to the socket. supervise.sh deletes the files in `run-files` when the daemon has
+# exited. Daemons can plant links at both paths, so each file is created elsewhere and then renamed. A failure does not
+# keep the daemon from starting.
+create_run_files() {
+  link=$(with_pid "${link_path-}") new=$unit_directory/.run-file
+  printf '%s\n' ${pid_file-} $link >"$unit_directory/run-files" && rm -f "$new" || return
+  if [ -n "${pid_file-}" ]; then echo $$ >"$new" && chmod 644 "$new" && mv -fT "$new" "$pid_file"; fi
+  if [ -n "$link" ]; then ln -sfT "$(with_pid "$link_target")" "$new" && mv -fT "$new" "$link"; fi
+}
+
 prepare_home() {
   if [ -n "$writable" ]; then (cd "$real_home" && hand_over_home); else share_home; fi &&
     [ "$(stat -c %g "$real_home")" = "$gid" ] || refuse "the owner of $home cannot be changed"
@@ -143,6 +161,7 @@ main() {
       reason="this system does not allow a mount namespace for the daemon's disks"
     elif { [ -z "$devices" ] || cover_devices; } && prepare_outputs && prepare_home; then
       rm -f "$unit_directory/root-reason"
+      create_run_files
       exec setpriv --reuid="$uid" $privileges env -i $extra_env "$@" $extra_args
     fi
   fi

@@ -22,6 +22,10 @@ export interface Account {
   readonly logs: readonly { readonly path: string; readonly mode: string }[];
   /** Files, such as sockets, that an earlier run as root may have left behind and that the user could not replace. */
   readonly staleFiles: readonly string[];
+  /** A file that holds the program's PID while it runs. Root writes it, so the user cannot change it. */
+  readonly pidFile: string | null;
+  /** A symbolic link to the program's socket that exists while the program runs. `$pid` stands for its PID. */
+  readonly socketLink: { readonly path: string; readonly target: string } | null;
   /** Names as in setpriv(1), such as `net_bind_service`. */
   readonly capabilities: readonly string[];
   /** Further arguments and variables, which a program that has to run as root does not get. */

@@ -117,7 +117,15 @@ lock_child() {
   done
 }
 
+# Deletes the PID file and the link that drop-privileges.sh created for a program that has exited.
+remove_run_files() {
+  [ -e run-files ] || return 0
+  while IFS= read -r path; do rm -f -- "$path"; done <run-files
+  rm -f run-files
+}
+
 run_program() {
+  remove_run_files
   if [ "$(wc -c <log)" -gt 1048576 ]; then
     mv -f log log.1
     exec >>log 2>&1
@@ -173,6 +181,7 @@ main() {
       continue
     fi
     if [ -n "$stopping" ]; then break; fi
+    remove_run_files
     if [ "$ran_ms" -ge "$reset_ms" ]; then delay=$first_ms; fi
     write_status waiting null "$reason; starts again in $(milliseconds "$delay") s"
     nap "$delay"
@@ -182,6 +191,7 @@ main() {
     reason="$reason, then started again"
   done
   if child_alive; then end_process "$child_pid"; fi
+  remove_run_files
   write_status stopped null "stopped as asked"
   rm -f supervisor.pid
   exit 0

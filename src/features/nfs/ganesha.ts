@@ -139,6 +139,7 @@ function spec(paths: CephPaths, handle: Handle, { settings, rank }: KeptNfs): Un
       // For PR_SET_IO_FLUSHER, which prevents a deadlock when this host mounts its own gateway and runs out of memory.
       capabilities: ["sys_resource"],
       args: ["-p", join(paths.gatewayRun, "ganesha.pid")],
+      pidFile: pid,
       env: cephfsAsRoot,
     }),
     cwd: "/",

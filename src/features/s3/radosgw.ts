@@ -87,6 +87,7 @@ function rgwSpec(paths: CephPaths, handle: Handle, { port, tls, address }: KeptG
     address === undefined
       ? [`${prefix}port=${one}`]
       : [address, loopback].map((host) => `${prefix}endpoint=${hostPort(host, one)}`);
+  const socket = `ceph-${entityOf("rgw", handle)}.$pid.asok`;
   const frontend = ["beast", ...(port === null ? [] : listenOn("", port))];
   if (tls !== undefined) {
     // The files are named after the digest, so a new certificate changes the command line and restarts the gateway.
@@ -107,7 +108,8 @@ function rgwSpec(paths: CephPaths, handle: Handle, { port, tls, address }: KeptG
     account: gatewayAccount(paths, {
       home: paths.dataDir("rgw", handle),
       entity: entityOf("rgw", handle),
-      args: ["--pid-file=", `--admin-socket=${paths.gatewayRun}/$cluster-$name.$pid.asok`],
+      args: ["--pid-file=", `--admin-socket=${join(paths.gatewayRun, socket)}`],
+      socketLink: { path: join(paths.run, socket), target: join(paths.gatewayRun, socket) },
     }),
     cwd: "/",
     stopSeconds,

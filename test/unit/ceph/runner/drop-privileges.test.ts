@@ -8,7 +8,9 @@ import {
   lstatSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
+  readlinkSync,
   rmSync,
   symlinkSync,
   writeFileSync,
@@ -42,6 +44,8 @@ describe.skipIf(!canChangeUser)("a unit with an account", () => {
     directories: [],
     logs: [],
     staleFiles: [],
+    pidFile: null,
+    socketLink: null,
     capabilities: [],
     args: [],
     env: {},
@@ -125,6 +129,26 @@ describe.skipIf(!canChangeUser)("a unit with an account", () => {
       "a b,$c *\nCapEff:\t0000000000000400\nNoNewPrivs:\t1",
     );
     expect(lstatSync(log).uid).toBe(nobody);
+  });
+
+  it("has a PID file and a link to its socket while it runs, and writes through no link at their paths", async () => {
+    const run = join(state, "run");
+    const pidFile = join(run, "osd.1.pid");
+    mkdirSync(run);
+    symlinkSync("../secret", pidFile);
+    const socketLink = { path: join(run, "osd.$pid.asok"), target: join(home, "osd.$pid.asok") };
+    const first = await runOnce("echo $$", { pidFile, socketLink });
+    expect(readFileSync(pidFile, "utf8")).toBe(`${first}\n`);
+    expect(lstatSync(pidFile)).toMatchObject({ uid: 0, mode: 0o100644 });
+    expect(readFileSync(join(state, "secret"), "utf8")).toBe("../secret");
+    expect(readlinkSync(join(run, `osd.${first}.asok`))).toBe(join(home, `osd.${first}.asok`));
+
+    process.kill(Number(first), "SIGKILL");
+    const second = await output();
+    expect(readFileSync(pidFile, "utf8")).toBe(`${second}\n`);
+    expect(readdirSync(run).sort()).toEqual([`osd.${second}.asok`, "osd.1.pid"].sort());
+    await runner.stop("osd.1");
+    expect(readdirSync(run)).toEqual([]);
   });
 
   it("gets files that root's tools left behind, but nothing through links", async () => {
