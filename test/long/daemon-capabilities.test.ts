@@ -11,6 +11,7 @@ labSuite("the capabilities of daemons after an upgrade", () => {
   let lab: Lab;
   let cluster: LabCluster;
   let [address, credentials] = ["", ""];
+  let releasedRunFiles: string[] = [];
 
   const run = (line: string): Promise<string> => cluster.run("n1", ...line.split(" "));
   const sh = (script: string): Promise<string> => lab.run("n1", ["sh", "-ec", script], minutes(2));
@@ -23,6 +24,22 @@ labSuite("the capabilities of daemons after an upgrade", () => {
     );
   const putObject = (path: string, storageClass: string): Promise<string> =>
     s3(path, `-X PUT -H 'Content-Type: text/plain' -H 'x-amz-storage-class: ${storageClass}' --data kept`);
+  const addStorageClass = (name: string, pool: string): Promise<string> =>
+    sh(`where="--placement-id default-placement --storage-class ${name}"
+      radosgw-admin zonegroup placement add --rgw-zonegroup default $where
+      radosgw-admin zone placement add --rgw-zone default $where --data-pool ${pool}`);
+  const tagsOf = async (pool: string): Promise<string[]> =>
+    Object.keys(await cluster.cephJson<object>("n1", "osd", "pool", "application", "get", pool));
+  /** The PID files of running processes and the sockets in `run`, without the process IDs in their names. */
+  async function runFiles(): Promise<string[]> {
+    const names = await sh(`cd /var/lib/microceph/run
+      for file in *.pid; do if kill -0 "$(cat $file)"; then echo $file; fi; done
+      for file in *.asok; do if ceph --admin-daemon $file version >/dev/null 2>&1; then echo $file; fi; done`);
+    return names
+      .replace(/(client\..*)\.\d+\.asok/g, "$1.PID.asok")
+      .trim()
+      .split("\n");
+  }
   async function restartMicrocephd(): Promise<void> {
     await lab.kill("n1", "daemon");
     await lab.start("n1");
@@ -45,12 +62,10 @@ labSuite("the capabilities of daemons after an upgrade", () => {
     // One storage class has a pool that is tagged for something else. The pool of the other does not exist yet.
     await sh(`ceph config set global osd_pool_default_pg_num 4
       ceph osd pool create cold 4; ceph osd pool application enable cold other
-      for class in COLD:cold LATER:later; do
-        where="--placement-id default-placement --storage-class \${class%:*}"
-        radosgw-admin zonegroup placement add --rgw-zonegroup default $where
-        radosgw-admin zone placement add --rgw-zone default $where --data-pool \${class#*:}
-      done
       ceph auth caps mds.n1 mon 'profile mds' mgr 'profile mds' mds 'allow rw' osd 'allow *'`);
+    await addStorageClass("COLD", "cold");
+    await addStorageClass("LATER", "later");
+    releasedRunFiles = await runFiles();
     useVersion("current");
     await restartMicrocephd();
   });
@@ -62,11 +77,12 @@ labSuite("the capabilities of daemons after an upgrade", () => {
     useVersion("current");
   });
 
-  it("are narrowed, except where the operator changed them or a pool would become unreachable", async () => {
+  it("are narrowed, except where the operator changed them, after the zone's pools are tagged", async () => {
     await eventually(() => capsOf(gateway)).toEqual({
       mon: expect.stringMatching(/^profile/),
-      osd: "allow rwx",
+      osd: "allow rwx tag rgw *=*",
     });
+    expect([await tagsOf("cold"), await tagsOf("cephfs.files.data")]).toEqual([["other", "rgw"], ["cephfs"]]);
     await eventually(() => capsOf("mds.n1")).toMatchObject({
       mds: "allow rw",
       osd: "allow rw tag cephfs *=*",
@@ -76,11 +92,12 @@ labSuite("the capabilities of daemons after an upgrade", () => {
     expect(await run("cluster encryption show")).toContain("encryption: off");
   });
 
-  it("are narrowed further once the pool is tagged, and stay as the operator widens them", async () => {
-    await sh(`ceph osd pool application enable cold rgw --yes-i-really-mean-it
+  it("stay as the operator widens them, while a pool that was added to the zone is tagged", async () => {
+    await sh(`ceph osd pool create added 4
       ceph auth caps mds.n1 mon 'profile mds' mgr 'profile mds' mds allow osd 'allow *'`);
+    await addStorageClass("ADDED", "added");
     await restartMicrocephd();
-    await eventually(() => capsOf(gateway)).toHaveProperty("osd", "allow rwx tag rgw *=*");
+    await eventually(() => tagsOf("added")).toEqual(["rgw"]);
     expect(await capsOf("mds.n1")).toHaveProperty("osd", "allow *");
     await sh(
       "ceph auth caps mds.n1 mon 'profile mds' mgr 'profile mds' mds allow osd 'allow rw tag cephfs *=*'",
@@ -114,6 +131,24 @@ labSuite("the capabilities of daemons after an upgrade", () => {
       await eventually(fresh).not.toEqual([]);
     }
     expect(await cluster.ceph("n1", "-s")).toMatch(/cephfs-mirror: .*rbd-mirror: .*rgw: /s);
+  });
+
+  it("leave the PID files and sockets of the restarted daemons where the release had them", async () => {
+    await run("disk restart osd.1");
+    expect(releasedRunFiles).toEqual(expect.arrayContaining(["osd.1.pid", `ceph-${gateway}.PID.asok`]));
+    await eventually(runFiles).toEqual(expect.arrayContaining(releasedRunFiles));
+    const users = await sh("cd /var/lib/microceph/run; ps -o user:32= -p $(cat osd.1.pid ganesha.pid)");
+    expect(users.trim().split("\n").sort()).toEqual(["microceph-daemon", "microceph-gateway"]);
+  });
+
+  it("let a newly placed S3 gateway use a pool that the operator has not tagged", async () => {
+    await run("disable rgw");
+    await sh("ceph osd pool create untagged 4");
+    await addStorageClass("UNTAGGED", "untagged");
+    await run("enable rgw");
+    expect(await capsOf(gateway)).toHaveProperty("osd", "allow rwx tag rgw *=*");
+    await eventually(() => putObject("photos/untagged", "UNTAGGED")).toBe("");
+    expect(await s3("photos/untagged")).toBe("kept");
   });
 
   it.each([

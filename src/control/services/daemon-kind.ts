@@ -40,12 +40,12 @@ export interface Cephx {
   readonly capabilities: Capabilities;
   /** What earlier versions granted, in the services where that was more. Existing keys are narrowed from this. */
   readonly formerCapabilities?: Capabilities;
-  /** Why narrowing the `osd` capability of an existing key could cut the daemon off from its data; null if it cannot. */
-  poolObstacle?(
-    node: Pick<DaemonDeps, "paths" | "run">,
-    ceph: Pick<CephCommands, "pools">,
+  /** Tags the daemon's pools so that its `osd` capability covers them. A key is narrowed only after this succeeds. */
+  tagPools?(
+    node: Pick<DaemonDeps, "paths" | "run" | "log">,
+    ceph: Pick<CephCommands, "pools" | "run">,
     call: CallOptions,
-  ): Promise<string | null>;
+  ): Promise<void>;
   /** The Ceph user of the daemon that a decision places or removes; null if the body does not identify one. */
   entity(body: DaemonBody): string | null;
 }

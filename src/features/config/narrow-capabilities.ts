@@ -4,6 +4,7 @@ import { tolerate } from "../../ceph/command/words.ts";
 import { isGuest } from "../../control/monitors/origin.ts";
 import { authEntry } from "../../control/renew-key.ts";
 import type { Capabilities, Cephx } from "../../control/services/daemon-kind.ts";
+import { messageOf } from "../../errors/microceph-error.ts";
 import type { Upkeep } from "../../node/member/upkeep-task.ts";
 
 const callMs = 30_000;
@@ -35,21 +36,20 @@ export function narrowedCapabilities(
  */
 export const narrowCapabilities: Upkeep = (member) => {
   const { cephNode, store, log } = member.deps;
-  /** Users with an obstacle are examined again after the next start of microcephd. */
-  const postponed = new Set<string>();
 
   async function narrow(entity: string, cephx: Cephx, ceph: CephCommands, call: CallOptions): Promise<void> {
     const settled = settledServices.parse(store.get(storePrefix + entity));
     const open = Object.keys(cephx.formerCapabilities ?? {}).filter((service) => !settled.includes(service));
-    if (open.length === 0 || postponed.has(entity)) return;
+    if (open.length === 0) return;
     const read = async (): Promise<Capabilities | undefined> =>
       (await authEntry(ceph, entity, call).catch(tolerate("ENOENT")))?.caps;
     const first = await read();
     if (first === undefined) return;
     const changesOsd = narrowedCapabilities(first, cephx, open).osd !== first.osd;
-    const obstacle = changesOsd ? ((await cephx.poolObstacle?.(cephNode.deps, ceph, call)) ?? null) : null;
+    const tagging = changesOsd ? cephx.tagPools?.(cephNode.deps, ceph, call) : undefined;
+    const obstacle = (await tagging?.then(() => null, messageOf)) ?? null;
     const services = open.filter((service) => obstacle === null || service !== "osd");
-    // The search for an obstacle can take seconds, in which the operator may have changed the key.
+    // Tagging can take seconds, in which the operator may have changed the key.
     const present = changesOsd ? await read() : first;
     if (present === undefined) return;
     const narrowed = narrowedCapabilities(present, cephx, services);
@@ -59,8 +59,7 @@ export const narrowCapabilities: Upkeep = (member) => {
     }
     store.put(storePrefix + entity, [...settled, ...services]);
     if (obstacle === null) return;
-    postponed.add(entity);
-    log.warn({ entity, obstacle }, "a daemon keeps its access to all pools");
+    log.warn({ entity, obstacle }, "a daemon keeps its access to all pools until its pools can be tagged");
   }
 
   const run = async (signal: AbortSignal): Promise<void> => {

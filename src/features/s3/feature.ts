@@ -12,12 +12,14 @@ import { s3Endpoints } from "./contract.ts";
 import { createBucket } from "./create-bucket.ts";
 import { s3Kind } from "./kind.ts";
 import { removeS3UserJob, s3UsersOf } from "./s3-users.ts";
+import { reconcilePoolTags } from "./tag-upkeep.ts";
 
 /** The S3 gateways, their users and their buckets. */
 export const feature: Feature<typeof s3Endpoints> = {
   endpoints: s3Endpoints,
   jobs: [removeS3UserJob],
   services: [s3Kind],
+  upkeep: reconcilePoolTags,
   resident: CertificateExpiry,
   conditions: (node) => {
     const { cluster } = node;

@@ -16,7 +16,7 @@ interface GatewayPool {
 /**
  * This pool is created last. If it exists, the pools are complete, or a gateway or an operator has created their own.
  */
-const rootPool = ".rgw.root";
+export const rootPool = ".rgw.root";
 /**
  * The pools of the S3 gateways in Ceph's default zone. If radosgw created them on demand, each would soon have 32
  * placement groups, and three disks would have no capacity for other pools.
