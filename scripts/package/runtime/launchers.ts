@@ -21,7 +21,8 @@ export function writeLaunchers(tree: string, prefix: string): void {
   const manager = [...python, `PATH="${prefix}/python:$PATH"`];
   mkdirSync(join(tree, "python"));
   symlinkSync("../usr/bin/python3", join(tree, "python/python3"));
-  // OSDs and monitors read SMART data with `sudo smartctl`. They run as root, and the host may have neither program.
+  // OSDs and monitors read SMART data with `sudo smartctl`. This `sudo` only runs its arguments, so it succeeds for a
+  // daemon that runs as root, as in the snap. An unprivileged daemon gets smartctl's error and never calls the host's sudo.
   const diskOwner = [`PATH="${prefix}/as-root:$PATH"`];
   mkdirSync(join(tree, "as-root"));
   writeFileSync(join(tree, "as-root/sudo"), '#!/bin/sh\nexec "$@"\n', { mode: 0o755 });
