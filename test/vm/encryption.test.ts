@@ -1,16 +1,18 @@
 // What needs a device mapper, which lab hosts lack: encrypted OSDs, made by the product on a real kernel and real
-// dm-crypt, over a power cut. And the disks as udev, LVM and multipath name them.
+// dm-crypt, over a power cut. And the disks as udev, LVM and multipath name them. The tests run in order. The daemons'
+// users do not exist at first, so the OSD starts as root, as it did in earlier versions.
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { VirtualMachine } from "./support/virtual-machine.ts";
 import { vmSuite } from "./support/vm-suite.ts";
 
 const root = resolve(import.meta.dirname, "../..");
 const marker = "a text that must not be readable on the disk";
 const gib = 2 ** 30;
+const createUsers = `systemd-sysusers ${root}/packaging/deb/microceph.sysusers`;
 const chance = "cccccccc-bbbb-4ccc-8ddd-eeeeeeeeeeee";
 
 vmSuite("encrypted OSDs in a virtual machine", () => {
@@ -20,7 +22,7 @@ vmSuite("encrypted OSDs in a virtual machine", () => {
   let secret = "";
 
   /** A machine with the same disks, up to a daemon that answers. */
-  async function start(): Promise<void> {
+  async function start(...setUp: string[]): Promise<void> {
     const image = (name: string): string => join(dir, `${name}.img`);
     // One disk on two paths, as multipath has it.
     const paths = ["a", "b"].flatMap((path) => [
@@ -38,6 +40,7 @@ vmSuite("encrypted OSDs in a virtual machine", () => {
     await vm.boot();
     await vm.ok(
       [
+        ...setUp,
         "blkid /dev/vda || mkfs.ext4 -q /dev/vda",
         "mount /dev/vda /var/lib/microceph",
         "ip link add eth0 type dummy && ip addr add 10.9.0.1/24 dev eth0 && ip link set eth0 up",
@@ -58,6 +61,8 @@ vmSuite("encrypted OSDs in a virtual machine", () => {
     vm.ok(`ceph -c /var/lib/microceph/conf/ceph.conf --connect-timeout 60 ${args}`);
   const rados = (args: string): Promise<string> =>
     vm.ok(`timeout 240 rados -c /var/lib/microceph/conf/ceph.conf -p vault ${args}`);
+  const osdUser = async (): Promise<string> =>
+    (await vm.ok("ps -o user:32= -p $(cat /var/lib/microceph/run/osd.1.pid)")).trim();
   const key = async (): Promise<string> => {
     const uuid = (await vm.ok("cat /var/lib/microceph/data/osd/ceph-1/fsid")).trim();
     return (await ceph(`config-key get dm-crypt/osd/${uuid}/luks`)).trim();
@@ -74,6 +79,11 @@ vmSuite("encrypted OSDs in a virtual machine", () => {
     }
     await start();
     await microceph("cluster bootstrap");
+  });
+  afterEach(async ({ task }) => {
+    if (task.result?.state !== "fail") return;
+    const logs = "daemon.log logs/ceph-osd.1.log supervisors/*/{log,root-reason}";
+    process.stderr.write((await vm.run(`cd /var/lib/microceph; tail -n 15 ${logs}`)).output);
   });
   afterAll(async () => {
     await vm?.powerOff();
@@ -103,9 +113,9 @@ vmSuite("encrypted OSDs in a virtual machine", () => {
 
   it("are made, with the key in the monitors' store only", async () => {
     expect(await patiently("disk encryption-support")).toBe("supported\n");
-    await microceph("disk add --encrypt /dev/disk/by-id/virtio-secret");
+    await microceph("disk add --encrypt /dev/disk/by-id/virtio-secret --db-device /dev/vdc --db-encrypt");
     expect(await vm.ok("readlink /var/lib/microceph/data/osd/ceph-1/block")).toBe("/dev/mapper/luksosd-1\n");
-    await vm.ok("cryptsetup isLuks /dev/vdb");
+    await vm.ok("cryptsetup isLuks /dev/vdb && cryptsetup isLuks /dev/vdc");
     secret = await key();
     expect(secret).toHaveLength(128);
     expect(await opensWith(secret)).toBe(true);
@@ -118,7 +128,7 @@ vmSuite("encrypted OSDs in a virtual machine", () => {
     expect(listed.ConfiguredDisks.map(({ path }) => path)).toEqual(["/dev/disk/by-id/virtio-secret"]);
   });
 
-  it("keep what is written unreadable on the disk, also after the power is cut", async () => {
+  it("move from root to the unprivileged user at a restart, with their data", async () => {
     // One `ceph` for all of them: here its start takes longer than they do.
     const commands = [
       "config set global mon_allow_pool_size_one true",
@@ -130,6 +140,24 @@ vmSuite("encrypted OSDs in a virtual machine", () => {
     );
     await vm.ok(`printf '${marker}' >/tmp/marker`);
     await rados("put note /tmp/marker");
+    expect(await osdUser()).toBe("root");
+    await vm.ok(createUsers);
+    await microceph("disk restart osd.1");
+    expect(await osdUser()).toBe("microceph-daemon");
+    expect(await rados("get note -")).toBe(marker);
+  });
+
+  it("keep their mappings when udev resets the nodes, which stay closed to their user", async () => {
+    await vm.ok("udevadm trigger --action=change --subsystem-match=block && udevadm settle");
+    const asUser = "setpriv --reuid microceph-daemon --regid microceph-daemon --clear-groups";
+    const inOsd = "nsenter --mount --target $(cat /var/lib/microceph/run/osd.1.pid)";
+    const writable = `${asUser} find -L /var/lib/microceph/data/osd/ceph-1/block{,.db} /dev/vd? -writable -printf '%f\\n'`;
+    expect(await vm.ok(`${inOsd} ${writable}`)).toBe("block\nblock.db\n");
+    expect(await vm.ok(writable)).toBe("");
+    await rados("put later /tmp/marker");
+  });
+
+  it("keep what is written unreadable on the disk, also after the power is cut", async () => {
     // An earlier version left the header's UUID to chance.
     await vm.ok(`cryptsetup luksUUID --batch-mode --uuid ${chance} /dev/vdb`);
     await vm.ok("sync");
@@ -141,9 +169,10 @@ vmSuite("encrypted OSDs in a virtual machine", () => {
   });
 
   it("are unlocked at the next start, with what was written", async () => {
-    await start();
+    await start(createUsers);
     await vm.ok(`${root}/bin/microceph waitready --timeout 240`);
-    expect(await rados("get note -")).toBe(marker);
+    expect(await rados("get later -")).toBe(marker);
+    expect(await osdUser()).toBe("microceph-daemon");
     // By it the disk is known when it is to be erased.
     const parts = await vm.ok("cat /var/lib/microceph/data/osd/ceph-1/parts.json");
     expect(JSON.parse(parts)).toMatchObject({ luks: { osd: chance } });
@@ -158,6 +187,12 @@ vmSuite("encrypted OSDs in a virtual machine", () => {
     expect(await opensWith(before)).toBe(false);
     await vm.ok("cryptsetup status luksosd-1 | grep -q 'is active'");
     expect(await rados("get note -")).toBe(marker);
+  });
+
+  it("report to Ceph that they cannot read SMART data, and log no error for it", async () => {
+    expect(await ceph("tell osd.1 smart")).toContain("smartctl failed");
+    const logs = "logs/ceph-osd.1.log logs/ceph.cluster.log supervisors/osd.1/log";
+    expect((await vm.run(`cd /var/lib/microceph; grep -shE 'smartctl|sudo' ${logs}`)).output).toBe("");
   });
 
   it("leave nothing that a key would open when they are removed", async () => {
