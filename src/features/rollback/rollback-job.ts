@@ -5,7 +5,7 @@ import { letRun } from "../../ceph/daemons/osd-control.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
 import { defineJob, type MemberWork } from "../../node/define-job.ts";
-import { recoveryOf } from "../../node/member/cluster-facts.ts";
+import { fsidOf, recoveryOf } from "../../node/member/cluster-facts.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import { putRecoveryRequest } from "../../node/member/recovery.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
@@ -13,9 +13,12 @@ import { placedKeys } from "../../node/services/placed-keys.ts";
 import { readRecords } from "../backup/backup.ts";
 import { cephRecords } from "../backup/contents.ts";
 import { giveBack } from "../backup/give-back.ts";
+import { removeKernelKeys } from "../members/kernel-keys.ts";
+import { recordUnrotated } from "../members/unrotated-keys.ts";
 import { osdHosts } from "../recovery/monitor-rebuild.ts";
 import { rebuildJob } from "../recovery/monitor-recovery.ts";
 import { heldOsds, holdOsds, obstacleToRelease } from "./held-osds.ts";
+import { formerDaemonUsers, revokedMembers } from "./revoked-members.ts";
 import { conflictingMembers, newestMaps } from "./rollback-plan.ts";
 import { rollbackMembers, surveyJournal, undeclared } from "./survey.ts";
 
@@ -63,7 +66,13 @@ export const rollbackJob = defineJob({
     const generation = memory.generation ?? nextGeneration();
     remember({ generation });
     await continueFromCopy(generation, tools);
-    if (!rebuildsMonitor) return { generation };
+    // The snapshot's keys are back in etcd and on this host, although the journal says that they were replaced.
+    const revoked = fsidOf(cluster.journal.entries()) === null ? [] : revokedMembers(cluster.journal);
+    for (const { handle, peer } of revoked) recordUnrotated(cluster, handle, peer);
+    if (!rebuildsMonitor) {
+      await removeKeysOf(revoked, tools);
+      return { generation };
+    }
 
     await untilOsdHostsOnline(lost, tools);
     const rebuilt = await rebuildJob.run(
@@ -72,6 +81,7 @@ export const rollbackJob = defineJob({
       { ...tools, memory: memory.rebuild, remember: (rebuild) => remember({ rebuild }) },
     );
     await restoreRecords(tools);
+    await removeKeysOf(revoked, tools);
     await assertMapsRecovered(lost, tools);
     await releaseOsds(lost, tools);
     return { generation, rebuilt };
@@ -161,7 +171,7 @@ async function onceAnswered<T>(step: () => Promise<T>, { daemon, report, signal 
       return await step();
     } catch (error) {
       if (!isUnanswered(error)) throw error;
-      report(70, "waiting for the rebuilt monitor to answer");
+      report(70, "waiting for the monitor to answer");
       await daemon.events.next(signal, 1_000);
     }
   }
@@ -178,6 +188,27 @@ async function restoreRecords(tools: MemberWork): Promise<void> {
   const result = await onceAnswered(() => giveBack(commandsOf(cluster), saved, placed, signal), tools);
   log.info(result, "restored the users, settings and keys of the rolled-back monitor");
   store.delete(savedRecordsKey);
+}
+
+/** Deletes the revoked members' own keys again. `cluster rotate-keys` does not replace them. Idempotent. */
+async function removeKeysOf(
+  revoked: readonly { readonly handle: string }[],
+  tools: MemberWork,
+): Promise<void> {
+  const { cluster, daemon, report, signal } = tools;
+  const call = { deadlineMs: callTimeoutMs, signal };
+  for (const { handle } of revoked) {
+    report(75, `deleting the keys of the revoked member ${handle}`);
+    for (const entity of formerDaemonUsers(cluster.journal.entries(), cluster.deps.cephNode.kinds, handle)) {
+      await onceAnswered(() => commandsOf(cluster).authRemove(entity, call), tools);
+    }
+    for (;;) {
+      const [failure] = await removeKernelKeys(cluster, { handle, mayDisconnect: true }, signal);
+      if (failure === undefined) break;
+      report(75, failure);
+      await daemon.events.next(signal, 2_000);
+    }
+  }
 }
 
 /** The rebuild skips an OSD that it cannot read, and may then have used this node's false maps. */
