@@ -1,4 +1,4 @@
-import { MicrocephError } from "../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import type { WriteGuard } from "../disks/device-guard.ts";
 import {
   isLuks,
@@ -110,8 +110,37 @@ export async function unlock(deps: LuksDeps, store: KeyStore, target: EncryptedO
     // One whose device is gone would be taken for the one that is there.
     if (!(await isMapped(mappingName(role, target.osd))))
       await luksClose(deps, mappingName(role, target.osd));
-    await luksOpen(deps, path, mappingName(role, target.osd), await fitting(deps, path, keys));
+    // If no key fits, the first one produces the error.
+    const key = (await fitting(deps, path, keys)) ?? keys[0] ?? "";
+    await luksOpen(deps, path, mappingName(role, target.osd), key);
   }
+}
+
+/** Whether `unlock` would succeed after a reboot. It changes nothing. Throws NOT_FOUND if a device has no LUKS header. */
+export async function canUnlock(deps: LuksDeps, store: KeyStore, target: EncryptedOsd): Promise<boolean> {
+  const keys = await keysOf(store, target.uuid).catch((error: unknown) => {
+    if (isMicrocephError(error, "STATE_CORRUPT")) return [];
+    throw error;
+  });
+  if (keys.length === 0) return false;
+  for (const { path } of target.devices) {
+    if ((await fitting(deps, path, keys)) === undefined) return false;
+  }
+  return true;
+}
+
+/** Whether this key opens every device of the OSD. Throws NOT_FOUND if a device has no LUKS header. */
+export async function isKeyOf(deps: LuksDeps, { devices }: EncryptedOsd, key: string): Promise<boolean> {
+  if (!isLuksKey(key)) return false;
+  for (const { path } of devices) if ((await fitting(deps, path, [key])) === undefined) return false;
+  return true;
+}
+
+/** Stores a working key that the monitors have lost. The outdated key is kept, because it opens a snapshot of the disk. */
+export async function restoreKey(store: KeyStore, uuid: string, key: string): Promise<void> {
+  const outdated = await store.secret(keyPath(uuid));
+  if (outdated !== undefined && isLuksKey(outdated)) await store.setSecret(previousKeyPath(uuid), outdated);
+  await store.setSecret(keyPath(uuid), key);
 }
 
 /** Take the mappings away; the OSD must be stopped. Idempotent. */
@@ -162,13 +191,13 @@ async function keysOf(store: KeyStore, uuid: string): Promise<string[]> {
   return keys;
 }
 
-/** The key that opens this device; the first where none does, for the error that follows. */
-async function fitting(deps: LuksDeps, path: string, keys: readonly string[]): Promise<string> {
+/** The key that opens this device; undefined if none does. */
+async function fitting(deps: LuksDeps, path: string, keys: readonly string[]): Promise<string | undefined> {
   if (!(await isLuks(deps, path))) {
     throw new MicrocephError("NOT_FOUND", `${path} holds no encrypted data`, { data: { path } });
   }
   for (const key of keys) if (await luksOpensWith(deps, path, key)) return key;
-  return keys[0] ?? "";
+  return undefined;
 }
 
 function checked(key: string): string {

@@ -96,6 +96,12 @@ export const rebuildReply = z.object({
 });
 export type RebuildReply = Shape<typeof rebuildReply>;
 
+export const diskKeysReply = z.object({
+  lost: z.array(z.int()).describe("OSDs that no key opens"),
+  unchecked: z.array(z.int()).describe("OSDs whose disk or key could not be read"),
+});
+export type DiskKeysReply = Shape<typeof diskKeysReply>;
+
 export const recoveryEndpoints = {
   planRecovery: {
     summary: "Preview a recovery on this node, with each member's last known state",
@@ -118,5 +124,10 @@ export const recoveryEndpoints = {
   rebuildMonitors: {
     summary: "Rebuild a monitor from the OSDs after all monitors are lost. Job result: RebuildReply",
     body: rebuildRequest,
+  },
+  checkDiskKeys: {
+    summary:
+      "Check that the monitors' keys open this node's encrypted OSDs, and restore a key that they have lost",
+    reply: diskKeysReply,
   },
 } as const satisfies Record<string, Endpoint>;

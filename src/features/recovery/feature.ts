@@ -7,6 +7,7 @@ import { restartBlocklisted } from "./blocklisted.ts";
 import { recoveryEndpoints } from "./contract.ts";
 import { adminKeyConditions, restoreAdminKey } from "./deleted-admin-key.ts";
 import { repairDaemonKeys } from "./deleted-keys.ts";
+import { DiskKeyWatch, diskKeyConditions } from "./lost-disk-keys.ts";
 import { monitorRebuildPlanner } from "./monitor-rebuild.ts";
 import { planMonitorRebuild, rebuildJob, rebuildMonitors } from "./monitor-recovery.ts";
 import { monitorSurvivorPlanner } from "./monitor-survivor.ts";
@@ -18,7 +19,8 @@ import { tellKeys } from "./tell-keys.ts";
 export const feature: Feature<typeof recoveryEndpoints> = {
   endpoints: recoveryEndpoints,
   jobs: [recoverJob, rebuildJob],
-  conditions: adminKeyConditions,
+  resident: DiskKeyWatch,
+  conditions: (node) => [...adminKeyConditions(node), ...diskKeyConditions(node)],
   upkeep: (member) =>
     [tellKeys, watchOsds, repairDaemonKeys, restoreAdminKey, restartBlocklisted].flatMap((upkeep) =>
       upkeep(member),
@@ -46,5 +48,6 @@ export const feature: Feature<typeof recoveryEndpoints> = {
     recover,
     planMonitorRebuild,
     rebuildMonitors,
+    checkDiskKeys: (_, { cluster, daemon }) => daemon.resident(DiskKeyWatch).checkOf(cluster).run("final"),
   },
 };

@@ -7,4 +7,5 @@ export const routes: Routes<typeof recoveryEndpoints> = {
   recover: { method: "POST", path: "/1.0/cluster/recovery" },
   planMonitorRebuild: { method: "GET", path: "/1.0/cluster/recovery/monitors" },
   rebuildMonitors: { method: "POST", path: "/1.0/cluster/recovery/monitors" },
+  checkDiskKeys: { method: "POST", path: "/1.0/cluster/recovery/disk-keys", deadline: "ceph" },
 };
