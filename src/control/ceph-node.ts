@@ -283,15 +283,19 @@ export class CephNode {
 
   /**
    * Starts or adopts every daemon on this node's disk, in parallel so that none delays another. `mayJoin` is called
-   * before a monitor starts that is not the cluster's only one, and may take a while.
+   * before a monitor starts that is not the cluster's only one, and may take a while. If the only monitor starts
+   * here, the other daemons wait for `checkSoleMonitor`.
    */
-  startAll(mayJoin: () => Promise<boolean> = async () => true): Promise<void> {
-    const started = this.#startAll(mayJoin);
+  startAll(
+    mayJoin: () => Promise<boolean> = async () => true,
+    checkSoleMonitor: () => Promise<void> = async () => undefined,
+  ): Promise<void> {
+    const started = this.#startAll(mayJoin, checkSoleMonitor);
     this.#starting = started.catch(() => undefined);
     return started;
   }
 
-  async #startAll(mayJoin: () => Promise<boolean>): Promise<void> {
+  async #startAll(mayJoin: () => Promise<boolean>, checkSoleMonitor: () => Promise<void>): Promise<void> {
     if (this.#access === null) return;
     const { handle, deps } = this;
     // A node that was restored from a backup has the access data, but no ceph.conf yet.
@@ -307,6 +311,8 @@ export class CephNode {
       );
     };
     start(unitName("mon", handle), this.#startMonitor(mayJoin));
+    const isSole = this.#access.monitors.map(({ name }) => name).join() === handle;
+    if (isSole && before.every(({ pid }) => pid === null)) await checkSoleMonitor();
     for (const { kind, daemon } of this.daemons.all())
       start(unitName(kind.type, handle), daemon.start(this.#stopped.signal));
     for (const { osd, stopped } of await listLocalOsds(deps)) {

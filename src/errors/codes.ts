@@ -217,6 +217,14 @@ export const errorCodes = {
     remedy:
       "You can enable encryption only when you create an OSD: `microceph disk add --encrypt`. Nothing was changed.",
   },
+  DISK_KEY_LOST: {
+    http: 409,
+    exit: 4,
+    meaning:
+      "A recovery has finished, but the monitors may lack the key of an encrypted OSD that is still running.",
+    remedy:
+      "Do not restart the OSD's host. Replace the OSD with `microceph disk replace OSD PATH --encrypt`.",
+  },
   ENCRYPTION_KEY_WRONG: {
     http: 409,
     exit: 4,

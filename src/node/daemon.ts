@@ -104,6 +104,7 @@ export class Daemon implements NodeContext {
         };
       },
       lookForPrograms: () => this.cephRuntime.readVersions(),
+      checkSoleMonitor: () => this.#residents.checkSoleMonitor(),
       announce: () => this.#announce(),
     });
     const onChange = (): void => this.#parts?.health.lookSoon();

@@ -33,6 +33,7 @@ interface LifeDeps {
   /** What a member has of the daemon beside the node's context. */
   readonly cluster: () => Pick<ClusterDeps, "sights" | "interfaces" | "inject" | "upkeep" | "decisions">;
   readonly lookForPrograms: () => Promise<void>;
+  readonly checkSoleMonitor: () => Promise<void>;
   readonly announce: () => void;
 }
 
@@ -80,7 +81,7 @@ export class MemberLife {
     const { lifecycle } = node.membership;
     if (lifecycle.state === "member") {
       await cephNode(lifecycle.certificate.handle)
-        .startAll(() => this.mayMonitorJoin())
+        .startAll(() => this.mayMonitorJoin(), this.#deps.checkSoleMonitor)
         .catch((error) => log.error({ error: messageOf(error) }, "Ceph was not started"));
       return;
     }

@@ -28,6 +28,8 @@ export interface Resident {
    * throws.
    */
   follow(): Promise<void>;
+  /** Runs at boot, after the cluster's only monitor has started here. This node's other Ceph daemons wait for it. */
+  checkSoleMonitor?(): Promise<void>;
   stop(): Promise<void>;
 }
 export type ResidentKind<One extends Resident = Resident> = new (node: NodeContext) => One;

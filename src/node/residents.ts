@@ -30,6 +30,10 @@ export class Residents {
     await Promise.all(this.#all.map((one) => one.follow()));
   }
 
+  async checkSoleMonitor(): Promise<void> {
+    await Promise.all(this.#all.map((one) => one.checkSoleMonitor?.()));
+  }
+
   async stop(): Promise<void> {
     await Promise.all(this.#all.map((one) => one.stop()));
   }

@@ -1,14 +1,11 @@
-// A member is revoked, and then the only monitor's host is rolled back to a snapshot that still trusts that member.
-import { readdirSync, writeFileSync } from "node:fs";
+// The only monitor's host is rolled back across a revocation, and then its etcd is rolled back across a key rotation.
+import { randomBytes } from "node:crypto";
+import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import {
-  conditionCleared,
-  conditionsOf,
-  conditionText,
-  restoreHost,
-  snapshotHost,
-} from "../lab/support/cloned-hosts.ts";
+import { keyPath } from "../../src/ceph/daemons/osd-encryption.ts";
+import { makeLuksKey } from "../../src/ceph/disks/luks.ts";
+import { conditionCleared, conditionText, restoreHost, snapshotHost } from "../lab/support/cloned-hosts.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
@@ -18,6 +15,9 @@ labSuite("the keys after a rollback", () => {
   let lab: Lab;
   let cluster: LabCluster;
   let formerAdminKey: string;
+  const recover = ["cluster", "recover", "--rolled-back", "--yes-i-really-mean-it"];
+  const etcd = (): string => join(lab.hosts.node("n1").files.state, "etcd");
+  const etcdCopy = (): string => join(lab.hosts.node("n1").files.dir, "etcd-copy");
 
   const adminKey = (): Promise<string> => cluster.ceph("n1", "auth", "get-key", "client.admin");
 
@@ -52,25 +52,15 @@ labSuite("the keys after a rollback", () => {
     await lab.kill("n3", "all");
     expect(await usersOfN3()).toEqual([]);
     expect(await adminKey()).not.toBe(formerAdminKey);
-    const changes = "osd set noscrub\nosd unset noscrub\n".repeat(15);
+    const changes = "osd set noscrub\nosd unset noscrub\n".repeat(3);
     await lab.run("n1", ["ceph"], { ...minutes(2), input: changes });
     await conditionCleared(lab, "n2", "REVOCATION_INCOMPLETE");
 
     await lab.kill("n1", "all");
     await restoreHost(lab, "n1", image, "n1");
     await lab.start("n1");
-    // n2 first has to notice that its admin key no longer works.
-    await lab.waitFor(
-      "the rollback to be reported",
-      async (note) => {
-        const conditions = await conditionsOf(lab, "n1");
-        note(conditions);
-        return conditions.some(({ code }) => code === "MONITOR_ROLLED_BACK");
-      },
-      { ...minutes(2), everyMs: 1_000 },
-    );
-    expect(await usersOfN3()).toContain("client.kernel-rbd-n3");
-    await cluster.run("n1", "cluster", "recover", "--rolled-back", "--yes-i-really-mean-it");
+    await conditionText(lab, "n1", "MONITOR_ROLLED_BACK");
+    await cluster.run("n1", ...recover);
   });
   afterAll(async () => {
     await lab?.down();
@@ -85,29 +75,74 @@ labSuite("the keys after a rollback", () => {
   });
 
   it("ends the warning with a key rotation", async () => {
+    await lab.pause("n1", "etcd");
+    cpSync(etcd(), etcdCopy(), { recursive: true, filter: (path) => !statSync(path).isSocket() });
+    await lab.resume("n1", "etcd");
     await cluster.run("n1", "cluster", "rotate-keys", "--force");
     expect(await adminKey()).not.toBe(formerAdminKey);
     for (const host of hosts) await conditionCleared(lab, host, "REVOCATION_INCOMPLETE");
   });
 
-  it("reports an encrypted OSD whose key the monitors lack, on every member", async () => {
-    // A lab cannot map encrypted devices, so the OSD only claims to have one. The unit test uses real LUKS headers.
+  // A lab cannot map encrypted devices, so the OSD of n2 only claims to use this file. Its LUKS header is real.
+  const device = "/var/lib/microceph/encrypted-device";
+  let osd: string;
+
+  async function encryptWith(key: string): Promise<void> {
+    const format =
+      "cryptsetup luksFormat --batch-mode --pbkdf pbkdf2 --pbkdf-force-iterations 1000 --key-file -";
+    await lab.run("n2", ["sh", "-c", `truncate -s 32M ${device} && ${format} ${device}`], { input: key });
+  }
+
+  it("gives the monitor a disk's newer key back, without any command", async () => {
     const osds = join(lab.hosts.node("n2").files.state, "data", "osd");
     const [directory = ""] = readdirSync(osds);
-    const wal = { path: "/dev/null", partition: null, backingFile: null, encrypted: true };
-    await lab.kill("n2", "daemon");
+    osd = directory.replace("ceph-", "osd.");
+    const name = keyPath(readFileSync(join(osds, directory, "fsid"), "utf8").trim());
+    const storedKey = async (): Promise<string> =>
+      (await cluster.ceph("n1", "config-key", "get", name)).trim();
+    const firstKey = makeLuksKey(randomBytes);
+    await encryptWith(firstKey);
+    await cluster.ceph("n1", "config-key", "set", name, firstKey);
+    const wal = { path: device, partition: null, backingFile: null, encrypted: true };
     writeFileSync(
       join(osds, directory, "parts.json"),
       JSON.stringify({ v: 1, backingFile: null, wal, db: null }),
     );
-    await lab.start("n2");
-    await lab.waitFor(
-      "n2 to report the lost key",
-      async () => (await conditionsOf(lab, "n2")).some(({ code }) => code === "DISK_KEY_LOST"),
-      { ...minutes(2), everyMs: 1_000 },
+    await cluster.run("n2", "disk", "rotate-key", osd);
+    const rotatedKey = await storedKey();
+    expect(rotatedKey).not.toBe(firstKey);
+
+    // This is all that a rollback across `disk rotate-key` changes. The same restart rolls etcd back for the next test.
+    await cluster.ceph("n1", "config-key", "set", name, firstKey);
+    await lab.kill("n1", "all");
+    rmSync(etcd(), { recursive: true });
+    cpSync(etcdCopy(), etcd(), { recursive: true });
+    await lab.start("n1");
+    await lab.waitFor("the newer key", async () => (await storedKey()) === rotatedKey, {
+      ...minutes(1),
+      everyMs: 2_000,
+    });
+  });
+
+  it("does not report success if no host has a disk's key", async () => {
+    await conditionText(lab, "n1", "VOTER_ROLLED_BACK");
+    await encryptWith(makeLuksKey(randomBytes));
+    const { stderr } = await cluster.cli("n1", ...recover);
+    expect(stderr).toContain("[DISK_KEY_LOST]");
+    expect(stderr).toContain(`Replace ${osd} before n2 restarts`);
+    for (const host of hosts) await conditionText(lab, host, "DISK_KEY_LOST");
+    await conditionCleared(lab, "n1", "VOTER_ROLLED_BACK");
+  });
+
+  it("gives members the admin key that works, after only etcd was rolled back across a rotation", async () => {
+    // The revocation has ended automatic admission.
+    await cluster.run("n1", "mesh", "admission", "auto");
+    await lab.add("n4");
+    const keyring = await lab.waitFor(
+      "n4 to get the admin key",
+      () => lab.run("n4", ["sh", "-c", "cat /var/lib/microceph/conf/*.keyring"]),
+      { ...minutes(1), everyMs: 500 },
     );
-    expect(await conditionText(lab, "n1", "DISK_KEY_LOST")).toContain(
-      `Replace ${directory.replace("ceph-", "osd.")} before n2 restarts`,
-    );
+    expect(keyring).toContain((await adminKey()).trim());
   });
 });

@@ -1,4 +1,6 @@
 // The host of a two-node cluster's only monitor is rolled back to a snapshot, together with its OSD.
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Examination } from "../../src/features/doctor/contract.ts";
 import { conditionCleared, conditionText, restoreHost, snapshotHost } from "../lab/support/cloned-hosts.ts";
@@ -14,6 +16,8 @@ labSuite("a monitor's host that is rolled back", () => {
   let userKey: string;
   let osdOfN2: string;
   let recorded: string[];
+
+  const monitorStores = (): string[] => readdirSync(join(lab.hosts.node("n1").files.state, "data", "mon"));
 
   async function placementGroupsClean(): Promise<void> {
     await lab.waitFor(
@@ -87,32 +91,45 @@ labSuite("a monitor's host that is rolled back", () => {
   });
 
   it("is reported on both members, with the remedy", async () => {
+    await lab.waitFor("the monitor to stop", async () => !cluster.daemons("n1").has("mon.n1"), minutes(0.5));
     for (const host of hosts) {
       const text = await conditionText(lab, host, "MONITOR_ROLLED_BACK");
       expect(text, host).toContain("on n1, run: microceph cluster recover --rolled-back");
     }
-    const { findings } = JSON.parse(
+    const { findings, incidents } = JSON.parse(
       (await cluster.cli("n1", "doctor", "--format", "json")).stdout,
     ) as Examination;
     expect(findings.map(({ code }) => code)).toContain("MONITOR_ROLLED_BACK");
     expect(findings.filter(({ remedy }) => remedy?.includes("that are down"))).toEqual([]);
+    expect(incidents?.map(({ code, action }) => [code, action.command])).toContainEqual([
+      "MONITOR_ROLLED_BACK",
+      "microceph cluster recover --rolled-back",
+    ]);
+    expect(JSON.stringify({ findings, incidents })).not.toContain("--monitors-from-osds");
   });
 
   it("changes nothing without confirmation, or on the wrong host", async () => {
-    const before = cluster.daemons("n1").get("mon.n1");
     expect(await cluster.run("n1", ...recover, "--dry-run")).toContain("NOT recovered");
     expect((await cluster.cli("n1", ...recover)).stderr).toContain("[RECOVERY_UNCONFIRMED]");
     const elsewhere = await cluster.cli("n2", ...recover, "--yes-i-really-mean-it");
     expect(elsewhere.stderr).toContain("run the command on n1");
-    expect(cluster.daemons("n1").get("mon.n1")).toBe(before);
+    const rebuild = await cluster.cli(
+      "n2",
+      "cluster",
+      "recover",
+      "--monitors-from-osds",
+      "--yes-i-really-mean-it",
+    );
+    expect(rebuild.stderr).toContain("run: microceph cluster recover --rolled-back");
+    expect(monitorStores()).toEqual(["ceph-n1"]);
   });
 
   it("gets its newest data back, although its daemon is killed during the recovery", async () => {
     const started = await lab.api("n1", "POST", "/1.0/cluster/recovery/rollback", { confirm: true });
     const { id } = (started.body as { metadata: { id: string } }).metadata;
     await lab.waitFor(
-      "the old monitor to stop",
-      async () => !cluster.daemons("n1").has("mon.n1"),
+      "the old store to be moved aside",
+      async () => monitorStores().includes("ceph-n1.aside-1"),
       minutes(1),
     );
     await lab.kill("n1", "daemon");

@@ -16,6 +16,7 @@ import { callOthersAsUsual, callOthersOften } from "./build-pace.ts";
 import { type DaemonDeps, ensureCephFolders, startDaemon, unitName } from "./deps.ts";
 import { orDiskFull } from "./disk-full.ts";
 import { cipherOptions } from "./key-kind.ts";
+import { assertNotHalted } from "./mon-halt.ts";
 import { runBound } from "./run-bound.ts";
 import { type WaitOptions, waitUntil } from "./wait-until.ts";
 
@@ -270,6 +271,7 @@ export async function startMon(
   if ((await storeFsid(deps, mon.handle)) === undefined) {
     throw new MicrocephError("NOT_FOUND", `the monitor ${mon.handle} has no store on this node`);
   }
+  await assertNotHalted(deps.paths, mon.handle);
   // Of a bare address a monitor makes one of each protocol, whatever its configuration says.
   const v2Only = /^ms bind msgr1 = false$/m.test((await readFileIfPresent(deps.paths.cephConf)) ?? "");
   const where = v2Only

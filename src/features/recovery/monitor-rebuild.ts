@@ -10,6 +10,7 @@ import { isAlive } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { KnowsMembers, WritesDocument } from "../../node/member/member-roles.ts";
 import type { Entry } from "../../state/journal/types.ts";
+import { epochAheadOfMonitors } from "../rollback/halt-record.ts";
 
 /** Setting that holds the request until the journal has it. */
 const specKey = "monitors.rebuild";
@@ -100,9 +101,8 @@ export function monitorRebuildPlanner(
     const v2Only = speakV2Only(deps.cephNode.access?.monitors ?? []);
     const asked = hosts.filter(({ alive, osds }) => alive && osds > 0);
     // The first OSD that has an epoch supplies it. After a rollback, this host's OSDs hold maps of a false history.
-    const { nodes } = document.view();
     const trust = ({ peer }: OsdHost): number =>
-      peer === self ? -1 : (nodes[peer]?.rollback?.osdMaps?.osdEpoch ?? 0);
+      peer === self ? -1 : (epochAheadOfMonitors(runtime, peer) ?? 0);
     asked.sort((a, b) => trust(b) - trust(a));
     const body: RebuildBody = {
       publicNetwork: networks.publicNetwork,

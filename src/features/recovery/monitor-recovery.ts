@@ -9,6 +9,7 @@ import { isAlive, namedMembers, presenceOf } from "../../node/member/cluster-rep
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
+import { publishedWitnesses } from "../rollback/halt-record.ts";
 import type { RebuildReply } from "./contract.ts";
 import { rebuildReply } from "./contract.ts";
 import { osdHosts, rebuildFor, rebuildRefusal, rebuildRequestOf, requestRebuild } from "./monitor-rebuild.ts";
@@ -26,6 +27,9 @@ function refusal(cluster: KnowsMembers & Pick<MemberContext, "cephView" | "quoru
   if (fsidOf(cluster.journal.entries()) === null) return "Ceph is not bootstrapped yet";
   if (!cluster.quorum.report().ok) {
     return "a majority of the voters is unreachable; recover the voters first: microceph cluster recover --dry-run";
+  }
+  if (publishedWitnesses(cluster) !== null) {
+    return "the monitor was stopped because it was rolled back; to keep its users and keys, run: microceph cluster recover --rolled-back";
   }
   const { answers, looks, health } = cluster.cephView;
   if (looks === 0)
@@ -56,7 +60,7 @@ export const planMonitorRebuild: Handler<"planMonitorRebuild"> = (_, { cluster }
       "build one monitor from those maps, with a new key so that no former monitor can rejoin",
       "move the stores of former monitors aside without deleting them, and recreate the other monitors from the rebuilt monitor",
       "register the managers, metadata servers, gateways and OSDs again, and recover the file systems from their pools",
-      "NOT recovered: keys of other users (`ceph auth`), settings (`ceph config`), dashboard users and modules, and disk encryption keys (disks that are locked now stay locked). A node that was restored from a backup restores these",
+      "NOT recovered: keys of other users (`ceph auth`), settings (`ceph config`), dashboard users and modules, and the encryption keys of disks whose host or microcephd has restarted since the monitors were lost. A node that was restored from a backup restores these",
     ],
   };
 };

@@ -10,7 +10,14 @@ const rollbackPlan = z.object({
 });
 export type RollbackPlan = Shape<typeof rollbackPlan>;
 
+export const osdEpochsReply = z.object({
+  current: z.int().min(0).describe("the newest epoch among the OSDs that answer; 0 if none does"),
+  last_known: z.int().min(0).describe("the same, but including what silent OSDs last reported"),
+});
+export type OsdEpochs = Shape<typeof osdEpochsReply>;
+
 export const rollbackEndpoints = {
+  osdEpochs: { summary: "Show the epoch of the newest OSD map on this node's OSDs", reply: osdEpochsReply },
   planRollbackRecovery: {
     summary: "Preview the recovery of this node after it was rolled back to a snapshot",
     reply: rollbackPlan,

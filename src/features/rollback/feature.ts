@@ -4,6 +4,9 @@ import type { Feature, Handler } from "../../node/feature.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import { rollbackEndpoints } from "./contract.ts";
+import { publishedWitnesses } from "./halt-record.ts";
+import { MonitorGuard } from "./monitor-guard.ts";
+import { osdEpochs } from "./osd-epochs.ts";
 import { rollbackJob } from "./rollback-job.ts";
 import { rollbackConditions, rollbackPlan } from "./rollback-plan.ts";
 import { rollbackMembers, surveyJournal, undeclared } from "./survey.ts";
@@ -42,11 +45,16 @@ const recoverFromRollback: Handler<"recoverFromRollback"> = async (request, call
 export const feature: Feature<typeof rollbackEndpoints> = {
   endpoints: rollbackEndpoints,
   jobs: [rollbackJob],
+  resident: MonitorGuard,
   conditions: ({ cluster }) => {
-    const hasEvidence = Object.values(cluster?.document.view().nodes ?? {}).some(({ rollback }) => rollback);
-    return cluster !== null && hasEvidence ? rollbackConditions(rollbackMembers(cluster)) : [];
+    if (cluster === null) return [];
+    const isHalted = publishedWitnesses(cluster) !== null;
+    const hasEvidence =
+      isHalted || Object.values(cluster.document.view().nodes).some(({ rollback }) => rollback);
+    return hasEvidence ? rollbackConditions(rollbackMembers(cluster), isHalted) : [];
   },
   handlers: {
+    osdEpochs,
     planRollbackRecovery: async (_, { cluster, signal }) =>
       rollbackPlan(rollbackMembers(cluster), await surveyJournal(cluster, signal)),
     recoverFromRollback,

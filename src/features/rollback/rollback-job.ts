@@ -1,8 +1,12 @@
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
 import { z } from "zod";
 import { isUnanswered } from "../../ceph/command/words.ts";
+import { keyOf } from "../../ceph/config/keyring.ts";
 import { setMonAside, storeFsid } from "../../ceph/daemons/mon.ts";
 import { letRun } from "../../ceph/daemons/osd-control.ts";
-import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import { rekeyedFor } from "../../control/monitors/rekey.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
 import { defineJob, type MemberWork } from "../../node/define-job.ts";
 import { fsidOf, recoveryOf } from "../../node/member/cluster-facts.ts";
@@ -11,12 +15,14 @@ import { putRecoveryRequest } from "../../node/member/recovery.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { placedKeys } from "../../node/services/placed-keys.ts";
 import { readRecords } from "../backup/backup.ts";
-import { cephRecords } from "../backup/contents.ts";
+import { type CephRecords, cephRecords } from "../backup/contents.ts";
 import { giveBack } from "../backup/give-back.ts";
 import { removeKernelKeys } from "../members/kernel-keys.ts";
 import { recordUnrotated } from "../members/unrotated-keys.ts";
 import { osdHosts } from "../recovery/monitor-rebuild.ts";
 import { rebuildJob } from "../recovery/monitor-recovery.ts";
+import { assertNoKeyProblems, surveyDiskKeys } from "./disk-key-survey.ts";
+import { haltSetting, readHalt } from "./halt-record.ts";
 import { heldOsds, holdOsds, obstacleToRelease } from "./held-osds.ts";
 import { formerDaemonUsers, revokedMembers } from "./revoked-members.ts";
 import { conflictingMembers, newestMaps } from "./rollback-plan.ts";
@@ -70,7 +76,9 @@ export const rollbackJob = defineJob({
     const revoked = fsidOf(cluster.journal.entries()) === null ? [] : revokedMembers(cluster.journal);
     for (const { handle, peer } of revoked) recordUnrotated(cluster, handle, peer);
     if (!rebuildsMonitor) {
+      await storeKeysInUse(tools);
       await removeKeysOf(revoked, tools);
+      assertNoKeyProblems(await surveyDiskKeys(lost, tools));
       return { generation };
     }
 
@@ -83,28 +91,45 @@ export const rollbackJob = defineJob({
     await restoreRecords(tools);
     await removeKeysOf(revoked, tools);
     await assertMapsRecovered(lost, tools);
+    cluster.document.setSetting(haltSetting, null);
+    const keyProblems = await surveyDiskKeys(lost, tools);
     await releaseOsds(lost, tools);
+    assertNoKeyProblems(keyProblems);
     return { generation, rebuilt };
   },
 });
 
-/** Saves what only the monitor knows, and moves its store aside. Throws RECOVERY_REFUSED unless it is behind the OSDs. */
-async function retireMonitor({ cluster, report, signal }: MemberWork): Promise<void> {
+/** Saves what only the monitor knows, and moves its store aside. */
+async function retireMonitor(tools: MemberWork): Promise<void> {
+  const { cluster, report } = tools;
   const { cephNode, store } = cluster.deps;
-  if ((await storeFsid(cephNode.deps, cluster.handle)) === undefined) return;
+  report(2, "saving the monitor's users, settings and keys");
+  await cephNode.inOrder(async () => {
+    if ((await storeFsid(cephNode.deps, cluster.handle)) === undefined) return;
+    const halt = await readHalt(cephNode.deps.paths, cluster.handle);
+    const { auth, settings, keyStore } = halt?.records ?? (await readOutdatedMonitor(tools));
+    // A recovery that failed may have saved records that the current monitor never received.
+    const earlier = cephRecords.safeParse(store.get(savedRecordsKey)).data;
+    store.put(savedRecordsKey, {
+      auth: [...auth, ...(earlier?.auth ?? [])],
+      settings: [...settings, ...(earlier?.settings ?? [])],
+      keyStore: { ...earlier?.keyStore, ...keyStore },
+    });
+    await setMonAside(cephNode.deps, cluster.handle);
+  });
+}
+
+/** Reads the records of a monitor that has not been halted. Throws RECOVERY_REFUSED unless it is behind the OSDs. */
+async function readOutdatedMonitor({ cluster, signal }: MemberWork): Promise<CephRecords> {
   const ceph = commandsOf(cluster);
   const call = { deadlineMs: callTimeoutMs, signal };
-  report(2, "saving the monitor's users, settings and keys");
   const records = await readRecords(ceph, call);
   const { epoch } = await ceph.osdStat(call);
-  if (epoch >= (newestMaps(rollbackMembers(cluster))?.osdEpoch ?? 0)) {
-    throw new MicrocephError(
-      "RECOVERY_REFUSED",
-      "the monitor is no longer behind the OSDs, so it was not rebuilt",
-    );
-  }
-  store.put(savedRecordsKey, records as Json);
-  await cephNode.inOrder(() => setMonAside(cephNode.deps, cluster.handle));
+  if (epoch < (newestMaps(rollbackMembers(cluster))?.osdEpoch ?? 0)) return records;
+  throw new MicrocephError(
+    "RECOVERY_REFUSED",
+    "the monitor is no longer behind the OSDs, so it was not rebuilt",
+  );
 }
 
 /** Makes this node's copy of the journal contain every other member's records. */
@@ -190,6 +215,30 @@ async function restoreRecords(tools: MemberWork): Promise<void> {
   store.delete(savedRecordsKey);
 }
 
+/**
+ * An etcd that was rolled back without its monitor may have keys that were replaced since. It would give them to the
+ * members and lock them out, so it gets the keys that the monitor accepts.
+ */
+async function storeKeysInUse(tools: MemberWork): Promise<void> {
+  const { cluster, signal } = tools;
+  const { access, deps } = cluster.deps.cephNode;
+  const isBeingReplaced = rekeyedFor(cluster.journal.entries(), "open").size > 0;
+  if (access === null || isBeingReplaced || (await storeFsid(deps, cluster.handle)) === undefined) return;
+  // The answer proves that the monitor accepts this node's admin key.
+  await onceAnswered(() => commandsOf(cluster).osdStat({ deadlineMs: callTimeoutMs, signal }), tools);
+  const keyring = await readFile(join(deps.paths.dataDir("mon", cluster.handle), "keyring"), "utf8");
+  const monKey = keyOf(keyring, "mon.");
+  while (monKey !== undefined) {
+    try {
+      return await cluster.voter.storeCephKeys({ adminKey: access.adminKey, monKey });
+    } catch (error) {
+      // After a restart of this daemon, the job resumes before the voter has the lease.
+      if (!isMicrocephError(error, "NO_QUORUM") && !isMicrocephError(error, "LEASE_LOST")) throw error;
+      await tools.daemon.events.next(signal, 1_000);
+    }
+  }
+}
+
 /** Deletes the revoked members' own keys again. `cluster rotate-keys` does not replace them. Idempotent. */
 async function removeKeysOf(
   revoked: readonly { readonly handle: string }[],
@@ -240,7 +289,9 @@ async function releaseOsds(
       (error: unknown) => `Ceph to answer (${messageOf(error)})`,
     );
     if (obstacle === null) {
-      for (const osd of held) await letRun(deps, osd);
+      // An OSD that cannot start, such as one whose key is lost, must not keep the others stopped.
+      const starts = await Promise.allSettled(held.map((osd) => letRun(deps, osd)));
+      for (const start of starts) if (start.status === "rejected") throw start.reason;
       return;
     }
     const skip = `to stop waiting and risk the newest data, run: microceph disk start ${held[0]}`;

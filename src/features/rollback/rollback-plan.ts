@@ -1,6 +1,5 @@
 import type { Condition } from "../../api/contract/health.ts";
 import { counted } from "../../ids/counted.ts";
-import type { RollbackFacts } from "../../state/document/cluster-document.ts";
 import { fault } from "../status/condition.ts";
 import type { RollbackPlan } from "./contract.ts";
 
@@ -9,8 +8,8 @@ export interface RollbackMember {
   readonly isSelf: boolean;
   readonly voter: boolean;
   readonly monitor: boolean;
-  /** Set if its OSDs are ahead of the monitors. */
-  readonly osdMaps: RollbackFacts["osdMaps"];
+  /** The newest epoch of its OSDs, if they are ahead of the monitors. */
+  readonly osdEpoch: number | undefined;
   /** It has found that the voter's etcd lacks decisions of the current generation. */
   readonly missesDecisions: boolean;
 }
@@ -31,7 +30,7 @@ export function newestMaps(
   members: readonly RollbackMember[],
 ): { readonly name: string; readonly osdEpoch: number } | undefined {
   return members
-    .flatMap(({ name, osdMaps }) => (osdMaps ? [{ name, ...osdMaps }] : []))
+    .flatMap(({ name, osdEpoch }) => (osdEpoch === undefined ? [] : [{ name, osdEpoch }]))
     .sort((a, b) => b.osdEpoch - a.osdEpoch)[0];
 }
 
@@ -41,16 +40,23 @@ function soleHost(members: readonly RollbackMember[]): RollbackMember | undefine
   return hosts.length === 1 ? hosts[0] : undefined;
 }
 
-const severalHosts =
-  "this cluster has more than one voter or monitor, and the guided recovery handles only one. Restore the newest state of the monitors' hosts";
+/** The remedy in a cluster that `cluster recover --rolled-back` cannot repair. */
+function undoRollback(members: readonly RollbackMember[]): string {
+  const hosts = members.flatMap(({ name, voter, monitor }) => (voter || monitor ? name : []));
+  return `power off the monitors' hosts (${hosts.join(", ")}), and restore each of them to the state that it had just before the rollback`;
+}
 
-export function rollbackConditions(members: readonly RollbackMember[]): Condition[] {
+/** `isHalted` is true if the only monitor has been stopped because of the rollback. */
+export function rollbackConditions(members: readonly RollbackMember[], isHalted: boolean): Condition[] {
   const host = soleHost(members);
-  const remedy = host === undefined ? severalHosts : `on ${host.name}, run: ${command}`;
+  const remedy = host === undefined ? undoRollback(members) : `on ${host.name}, run: ${command}`;
   const maps = newestMaps(members);
   if (maps !== undefined) {
-    const text = `the OSDs of ${maps.name} have a newer cluster map (epoch ${maps.osdEpoch}) than the monitors, so ${host?.name ?? "every monitor's host"} was probably rolled back to a snapshot; to keep your data, stop all clients, change nothing in Ceph, and recover before the monitors reach that epoch: ${remedy}`;
-    return [fault("MONITOR_ROLLED_BACK", text)];
+    const cause = `the OSDs of ${maps.name} have a newer cluster map (epoch ${maps.osdEpoch}) than the monitors, so ${host?.name ?? "every monitor's host"} was probably rolled back to a snapshot`;
+    const advice = isHalted
+      ? ". Its monitor was stopped to protect the newer data. To bring Ceph back, keep all hosts running, and"
+      : "; to keep your data, stop all clients, change nothing in Ceph, and act before the monitors reach that epoch:";
+    return [fault("MONITOR_ROLLED_BACK", `${cause}${advice} ${remedy}`)];
   }
   if (host === undefined || !members.some(({ missesDecisions }) => missesDecisions)) return [];
   const text = `the only voter, ${host.name}, lacks decisions that another member has recorded, so it was probably rolled back to a snapshot; to let the cluster make changes again, ${remedy}`;
@@ -64,11 +70,12 @@ export function rollbackPlan(members: readonly RollbackMember[], journal: Journa
     `drop the ${counted(dropped.length, "decision")} that this node made on its own after the rollback (${dropped.slice(0, 5).join("; ")}); the cluster repeats those that its configuration needs`,
   ];
   const rebuildSteps = [
-    "save the monitor's users, settings and disk encryption keys, then stop it and move its store aside",
+    "save the monitor's users, settings and disk encryption keys, and move its store aside",
     `stop each OSD briefly, and build a new monitor from the maps on the OSDs (epoch ${maps?.osdEpoch})`,
     "start this node's OSDs last, so that they copy the newer data from the other hosts",
     "restore the saved users, settings and keys, and recover the file systems from their pools; clients must mount them again",
-    "NOT recovered: changes to users (`ceph auth`), settings (`ceph config`) and keys since the snapshot, data whose only replicas were on this node, and data that was written after the rollback",
+    "check that the restored keys open every encrypted OSD, and take newer keys from the hosts that still have them",
+    "NOT recovered: changes to users (`ceph auth`), settings (`ceph config`) and Ceph keys since the snapshot, data whose only replicas were on this node, and data that was written after the rollback",
   ];
   return {
     refused: refusal(members, journal),
@@ -89,11 +96,13 @@ export const conflictingMembers =
   "the members disagree: some have the decisions from before the rollback, and others have conflicting decisions that were made after it. Power off the members of one group, declare them lost with --lost, and remove them after the recovery";
 
 function refusal(members: readonly RollbackMember[], { conflict }: JournalFindings): string | null {
-  if (members.every(({ osdMaps, missesDecisions }) => osdMaps === undefined && !missesDecisions)) {
+  if (members.every(({ osdEpoch, missesDecisions }) => osdEpoch === undefined && !missesDecisions)) {
     return "no member has found signs of a rollback. If a host has just started, try again in a minute";
   }
   const host = soleHost(members);
-  if (host === undefined) return severalHosts;
+  if (host === undefined) {
+    return `this command repairs only a cluster in which one host is the only voter and runs the only monitor. In this cluster, undo the rollback instead: ${undoRollback(members)}`;
+  }
   if (!host.isSelf) return `the recovery must run on the monitor's host; run the command on ${host.name}`;
   return conflict ? conflictingMembers : null;
 }

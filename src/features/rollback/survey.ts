@@ -3,6 +3,7 @@ import type { MemberContext } from "../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import { methods } from "../../node/member/member-rpc.ts";
 import { completeHistory, type OtherHistory, readOtherHistory } from "../../state/journal/rival-history.ts";
+import { epochAheadOfMonitors } from "./halt-record.ts";
 import type { JournalFindings, RollbackMember } from "./rollback-plan.ts";
 
 const requestTimeoutMs = 1_500;
@@ -17,7 +18,7 @@ export function rollbackMembers(cluster: KnowsMembers & Pick<MemberContext, "dep
     isSelf: id === cluster.self,
     voter: voters.includes(id),
     monitor: monitors.has(handle),
-    osdMaps: nodes[id]?.rollback?.osdMaps,
+    osdEpoch: epochAheadOfMonitors(cluster, id),
     missesDecisions: nodes[id]?.rollback?.journalGeneration === generation,
   }));
 }

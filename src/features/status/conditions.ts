@@ -3,6 +3,7 @@ import type { MeshStatus } from "../../api/contract/mesh-status.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { isElecting } from "../mesh/election.ts";
+import { publishedWitnesses } from "../rollback/halt-record.ts";
 import { fault, warning } from "./condition.ts";
 
 /** Askings of Ceph in a row without an answer: an election ends sooner. */
@@ -20,7 +21,12 @@ export function statusConditions({ cluster, loop }: NodeContext, mesh: MeshStatu
     found.push(fault("QUORUM_LOST", text));
   }
   const hasCeph = cluster !== null && fsidOf(cluster.journal.entries()) !== null;
-  if (lease.quorum === "ok" && hasCeph && cluster.cephView.misses >= missesShown) {
+  if (
+    lease.quorum === "ok" &&
+    hasCeph &&
+    cluster.cephView.misses >= missesShown &&
+    publishedWitnesses(cluster) === null
+  ) {
     const text =
       "the Ceph monitors do not respond, although the voters have quorum; if the monitor stores are lost on every host, run: microceph cluster recover --monitors-from-osds --dry-run";
     found.push(fault("MONITORS_SILENT", text));

@@ -156,6 +156,8 @@ export interface VoterContext {
   certify(peer: PeerId, signal: AbortSignal): Promise<MemberCertificate>;
   /** The cluster's key and a snapshot of etcd, for a backup. Only voters have them. */
   secrets(signal: AbortSignal): Promise<{ readonly key: ClusterKey; readonly snapshot: Buffer }>;
+  /** Replaces the keys of `client.admin` and `mon.` in etcd, without changing Ceph. Only the leader can. */
+  storeCephKeys(keys: { readonly adminKey: string; readonly monKey: string }): Promise<void>;
   /** Continues with this voter's data as the only member of etcd. Throws NOT_READY. */
   recover(generation: number): Promise<void>;
 }

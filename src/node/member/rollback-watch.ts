@@ -1,12 +1,9 @@
-import { z } from "zod";
-import { askAdminSocket } from "../../ceph/command/admin-socket.ts";
+import { newestMapEpochs } from "../../ceph/daemons/osd-epochs.ts";
 import type { RollbackFacts } from "../../state/document/cluster-document.ts";
 import type { MemberContext } from "./member-context.ts";
 import type { UpkeepTask } from "./upkeep-task.ts";
 
 const callTimeoutMs = 8_000;
-/** Ceph 20 prints the epoch as a string. */
-const osdStatus = z.object({ newest_map: z.coerce.number().int().min(0) });
 
 type Member = Pick<
   MemberContext,
@@ -61,14 +58,9 @@ export class RollbackWatch {
 
   async #newerMaps(knownEpoch: number, signal: AbortSignal): Promise<RollbackFacts["osdMaps"]> {
     const { document, self, deps } = this.#member;
-    const { commands, deps: cephDeps } = deps.cephNode;
-    const epochs = await Promise.all(
-      (document.view().nodes[self]?.osds ?? []).map(async ({ osd }) => {
-        const socket = cephDeps.paths.adminSocket("osd", osd);
-        const status = await askAdminSocket(socket, { prefix: "status" }, { signal }).catch(() => null);
-        return osdStatus.safeParse(status).data?.newest_map ?? 0;
-      }),
-    );
+    const { access, commands, deps: cephDeps } = deps.cephNode;
+    const osds = document.view().nodes[self]?.osds ?? [];
+    const epochs = await newestMapEpochs(cephDeps.paths, access?.fsid, osds, { signal });
     // An OSD that has stopped still has the maps that it reported.
     const stored = epochs.includes(0) ? (this.facts?.osdMaps?.osdEpoch ?? 0) : 0;
     const osdEpoch = Math.max(stored, ...epochs);

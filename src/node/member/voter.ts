@@ -14,6 +14,7 @@ import { recordKey as journalKey } from "../../state/journal/keys.ts";
 import type { DecisionNumber, Draft } from "../../state/journal/types.ts";
 import { decodeLease, leaseKey } from "../../state/lease/lease-value.ts";
 import { votesNoMore } from "./cluster-facts.ts";
+import { cephSecret } from "./genesis.ts";
 import { certificateFor } from "./member-certificate.ts";
 import type { MemberContext } from "./member-context.ts";
 import { partFromOthers } from "./part-from-others.ts";
@@ -166,10 +167,15 @@ export class Voter {
     return certificateFor({ peer, handle, generation, decision }, key, { journal, now: deps.now() });
   }
 
-  /** How to reach Ceph; null before it is there. */
+  async storeCephKeys(keys: { readonly adminKey: string; readonly monKey: string }): Promise<void> {
+    if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is not a voter");
+    await this.#parts.decider.putSecret(cephSecret, keys);
+  }
+
+  /** How to reach Ceph; null before Ceph exists, and while a rolled-back etcd may have outdated keys. */
   async access(signal: AbortSignal): Promise<CephAccess | null> {
-    if (!this.#parts) return null;
-    return this.#parts.control.access(signal);
+    if (await this.lacksDecisions(signal)) return null;
+    return this.#parts?.control.access(signal) ?? null;
   }
 
   /** Why what this voter has planned is as it is, by subject. */

@@ -6,16 +6,21 @@ import {
   rollbackPlan,
 } from "../../../../src/features/rollback/rollback-plan.ts";
 
-const noEvidence = { osdMaps: undefined, missesDecisions: false };
+const noEvidence = { osdEpoch: undefined, missesDecisions: false };
 const n1: RollbackMember = { ...noEvidence, name: "n1", isSelf: true, voter: true, monitor: true };
 const n2: RollbackMember = { ...noEvidence, name: "n2", isSelf: false, voter: false, monitor: false };
-const ahead: RollbackMember = { ...n2, osdMaps: { osdEpoch: 50 } };
+const ahead: RollbackMember = { ...n2, osdEpoch: 50 };
 const agreed: JournalFindings = { unreachable: [], conflict: false, dropped: [] };
 
 it.each<[string, RollbackMember[], JournalFindings, RegExp]>([
   ["without evidence", [n1, n2], agreed, /no member has found signs/],
   ["on another host", [{ ...n1, isSelf: false }, ahead], agreed, /run the command on n1/],
-  ["with several monitors", [n1, { ...ahead, monitor: true }], agreed, /more than one voter or monitor/],
+  [
+    "with several monitors",
+    [n1, { ...ahead, monitor: true }],
+    agreed,
+    /undo the rollback instead: power off .*\(n1, n2\)/,
+  ],
   ["if the members contradict each other", [n1, ahead], { ...agreed, conflict: true }, /declare them lost/],
 ])("refuses the recovery %s", (_, members, journal, reason) => {
   expect(rollbackPlan(members, journal).refused).toMatch(reason);
@@ -25,7 +30,7 @@ it("rebuilds the monitor only if an OSD has newer maps", () => {
   expect(rollbackPlan([n1, ahead], agreed)).toMatchObject({ refused: null, rebuildsMonitor: true });
   const onlyJournal = [{ ...n1, missesDecisions: true }, n2];
   expect(rollbackPlan(onlyJournal, agreed)).toMatchObject({ refused: null, rebuildsMonitor: false });
-  expect(rollbackConditions(onlyJournal).map(({ code }) => code)).toEqual(["VOTER_ROLLED_BACK"]);
+  expect(rollbackConditions(onlyJournal, false).map(({ code }) => code)).toEqual(["VOTER_ROLLED_BACK"]);
 });
 
 it("names the decisions that it drops and the members that it cannot ask", () => {
