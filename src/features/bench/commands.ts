@@ -5,7 +5,7 @@ import type { BenchReport } from "./contract.ts";
 import { megabitsPerSecond, megabytesPerSecond, milliseconds, perSecond } from "./figures.ts";
 
 export const commands: CliCommand[] = [
-  command("bench", "Measure the disks, the network and a client's view, and name the bottleneck")
+  command("bench", "Measure the speed of the disks, the network and a client, and name the bottleneck")
     .option("--pool <name>", "pool for the client's writes (default: the one with the most placement groups)")
     .run(({ client, printResult }, { pool }) => printResult(client.bench({ pool }), reportText)),
 ];

@@ -66,7 +66,7 @@ export const benchRequest = z.strictObject({
 
 export const benchEndpoints = {
   bench: {
-    summary: "Measure every disk, every link and a client's view, and name the bottleneck",
+    summary: "Measure the speed of every disk, every link and a client, and name the bottleneck",
     body: benchRequest,
   },
   benchDisk: {

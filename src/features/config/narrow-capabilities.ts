@@ -59,7 +59,10 @@ export const narrowCapabilities: Upkeep = (member) => {
     }
     store.put(storePrefix + entity, [...settled, ...services]);
     if (obstacle === null) return;
-    log.warn({ entity, obstacle }, "a daemon keeps its access to all pools until its pools can be tagged");
+    log.warn(
+      { entity, obstacle },
+      "a daemon keeps its access to all pools until its own pools have their application tag",
+    );
   }
 
   const run = async (signal: AbortSignal): Promise<void> => {

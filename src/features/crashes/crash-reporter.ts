@@ -169,7 +169,7 @@ export class CrashReporter {
       const refusals = (this.#refusals.get(id) ?? 0) + 1;
       this.#refusals.set(id, refusals);
       if (refusals < maxRefusals) return null;
-      log.warn({ crash: id, error: messageOf(error) }, "Ceph refuses a crash dump");
+      log.warn({ crash: id, error: messageOf(error) }, "Ceph rejected a crash dump");
       return skipped;
     }
     if (!isArchived) log.warn({ crash: id, daemon: entity }, "a daemon has crashed");

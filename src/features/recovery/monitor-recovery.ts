@@ -60,7 +60,7 @@ export const planMonitorRebuild: Handler<"planMonitorRebuild"> = (_, { cluster }
       "build one monitor from those maps, with a new key so that no former monitor can rejoin",
       "move the stores of former monitors aside without deleting them, and recreate the other monitors from the rebuilt monitor",
       "register the managers, metadata servers, gateways and OSDs again, and recover the file systems from their pools",
-      "NOT recovered: keys of other users (`ceph auth`), settings (`ceph config`), dashboard users and modules, and the encryption keys of disks whose host or microcephd has restarted since the monitors were lost. A node that was restored from a backup restores these",
+      "NOT recovered: keys of other users (`ceph auth`), settings (`ceph config`), dashboard users and modules, and the encryption keys of disks whose host or microcephd has restarted since the monitors were lost. If this node was restored from a backup, all of these are recovered from that backup",
     ],
   };
 };

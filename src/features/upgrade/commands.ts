@@ -11,10 +11,13 @@ import { refreshObstacles } from "./refresh-obstacles.ts";
 type RestartableService = Parameters<Session["client"]["restartService"]>[0]["service"];
 
 export const commands: CliCommand[] = [
-  command("restart", "Restart one daemon that hangs, and wait until it serves. Its clients are interrupted")
+  command(
+    "restart",
+    "Restart a daemon that hangs, and wait until it works again. This interrupts its clients",
+  )
     .argument(
       "<service>",
-      "the service as `microceph enable` names it, such as mon; for an OSD, use `disk restart`",
+      "the service, with the same name as in `microceph enable`, such as mon; for an OSD, use `disk restart`",
     )
     .option("--target <node>", "node that runs the daemon (default: this node)")
     .run(async (session, name, { target }) => {

@@ -161,7 +161,7 @@ export const missingCopies: Rule = (situation, open) => {
   );
   if (unplaced.length > 0) {
     const action = {
-      text: "If you accept fewer copies, run `microceph pool set-rf --size N POOL`. Otherwise add a disk, on a host that has none if each copy needs its own host:",
+      text: "If you accept fewer copies, run `microceph pool set-rf --size N POOL`. Otherwise add a disk. If each copy needs its own host, choose a host that has no disk yet:",
       command: "microceph disk add PATH --target NODE",
     };
     return [
