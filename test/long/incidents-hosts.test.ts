@@ -1,4 +1,5 @@
 // Faults of hosts, daemons and the network. Each yields one incident, whose action restores HEALTH_OK.
+// Where the action is physical, the test waits for its words and then does what they say.
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import type { PlacedReport } from "../../src/api/contract/services.ts";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
@@ -7,6 +8,13 @@ import { LabIncidents, textOf } from "../lab/support/incidents.ts";
 import type { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 import { pidOf } from "../lab/support/supervised.ts";
+
+/** Takes port 8080 as soon as it is free, and answers every request with status 200. */
+const webServer = `import http.server, socketserver, time
+socketserver.TCPServer.allow_reuse_address = True
+while True:
+    try: socketserver.TCPServer(("", 8080), http.server.SimpleHTTPRequestHandler).serve_forever()
+    except OSError: time.sleep(0.01)`;
 
 labSuite("incidents of hosts and daemons", () => {
   let lab: Lab;
@@ -41,25 +49,31 @@ labSuite("incidents of hosts and daemons", () => {
     );
     expect(seen.filter((text) => text.includes("cluster recover"))).toEqual([]);
     const risk = `Your data is safe and available: 2 of 3 copies remain. Another failure on ${witness} or ${other}`;
-    await incidents.only(witness, "HOST_DOWN", `Host ${leader} does not answer.`, risk);
-    await lab.start(leader);
+    const action = `Check the power and the network of ${leader}, and start it.`;
+    await incidents
+      .only(witness, "HOST_DOWN", `Host ${leader} does not answer.`, risk, action)
+      .finally(() => lab.start(leader));
   });
 
   it("reports a lost majority without a leader or a monitor, and does not guess the state of the data", async () => {
     await Promise.all([lab.cut("n2"), lab.cut("n3")]);
+    const action = "Check the power and the network of n2 and n3";
     await incidents
-      .only("n1", "QUORUM_LOST", "n2 and n3 do not answer", "The state of your data is unknown")
+      .only("n1", "QUORUM_LOST", "n2 and n3 do not answer", "The state of your data is unknown", action)
       .finally(() => lab.heal());
   });
 
   it("tells a stopped microcephd from a dead host", async () => {
     await lab.kill("n3", "daemon");
-    await incidents.only("n1", "DAEMON_DOWN", "microcephd on n3").finally(() => lab.start("n3"));
+    // A lab host has no systemd, so the lab starts the daemon in its place.
+    await incidents
+      .only("n1", "DAEMON_DOWN", "Run this on n3:\n  systemctl restart microcephd")
+      .finally(() => lab.start("n3"));
   });
 
-  it("names a monitor that hangs", async () => {
-    await lab.pause("n3", "ceph-mon");
-    await incidents.only("n1", "MON_DOWN", "The monitor on n3").finally(() => lab.resume("n3"));
+  it("names a monitor that runs, but is out of quorum", async () => {
+    await cluster.ceph("n3", "daemon", "mon.n3", "quorum", "exit");
+    await incidents.follow("n1", await incidents.only("n1", "MON_DOWN", "The monitor on n3"));
   });
 
   it("ends the outage of an S3 gateway whose key was deleted by itself", async () => {
@@ -72,6 +86,26 @@ labSuite("incidents of hosts and daemons", () => {
       async () =>
         (await lab.exec("n2", ["curl", "--fail", "--max-time", "2", "http://127.0.0.1:8080"])).exitCode === 0,
       minutes(1),
+    );
+  });
+
+  it("names the S3 gateway whose port a web server has taken", async () => {
+    await lab.run("n2", [
+      "sh",
+      "-c",
+      'cd /tmp; setsid python3 -c "$0" </dev/null >/dev/null 2>&1 &',
+      webServer,
+    ]);
+    process.kill(await pidOf(lab, "n2", "rgw.n2"), "SIGKILL");
+    const listeners = expect.poll(() => lab.run("n2", ["ss", "-ltnp"]), { timeout: 20_000, interval: 500 });
+    await listeners.toMatch(/:8080 .*python/);
+    const parts = ["S3 gateway on n2", "All S3 buckets are offline.", "Stop the program that uses its port."];
+    const incident = await incidents.only("n1", "SERVICE_DOWN", ...parts);
+    const [, pid = ""] = /:8080 .*pid=(\d+)/.exec(await incidents.followQuoted("n2", incident)) ?? [];
+    await lab.run("n2", ["sh", "-c", `kill ${pid}`]);
+    await incidents.follow("n1", incident);
+    expect(await lab.run("n2", ["curl", "-sSf", "http://127.0.0.1:8080"])).toContain(
+      "ListAllMyBucketsResult",
     );
   });
 
@@ -97,6 +131,7 @@ labSuite("incidents of hosts and daemons", () => {
         "Host n3",
         "All NFS shares are offline.",
         "2 of 3 copies remain",
+        "Check the power and the network of n3, and start it.",
       );
       expect(incident.severity).toBe("error");
       await lab.waitFor(

@@ -110,9 +110,11 @@ export class LocalS3Gateway implements LocalDaemon<GatewayConfig> {
   async probe(signal: AbortSignal): Promise<ProbeFailure | null> {
     const stored = await rgwSettings(this.#node, this.#node.handle);
     if (stored === null) return null;
+    // radosgw hangs if a web server has taken its port. Each of its own answers has the request ID of S3 or of Swift.
+    const ownHeaders = ["x-amz-request-id", "x-trans-id"];
     const failures = await Promise.all(
       portsOf(stored).map((port) =>
-        probeHttp({ host: loopback, port, tls: port === stored.tls?.port }, signal),
+        probeHttp({ host: loopback, port, tls: port === stored.tls?.port, ownHeaders }, signal),
       ),
     );
     return failures.find((failure) => failure !== null) ?? null;
