@@ -205,23 +205,28 @@ labSuite("two sites", () => {
     const kept = await mirrored.digest("n2", "images/one");
     // What is written there is nobody's copy any more.
     await cluster.run("n2", "replication", "promote", "rbd", "--remote", "simple", "--yes-i-really-mean-it");
+    const reportsPrimaries = () =>
+      lab.waitFor(
+        "the daemon of n2 to report both images as primary",
+        async (note) => {
+          const images = (await mirrored.pools("n2")).flatMap((pool) => pool.images);
+          note(images);
+          return (
+            images.length === 2 &&
+            images.every(({ is_primary, state }) => is_primary && state === "up+stopped")
+          );
+        },
+        minutes(4),
+      );
+    // A forced promotion can blocklist the daemon, which needs the other site to start again.
+    await reportsPrimaries();
     for (const pool of ["images", "single"]) {
       await cluster.run("n1", "replication", "disable", "rbd", pool, "--force");
     }
     expect(await mirrored.pools("n1")).toEqual([]);
     await cluster.run("n1", "remote", "remove", "magical");
     expect(JSON.parse(await cluster.run("n1", "remote", "list", "--format", "json"))).toEqual([]);
-    await lab.waitFor(
-      "the daemon of n2 to have seen that n1 mirrors no more",
-      async (note) => {
-        const images = (await mirrored.pools("n2")).flatMap((pool) => pool.images);
-        note(images);
-        return (
-          images.length === 2 && images.every(({ is_primary, state }) => is_primary && state === "up+stopped")
-        );
-      },
-      minutes(4),
-    );
+    await reportsPrimaries();
     // A copy would have been gone within seconds: the daemon looks at its peers every half minute.
     for (const pool of ["images", "single"]) {
       await cluster.run("n2", "replication", "disable", "rbd", pool, "--force");
