@@ -1,5 +1,9 @@
 // A daemon that crashes is reported, but ordinary operations must not end in a crash warning.
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { checkout } from "../../scripts/lab/layout.ts";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
 import { healthyTrio } from "../lab/support/healthy-trio.ts";
 import { LabIncidents } from "../lab/support/incidents.ts";
@@ -9,6 +13,7 @@ import { labSuite } from "../lab/support/lab-suite.ts";
 labSuite("crash dumps", () => {
   let lab: Lab;
   let cluster: LabCluster;
+  let directory = "";
 
   const dumpsOn = async (node: string): Promise<string[]> => {
     const listing = await lab.run(node, ["ls", "/var/lib/microceph/data/crash"]);
@@ -18,16 +23,21 @@ labSuite("crash dumps", () => {
     (await cluster.cephJson<{ crash_id: string }[]>("n2", "crash", command)).map(({ crash_id }) => crash_id);
 
   beforeAll(async () => {
+    // The lab normally leaves the exporter out.
+    directory = await mkdtemp(join(tmpdir(), "microceph-crash-dumps-"));
+    const config = await readFile(join(checkout, "scripts/lab/ceph-extra.conf"), "utf8");
+    process.env.MICROCEPH_LAB_CEPH_CONFIG = join(directory, "ceph.conf");
+    await writeFile(join(directory, "ceph.conf"), config.replace("prometheus,", ""));
     ({ lab, cluster } = await healthyTrio("crash-dumps"));
   });
   afterAll(async () => {
     await lab?.down();
+    delete process.env.MICROCEPH_LAB_CEPH_CONFIG;
+    await rm(directory, { recursive: true, force: true });
   });
 
   it("are not written when Prometheus's exporter collects its metrics", async () => {
-    // On a busy machine, the three managers can need longer to restart than the command waits.
-    const enable = (): Promise<string> => cluster.run("n1", "enable", "prometheus");
-    await enable().catch(enable);
+    await cluster.run("n1", "enable", "prometheus");
     const manager = await lab.waitFor(
       "the exporter's first metrics",
       async () => {
@@ -77,7 +87,7 @@ labSuite("crash dumps", () => {
       (await lab.mesh("n2")).members.find(({ name }) => name === "n1")?.presence;
     await expect.poll(presence, { timeout: 60_000, interval: 1000 }).toBe("failed");
     await cluster.run("n2", "cluster", "remove", "n1", "--dead");
-    // Two members need only one monitor. Ceph 20's second monitor often aborts when it is removed.
+    // Two members need only one monitor. Ceph 20's second monitor sometimes aborts when it is removed.
     const monitors = async (): Promise<string[]> =>
       (await cluster.cephJson<{ quorum_names: string[] }>("n2", "quorum_status")).quorum_names;
     await expect.poll(monitors, { timeout: 60_000, interval: 1000 }).toHaveLength(1);
