@@ -104,7 +104,7 @@ labSuite("incidents of disks and settings", () => {
     const fill = 'fallocate -l $(($(df -B1 --output=avail "$0" | tail -1) - 40000000)) "$1"';
     await lab.run("n3", ["sh", "-c", fill, nodeStateDir, ballast]);
     await incidents
-      .only("n1", "SYSTEM_DISK_FULL", "Free space on n3, in the file system of the state directory.")
+      .only("n1", "SYSTEM_DISK_FULL", "Free up space on n3, in the file system of the state directory.")
       .finally(() => lab.run("n3", ["rm", ballast]));
   });
 
