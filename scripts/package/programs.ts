@@ -11,7 +11,7 @@ export const programs: readonly { readonly path: string; readonly mode: number }
     ...["package", "module", "select", "backend", "changes", "client", "removal", "nfs", "nfs-select"].map(
       (part) => `dist/orch-${part}.py`,
     ),
-    ...["dist/orch-dashboard.py", "dist/mgr-module.py", "dist/mgr-util.py"],
+    ...["dist/orch-dashboard.py", "dist/mgr-module.py", "dist/mgr-util.py", "dist/cephfs_layout.py"],
     ...["dist/automerge_wasm_bg.wasm", "dist/mgr-bcrypt.py", "dist/mgr-openssl.py", "dist/sitecustomize.py"],
   ].map((path) => ({ path, mode: 0o644 })),
 ];

@@ -130,6 +130,13 @@ export const failureDomainBody = z.object({
   to: z.enum(["osd", "host", "rack"]),
   /** The pools that change. Earlier versions omit the field, which means all pools with a managed rule. */
   pools: z.array(z.string().max(200)).max(10_000).optional(),
+  /**
+   * The step of pools that change without the default rule. `from` and `to` then both name the default failure domain,
+   * so a leader of an earlier version, which ignores this field, changes nothing.
+   */
+  poolStep: z
+    .object({ from: z.enum(["osd", "host", "rack"]), to: z.enum(["osd", "host", "rack"]) })
+    .optional(),
 });
 const bucketName = z.string().regex(/^[A-Za-z0-9_.-]{1,128}$/);
 export const topologyBody = z.discriminatedUnion("op", [

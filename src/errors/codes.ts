@@ -114,6 +114,13 @@ export const errorCodes = {
     remedy:
       "Bring the offline voters back; `microceph mesh status` lists them. You can still read and change settings on this node.",
   },
+  CLASS_NEEDED: {
+    http: 409,
+    exit: 4,
+    meaning: "A pool can have a device class only if the existing pools have one too.",
+    remedy:
+      "Give the existing pools a class, for example with `microceph pool set-class --default --class hdd`, or omit --class. Nothing was changed.",
+  },
   CONSENT_NEEDED: {
     http: 409,
     exit: 4,

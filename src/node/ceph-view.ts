@@ -9,6 +9,7 @@ import type {
   Pool,
 } from "../ceph/command/commands.ts";
 import { type OlderKeyHealth, olderKeyChecks, olderKeyHealth } from "../ceph/command/key-health.ts";
+import { inClass } from "../ceph/plan/rule-names.ts";
 import { type SharedHosts, sharedHosts } from "../ceph/plan/shared-hosts.ts";
 import { liveOsds, poolDefault } from "../control/crush/crush-facts.ts";
 import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
@@ -312,8 +313,8 @@ export class CephView {
     const live = liveOsds(this.#tree);
     this.#sharing = sharedHosts(this.#pools, rules, live);
     this.#takesData = this.#pools.every(({ crushRule, minSize }) => {
-      const domain = rules.find(({ id }) => id === crushRule)?.failureDomain ?? "osd";
-      return placesOf(live, domain) >= minSize;
+      const rule = rules.find(({ id }) => id === crushRule);
+      return placesOf(inClass(live, rule?.deviceClass), rule?.failureDomain ?? "osd") >= minSize;
     });
     this.#mapOf = epochs.osds;
     return this.#tree;

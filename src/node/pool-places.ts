@@ -1,5 +1,6 @@
 import type { CallOptions, CephCommands, OsdNode } from "../ceph/command/commands.ts";
 import { fittingPgNum, pgRoom } from "../ceph/plan/placement-groups.ts";
+import { inClass } from "../ceph/plan/rule-names.ts";
 import { poolDefault } from "../control/crush/crush-facts.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import { counted } from "../ids/counted.ts";
@@ -11,6 +12,15 @@ export interface WantedPools {
   readonly size: number | undefined;
   /** The number of placement groups of each pool; undefined lets the cluster choose. */
   readonly pgNum?: number | undefined;
+  /** The placement group replicas that further new pools need. */
+  readonly reserved?: number;
+  readonly scope?: Scope;
+}
+
+/** The OSDs of one device class, or all OSDs, and the existing pools that use them. */
+interface Scope {
+  readonly deviceClass: string | null;
+  readonly pools: readonly string[];
 }
 
 /** The number of placement groups that each of the pools gets. Throws OSD_NEEDED if Ceph's limit leaves too few. */
@@ -19,12 +29,12 @@ export async function fittingGroups(
   wanted: WantedPools,
   call: CallOptions,
 ): Promise<number> {
-  const { osds, room, usualSize } = await roomOf(ceph, call);
+  const { osds, room, usualSize } = await roomOf(ceph, call, wanted.scope);
   const usualPgs = await poolDefault(ceph, "osd_pool_default_pg_num", call);
-  const { count, size = usualSize, pgNum } = wanted;
-  const fitting = fittingPgNum(room, { count, size, wanted: pgNum ?? usualPgs });
+  const { count, size = usualSize, pgNum, reserved = 0 } = wanted;
+  const fitting = fittingPgNum(room - reserved, { count, size, wanted: pgNum ?? usualPgs });
   if (fitting !== null && (pgNum === undefined || fitting === pgNum)) return fitting;
-  const short = tooFewGroupsText(osds, room, count * size * (pgNum ?? usualPgs));
+  const short = tooFewGroupsText(osds, room, reserved + count * size * (pgNum ?? usualPgs));
   throw needed(`${short}${pgNum === undefined ? "" : ", or request fewer placement groups with --pg-num"}`);
 }
 
@@ -36,15 +46,16 @@ interface Room {
   readonly usualSize: number;
 }
 
-export async function roomOf(ceph: CephCommands, call: CallOptions): Promise<Room> {
+export async function roomOf(ceph: CephCommands, call: CallOptions, scope?: Scope): Promise<Room> {
   const [tree, pools, usualSize, perOsd] = await Promise.all([
     ceph.osdTree(call),
     ceph.pools(call),
     poolDefault(ceph, "osd_pool_default_size", call),
     poolDefault(ceph, "mon_max_pg_per_osd", call),
   ]);
-  const osds = tree.osds.filter(({ reweight }) => reweight > 0).length;
-  return { osds, room: pgRoom({ pools, osds, perOsd }), usualSize };
+  const sharing = pools.filter(({ name }) => scope?.pools.includes(name) ?? true);
+  const osds = inClass(tree.osds, scope?.deviceClass).filter(({ reweight }) => reweight > 0).length;
+  return { osds, room: pgRoom({ pools: sharing, osds, perOsd }), usualSize };
 }
 
 export const tooFewGroupsText = (osds: number, room: number, copies: number): string =>

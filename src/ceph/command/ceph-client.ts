@@ -28,7 +28,7 @@ import type {
   Pool,
   QuorumStatus,
 } from "./commands.ts";
-import { withReplicatedRule } from "./crush-source.ts";
+import { withExactWeights, withRule } from "./crush-source.ts";
 import { OsdIds } from "./osd-ids.ts";
 import {
   crushRulesSchema,
@@ -211,16 +211,20 @@ export class CephClient implements CephCommands {
       (await this.crushRules(options)).find((rule) => rule.name === name);
     const existing = await find();
     if (existing !== undefined) return existing.id;
-    await this.#editCrushMap(options, async (before, after, crushtool) => {
-      const source = `${before}.txt`;
-      await crushtool("-d", before, "-o", source);
-      await writeFile(source, withReplicatedRule(await readFile(source, "utf8"), name, steps));
-      await crushtool("-c", source, "-o", after);
-    });
+    await this.editCrushSource((source) => withRule(source, name, "replicated", steps), options);
     const created = await find();
     if (created === undefined)
       throw new MicrocephError("CEPH_REFUSED", `Ceph did not add the CRUSH rule ${name}`);
     return created.id;
+  }
+
+  editCrushSource(edit: (source: string) => string, options?: CallOptions): Promise<void> {
+    return this.#editCrushMap(options, async (before, after, crushtool) => {
+      const source = `${before}.txt`;
+      await crushtool("-d", before, "-o", source);
+      await writeFile(source, edit(withExactWeights(await readFile(source, "utf8"))));
+      await crushtool("-c", source, "-o", after);
+    });
   }
 
   /** `edit` reads the current map from the file `before`, and writes the new map to the file `after`. */
@@ -284,10 +288,10 @@ export class CephClient implements CephCommands {
   }
 
   async createPool(pool: string, options: CallOptions & NewPool = {}): Promise<void> {
-    const { pgNum, fixed, rule, size } = options;
+    const { pgNum, fixed, rule, size, erasureProfile } = options;
     const words = ["osd", "pool", "create", pool];
     if (pgNum !== undefined) words.push(String(pgNum), String(pgNum));
-    words.push("replicated");
+    words.push(...(erasureProfile === undefined ? ["replicated"] : ["erasure", erasureProfile]));
     if (rule !== undefined) words.push(rule);
     if (fixed === true) words.push("--autoscale_mode=off");
     else if (pgNum !== undefined) words.push(`--pg_num_min=${pgNum}`);

@@ -187,6 +187,8 @@ export interface CrushRule {
   readonly name: string;
   /** Bucket type of the `chooseleaf`/`choose` step (`osd`, `host`, `rack`); null when it has none. */
   readonly failureDomain: string | null;
+  /** Absent if the rule uses all classes. */
+  readonly deviceClass?: string;
 }
 
 export interface Pool {
@@ -200,6 +202,8 @@ export interface Pool {
   readonly pgNumSoon: number;
   readonly erasure: boolean;
   readonly applications: readonly string[];
+  /** The entries of the application metadata whose keys start with `microceph_`. Absent if there are none. */
+  readonly tags?: Readonly<Record<string, string>>;
 }
 
 export interface NewPool {
@@ -208,6 +212,8 @@ export interface NewPool {
   /** Whether their number stays as it is; else Ceph changes it with what the pool holds, never below this. */
   readonly fixed?: boolean;
   readonly rule?: string;
+  /** Makes the pool erasure-coded. */
+  readonly erasureProfile?: string;
   readonly size?: number;
 }
 
@@ -282,6 +288,8 @@ export interface CephCommands {
    * Ceph refuses the change if somebody else changes the CRUSH map at the same time.
    */
   createRuleFromSteps(name: string, steps: readonly string[], options?: CallOptions): Promise<number>;
+  /** Edits the output of `crushtool -d`. Ceph refuses with EPERM if somebody else changes the map at the same time. */
+  editCrushSource(edit: (source: string) => string, options?: CallOptions): Promise<void>;
 
   pools(options?: CallOptions): Promise<Pool[]>;
   /** Bytes that users have stored in each pool, by name, before copies; asks the manager. */

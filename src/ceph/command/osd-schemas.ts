@@ -201,16 +201,29 @@ export const crushRulesSchema = z
     z.object({
       rule_id: z.int(),
       rule_name: name,
-      steps: z.array(z.object({ op: z.string().max(64), type: z.string().max(64).optional() })).max(256),
+      steps: z
+        .array(
+          z.object({
+            op: z.string().max(64),
+            type: z.string().max(64).optional(),
+            item_name: name.optional(),
+          }),
+        )
+        .max(256),
     }),
   )
   .max(most)
   .transform((rules): CrushRule[] =>
-    rules.map((rule) => ({
-      id: rule.rule_id,
-      name: rule.rule_name,
-      failureDomain: rule.steps.findLast(({ op }) => op.startsWith("choose"))?.type ?? null,
-    })),
+    rules.map((rule) => {
+      // A rule with a class takes a bucket such as `default~ssd`.
+      const deviceClass = rule.steps.find(({ op }) => op === "take")?.item_name?.split("~")[1];
+      return {
+        id: rule.rule_id,
+        name: rule.rule_name,
+        failureDomain: rule.steps.findLast(({ op }) => op.startsWith("choose"))?.type ?? null,
+        ...(deviceClass !== undefined && { deviceClass }),
+      };
+    }),
   );
 
 export const tunablesSchema = z.object({ choose_total_tries: z.int().nonnegative() });
@@ -235,7 +248,7 @@ export const poolsSchema = z
       pg_num: z.int(),
       pg_autoscale_mode: z.string().default("off"),
       options: z.object({ pg_num_min: z.int().optional() }).default({}),
-      application_metadata: z.record(z.string(), z.unknown()).optional(),
+      application_metadata: z.record(z.string(), z.record(z.string(), z.string())).optional(),
     }),
   )
   .max(most)
@@ -253,5 +266,13 @@ export const poolsSchema = z
           : pool.pg_num,
       erasure: pool.type === 3,
       applications: Object.keys(pool.application_metadata ?? {}),
+      ...tagsOf(Object.values(pool.application_metadata ?? {})),
     })),
   );
+
+function tagsOf(metadata: readonly Readonly<Record<string, string>>[]): Pick<Pool, "tags"> {
+  const tags = metadata
+    .flatMap((entries) => Object.entries(entries))
+    .filter(([key]) => key.startsWith("microceph_"));
+  return tags.length === 0 ? {} : { tags: Object.fromEntries(tags) };
+}

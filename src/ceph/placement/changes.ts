@@ -1,9 +1,21 @@
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { triesNeeded } from "../plan/choose-tries.ts";
 import { ourRoot } from "../plan/topology.ts";
+import { type ClassChange, withClassChange } from "./class-edit.ts";
 import { bucketWeight, withBucket, withItem, withoutItem } from "./crush-edit.ts";
-import { CrushTree, domainsOf } from "./crush-tree.ts";
+import { CrushTree, classOfRule, domainsOf } from "./crush-tree.ts";
 import type { GroupFacts, OsdFacts, PlacementSnapshot, PoolFacts, Rule } from "./snapshot.ts";
+
+/** A change that concerns only the CRUSH map. `applyCrushEdits` makes it in a real cluster. */
+export type CrushEdit =
+  | ClassChange
+  /** Adds a rule, which is replicated by default. An existing rule of that name is kept, as in Ceph. */
+  | {
+      readonly kind: "add-rule";
+      readonly name: string;
+      readonly type?: "erasure";
+      readonly steps: Rule["steps"];
+    };
 
 /** A hypothetical change. Hosts are named by their CRUSH bucket; `CrushTree.osdsIn` lists the OSDs of a host. */
 export type Change =
@@ -24,8 +36,7 @@ export type Change =
     }
   /** The rack is created if necessary. Null moves the host directly below the root. */
   | { readonly kind: "move-host"; readonly host: string; readonly rack: string | null }
-  /** Adds a replicated rule (see `replicatedSteps`). An existing rule of that name is kept, as in Ceph. */
-  | { readonly kind: "add-rule"; readonly name: string; readonly steps: Rule["steps"] }
+  | CrushEdit
   /** If `size` is given without `minSize`, `min_size` becomes Ceph's default for that size. */
   | {
       readonly kind: "set-pool";
@@ -97,9 +108,18 @@ function applyChange(snapshot: PlacementSnapshot, change: Change): PlacementSnap
     case "add-rule": {
       if (crush.rules.some(({ name }) => name === change.name)) return snapshot;
       const id = lowestUnused(crush.rules, 0);
-      const rule: Rule = { id, name: change.name, type: "replicated", steps: change.steps };
+      const rule: Rule = { id, name: change.name, type: change.type ?? "replicated", steps: change.steps };
       return { ...snapshot, crush: { ...crush, rules: [...crush.rules, rule] } };
     }
+    case "set-osd-class":
+    case "set-rule-class":
+      return { ...snapshot, crush: withClassChange(crush, change) };
+    case "rename-class":
+      return {
+        ...snapshot,
+        crush: withClassChange(crush, change),
+        pools: pools.map((pool) => ({ ...pool, rule: change.rules[pool.rule] ?? pool.rule })),
+      };
     case "set-pool":
       return setPool(snapshot, change);
     case "add-pool":
@@ -186,11 +206,15 @@ function withEnoughTries(snapshot: PlacementSnapshot): PlacementSnapshot {
     host: tree.above(id, "host"),
     rack: tree.above(id, "rack"),
     crushWeight: tree.weightOf(id),
+    deviceClass: tree.classOf(id),
     reweight,
   }));
   const pools = snapshot.pools
     .filter(({ erasure }) => !erasure)
-    .map(({ size, rule }) => ({ size, rule, over: domainsOf(ruleNamed(snapshot, rule)).at(-1) ?? null }));
+    .map(({ size, rule: name }) => {
+      const rule = ruleNamed(snapshot, name);
+      return { size, rule: name, over: domainsOf(rule).at(-1) ?? null, deviceClass: classOfRule(rule) };
+    });
   const tries = Math.max(crush.tunables.choose_total_tries ?? 0, triesNeeded(osds, pools));
   return { ...snapshot, crush: { ...crush, tunables: { ...crush.tunables, choose_total_tries: tries } } };
 }

@@ -1,5 +1,6 @@
 import type { OsdNode } from "../command/commands.ts";
 import { twoHostRule } from "./failure-domain.ts";
+import { inClass } from "./rule-names.ts";
 
 /** How often CRUSH looks for a place of a copy unless it is told otherwise. */
 export const cephsTries = 50;
@@ -8,7 +9,8 @@ const raised = [200, 1_000, 5_000] as const;
 /** One placement group in a million may stay without a copy. */
 const tolerated = 1e-6;
 
-type WeightedOsd = Pick<OsdNode, "name" | "host" | "rack" | "crushWeight" | "reweight">;
+type WeightedOsd = Pick<OsdNode, "name" | "host" | "rack" | "crushWeight" | "reweight"> &
+  Partial<Pick<OsdNode, "deviceClass">>;
 
 /** Copies that lie in different places of one kind. */
 export interface SpreadPool {
@@ -17,6 +19,8 @@ export interface SpreadPool {
   readonly over: string | null;
   /** The name of the pool's CRUSH rule. */
   readonly rule?: string;
+  /** The device class to which the rule is restricted. */
+  readonly deviceClass?: string | null;
 }
 
 /** The two-host rule chooses two or three hosts. It sets its own number of tries for the OSDs within a host. */
@@ -31,8 +35,15 @@ const twoHostSpreads: readonly SpreadPool[] = [
  * Ceph's fifty tries two groups of a hundred would never find it.
  */
 export function triesNeeded(osds: readonly WeightedOsd[], pools: readonly SpreadPool[]): number {
-  const spreads = pools.flatMap((pool) => (pool.rule === twoHostRule ? twoHostSpreads : [pool]));
-  const needed = Math.max(0, ...spreads.map(({ size, over }) => triesFor(placesOf(osds, over), size)));
+  const spreads = pools.flatMap((pool) =>
+    pool.rule === twoHostRule ? twoHostSpreads.map((spread) => ({ ...pool, ...spread })) : [pool],
+  );
+  const needed = Math.max(
+    0,
+    ...spreads.map(({ size, over, deviceClass }) =>
+      triesFor(placesOf(inClass(osds, deviceClass), over), size),
+    ),
+  );
   if (needed <= cephsTries) return cephsTries;
   return raised.find((tries) => tries >= needed) ?? raised[raised.length - 1] ?? cephsTries;
 }

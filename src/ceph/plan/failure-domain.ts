@@ -4,7 +4,7 @@ import type { DomainSpec } from "./crush-spec.ts";
 /** CRUSH levels over which replicas are spread, in growing order. */
 export type FailureDomain = "osd" | "host" | "rack";
 
-/** Names of the only rules that are ours to change. */
+/** The default rules. `rule-names.ts` describes the other managed rules. */
 export const ourRules: Readonly<Record<FailureDomain, string>> = {
   osd: "microceph_auto_osd",
   host: "microceph_auto_host",
@@ -41,6 +41,8 @@ export interface CrushStep {
   /** Our pools that follow. */
   readonly pools: readonly string[];
   readonly reason: string;
+  /** True if only the listed pools change, and new pools keep their failure domain. */
+  readonly keepsDefault?: true;
 }
 
 export interface CrushPlan {

@@ -1,5 +1,6 @@
 import type { CrushRule, OsdNode, Pool } from "../command/commands.ts";
 import { domainOfRule, fewestPlaces } from "./failure-domain.ts";
+import { inClass, ruleShape } from "./rule-names.ts";
 import { twoHostTarget } from "./two-hosts.ts";
 
 /** Pools whose copies may lie on one host although others have disks, too. */
@@ -14,11 +15,31 @@ export interface SharedHosts {
   readonly mendedBy: "domain" | "hosts" | { readonly rule: string | null };
 }
 
-/** What is told is what may be, not what is: each write may go where the rule lets it. `osds`: those up and in. */
+type LiveOsd = Pick<OsdNode, "host"> & Partial<Pick<OsdNode, "deviceClass">>;
+
+/**
+ * Reports what the rules allow, not where the data is now. `osds` are the OSDs that are up and in. Hosts are counted
+ * for each device class.
+ */
 export function sharedHosts(
   pools: readonly Pool[],
   rules: readonly CrushRule[],
-  osds: readonly Pick<OsdNode, "host">[],
+  osds: readonly LiveOsd[],
+): SharedHosts[] {
+  const byClass = Map.groupBy(pools, (pool) => rules.find(({ id }) => id === pool.crushRule)?.deviceClass);
+  return [...byClass].flatMap(([deviceClass, classPools]) =>
+    sharedInClass(
+      classPools,
+      rules.filter((rule) => rule.deviceClass === deviceClass),
+      inClass(osds, deviceClass),
+    ),
+  );
+}
+
+function sharedInClass(
+  pools: readonly Pool[],
+  rules: readonly CrushRule[],
+  osds: readonly LiveOsd[],
 ): SharedHosts[] {
   const perHost = new Map<string | null, number>();
   for (const { host } of osds) perHost.set(host, (perHost.get(host) ?? 0) + 1);
@@ -33,9 +54,9 @@ export function sharedHosts(
       ruleOf(pool)?.name !== twoHostTarget.rule,
   );
   const enough = loose.filter(({ size }) => hosts >= Math.max(fewestPlaces, size) && most > 1);
-  const isOurs = (pool: Pool): boolean => domainOfRule(ruleOf(pool)?.name ?? null) !== null;
+  const isOurs = (pool: Pool): boolean => ruleShape(ruleOf(pool)?.name ?? "") !== null;
   const apart = rules
-    .filter(({ failureDomain }) => failureDomain === "host")
+    .filter(({ name, failureDomain }) => failureDomain === "host" && !ruleShape(name)?.erasure)
     .sort((a, b) => Number(domainOfRule(b.name) !== null) - Number(domainOfRule(a.name) !== null));
   const found: SharedHosts[] = [
     { pools: enough.filter(isOurs).map(nameOf), hosts, mendedBy: "domain" },

@@ -1,10 +1,11 @@
 import type { Change } from "../../ceph/placement/changes.ts";
-import { replicatedSteps } from "../../ceph/placement/crush-tree.ts";
 import type { Forecast } from "../../ceph/placement/forecast.ts";
+import { defaultClassIn, ruleChanges } from "../../ceph/placement/managed-rules.ts";
 import { obstaclesOf, poolNamed } from "../../ceph/placement/obstacles.ts";
 import type { Placement } from "../../ceph/placement/placement-model.ts";
 import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
-import { type CrushStep, ourRules } from "../../ceph/plan/failure-domain.ts";
+import type { CrushStep } from "../../ceph/plan/failure-domain.ts";
+import { ruleAtLevel } from "../../ceph/plan/rule-names.ts";
 import type { Placement as HostPlace } from "../../ceph/plan/topology.ts";
 
 /** Changes of the CRUSH map that are made together. */
@@ -27,17 +28,16 @@ export interface CrushEstimate {
 }
 
 /** The change in the terms of the placement model. Pools that were deleted in the meantime are left out. */
-export function modelChanges({ pools }: PlacementSnapshot, { moves, domain }: CrushChange): Change[] {
+export function modelChanges({ pools, crush }: PlacementSnapshot, { moves, domain }: CrushChange): Change[] {
   const changes = moves.map(({ bucket, rack }): Change => ({ kind: "move-host", host: bucket, rack }));
   if (domain === null) return changes;
-  const rule = ourRules[domain.to];
-  return [
-    ...changes,
-    { kind: "add-rule", name: rule, steps: replicatedSteps(domain.to) },
-    ...pools
-      .filter(({ name }) => domain.pools.includes(name))
-      .map(({ name }): Change => ({ kind: "set-pool", pool: name, rule })),
-  ];
+  const ruleMoves = pools.flatMap(({ name, rule: current }): Change[] => {
+    const rule = domain.pools.includes(name) ? ruleAtLevel(current, domain.to) : null;
+    return rule === null
+      ? []
+      : [...ruleChanges(rule, defaultClassIn(crush)), { kind: "set-pool", pool: name, rule }];
+  });
+  return [...changes, ...ruleMoves];
 }
 
 /**

@@ -1,18 +1,20 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands, OsdTree } from "../../ceph/command/commands.ts";
 import type { SpreadPool } from "../../ceph/plan/choose-tries.ts";
-import type { CrushFacts } from "../../ceph/plan/failure-domain.ts";
+import type { ClassFacts } from "../../ceph/plan/class-domains.ts";
+import { type CrushFacts, domainOfRule } from "../../ceph/plan/failure-domain.ts";
 import { cephPerOsd, newPoolPgs } from "../../ceph/plan/placement-groups.ts";
+import { defaultClassOf, ruleShape } from "../../ceph/plan/rule-names.ts";
 import type { OsdId } from "../../ids/ids.ts";
 import type { OsdRemoval } from "../../state/document/cluster-document.ts";
 
 /** Ceph's current state, from which the failure domain and the pool profile are planned. */
-export interface CrushState {
+export interface CrushState extends Pick<ClassFacts, "defaultClass" | "classPools"> {
   readonly tree: OsdTree;
   readonly live: OsdTree["osds"];
   readonly defaultRule: string | null;
   readonly pools: readonly (CrushFacts["pools"][number] & SpreadPool)[];
-  readonly osds: readonly (CrushFacts["osds"][number] & { readonly id: OsdId })[];
+  readonly osds: readonly (ClassFacts["osds"][number] & { readonly id: OsdId })[];
   readonly cephPools: Awaited<ReturnType<CephCommands["pools"]>>;
   /** The configured number of replicas for new pools; undefined while Ceph's own default applies. */
   readonly chosenSize: number | undefined;
@@ -49,9 +51,21 @@ export async function readCrush(
       .filter((pool) => !pool.erasure)
       .map(({ name, size, crushRule }) => {
         const rule = ruleOf.get(crushRule);
-        return { name, size, rule: rule?.name ?? "", over: rule?.failureDomain ?? null };
+        return {
+          name,
+          size,
+          rule: rule?.name ?? "",
+          over: rule?.failureDomain ?? null,
+          deviceClass: rule?.deviceClass ?? null,
+        };
       }),
-    osds: live.map(({ id, host, rack }) => ({ id, host: host ?? "", rack })),
+    defaultClass: defaultClassOf(rules),
+    classPools: cephPools.flatMap(({ name, size, crushRule }) => {
+      const rule = ruleOf.get(crushRule)?.name ?? "";
+      const shape = domainOfRule(rule) === null ? ruleShape(rule) : null;
+      return shape === null ? [] : [{ name, size, shape }];
+    }),
+    osds: live.map(({ id, host, rack, deviceClass }) => ({ id, host: host ?? "", rack, deviceClass })),
     sized: live.every((osd) => usage.some((row) => row.id === osd.id && row.sizeKiB > 0)),
     unused: cephPools.every((pool) => isCephsOwn(pool.name, pool.applications)),
   };

@@ -1,12 +1,11 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands, CrushRule, Pool } from "../../ceph/command/commands.ts";
 import { parseAnswer } from "../../ceph/command/schemas.ts";
-import type { Change } from "../../ceph/placement/changes.ts";
-import { replicatedSteps } from "../../ceph/placement/crush-tree.ts";
-import type { Rule } from "../../ceph/placement/snapshot.ts";
+import { applyCrushEdits, stepSource } from "../../ceph/placement/crush-source-edit.ts";
+import { ruleChanges, twoHostSteps } from "../../ceph/placement/managed-rules.ts";
 import { crushSettings, parseDomainSpec } from "../../ceph/plan/crush-spec.ts";
 import { domainOfRule, fewestPlaces, ourRules } from "../../ceph/plan/failure-domain.ts";
-import { ourRoot } from "../../ceph/plan/topology.ts";
+import { defaultClassOf, inClass } from "../../ceph/plan/rule-names.ts";
 import {
   fitsTwoHosts,
   type LayoutFacts,
@@ -15,6 +14,7 @@ import {
   planLayout,
   twoHostTarget,
 } from "../../ceph/plan/two-hosts.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PlannerDeps } from "../engine/planner-deps.ts";
 import { isCephsOwn, poolDefault, stayingOsds } from "./crush-facts.ts";
 
@@ -23,40 +23,25 @@ export interface LayoutContext extends Pick<PlannerDeps, "setting" | "removals">
   readonly members: () => { readonly length: number };
 }
 
-/**
- * CRUSH keeps the first four OSDs that it finds. It may choose a third host, so a pool still has four replicas if a host
- * with one disk joins. The extra tries find the second disk of a host whose disks differ greatly in size. The search
- * for hosts gets more tries only where it needs them (`triesNeeded`), because clients spend all of them on the third host.
- */
-const twoHostSteps = [
-  { op: "take", bucket: ourRoot, deviceClass: null },
-  { op: "choose_firstn", num: 3, type: "host" },
-  { op: "set_choose_tries", num: 1000 },
-  { op: "choose_firstn", num: 2, type: "osd" },
-  { op: "emit" },
-] as const satisfies Rule["steps"];
-
-/** The same steps in CRUSH syntax. */
-export const twoHostRuleSource: readonly string[] = twoHostSteps.map((step) => {
-  if (step.op === "choose_firstn") return `choose firstn ${step.num} type ${step.type}`;
-  if (step.op === "set_choose_tries") return `${step.op} ${step.num}`;
-  return step.op === "take" ? `take ${step.bucket}` : step.op;
-});
+/** The two-host rule in CRUSH syntax. */
+export const twoHostRuleSource: readonly string[] = twoHostSteps(null).map(stepSource);
 
 const reporterLevel = "mon_osd_reporter_subtree_level";
 
-/** What `ensureRule` does, as changes for the placement model. */
-export function ruleChanges(name: string): Change[] {
-  if (name === twoHostTarget.rule) return [{ kind: "add-rule", name, steps: twoHostSteps }];
-  const domain = domainOfRule(name);
-  return domain === null ? [] : [{ kind: "add-rule", name, steps: replicatedSteps(domain) }];
-}
-
 /** Creates one of the rules that MicroCeph manages, unless it exists. Returns its ID. */
-export function ensureRule(ceph: CephCommands, name: string, call: CallOptions): Promise<number> {
+export async function ensureRule(ceph: CephCommands, name: string, call: CallOptions): Promise<number> {
+  // The default rules and the two-host rule all exist before they are restricted to a class.
   const domain = domainOfRule(name);
   if (domain !== null) return ceph.createReplicatedRule(name, domain, call);
-  return ceph.createRuleFromSteps(name, twoHostRuleSource, call);
+  if (name === twoHostTarget.rule) return ceph.createRuleFromSteps(name, twoHostRuleSource, call);
+  let rules = await ceph.crushRules(call);
+  if (!rules.some((rule) => rule.name === name)) {
+    await applyCrushEdits(ceph, ruleChanges(name, defaultClassOf(rules)), call);
+    rules = await ceph.crushRules(call);
+  }
+  const id = rules.find((rule) => rule.name === name)?.id;
+  if (id === undefined) throw new MicrocephError("NOT_FOUND", `there is no CRUSH rule ${name}`);
+  return id;
 }
 
 /** Makes new pools keep two replicas on each host, including pools that Ceph or the operator creates. Idempotent. */
@@ -145,7 +130,7 @@ export async function readLayoutFacts(
   ]);
   return {
     members: context.members().length,
-    osds: stayingOsds(tree.osds, context.removals()),
+    osds: stayingOsds(inClass(tree.osds, defaultClassOf(rules)), context.removals()),
     pools: layoutPools(pools, rules),
     defaultRule,
     defaultSize,

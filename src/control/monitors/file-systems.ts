@@ -1,5 +1,5 @@
 import { z } from "zod";
-import type { CephCommands } from "../../ceph/command/commands.ts";
+import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 
 const callTimeoutMs = 30_000;
 
@@ -12,7 +12,9 @@ const dumpSchema = z.object({
     }),
   ),
 });
-const listSchema = z.array(z.object({ name: z.string() }));
+const listSchema = z.array(z.object({ name: z.string(), data_pools: z.array(z.string()).default([]) }));
+/** Names the file system of a data pool while Ceph's own `data` tag is removed. */
+const pendingTag = "microceph_data_of";
 
 /** A file system, as the application metadata of its pools describes it. */
 export interface FileSystem {
@@ -28,10 +30,15 @@ export function fileSystemsOf(answer: unknown): FileSystem[] {
     .parse(answer)
     .pools.toSorted((a, b) => a.pool - b.pool)
     .map(({ pool_name: pool, application_metadata: uses }) => ({ pool, ...uses?.cephfs }))
-    .map(({ pool, ...use }) => ({ pool, use: use as { metadata?: string; data?: string } }));
+    .map(({ pool, ...use }) => ({
+      pool,
+      use: use as { metadata?: string; data?: string; [pendingTag]?: string },
+    }));
   return pools.flatMap(({ pool: metadata, use }): FileSystem[] => {
     const name = use.metadata;
-    const [first, ...more] = pools.flatMap((one) => (one.use.data === name ? [one.pool] : []));
+    const [first, ...more] = pools.flatMap((one) =>
+      (one.use.data ?? one.use[pendingTag]) === name ? [one.pool] : [],
+    );
     return name === undefined || first === undefined ? [] : [{ name, metadata, data: [first, ...more] }];
   });
 }
@@ -51,8 +58,29 @@ export async function restoreFileSystems(ceph: CephCommands, signal: AbortSignal
     if (!present.has(name)) {
       await ceph.run(["fs", "new", name, metadata, first, "--force", "--recover"], call);
     }
-    for (const pool of more) await ceph.run(["fs", "add_data_pool", name, pool], call);
+    for (const pool of more) await addDataPool(ceph, name, pool, call);
     await ceph.run(["fs", "set", name, "joinable", "true"], call);
   }
   return found.map(({ name }) => name);
+}
+
+/**
+ * Adds a further data pool to a file system. Idempotent. Ceph refuses a pool whose `data` tag names any file system, even
+ * this one, so the tag is removed first. Adding the pool sets it again.
+ */
+export async function addDataPool(
+  ceph: Pick<CephCommands, "run">,
+  name: string,
+  pool: string,
+  call: CallOptions,
+): Promise<void> {
+  const tag = (verb: "set" | "rm", ...words: string[]): Promise<unknown> =>
+    ceph.run(["osd", "pool", "application", verb, pool, "cephfs", ...words], call);
+  const listed = listSchema.parse(await ceph.run(["fs", "ls"], call));
+  if (!listed.some((one) => one.name === name && one.data_pools.includes(pool))) {
+    await tag("set", pendingTag, name);
+    await tag("rm", "data");
+    await ceph.run(["fs", "add_data_pool", name, pool], call);
+  }
+  await tag("rm", pendingTag);
 }

@@ -1,11 +1,19 @@
 import { applyChanges, type Change } from "../../ceph/placement/changes.ts";
-import { CrushTree, replicatedSteps } from "../../ceph/placement/crush-tree.ts";
+import { CrushTree } from "../../ceph/placement/crush-tree.ts";
+import { defaultClassIn, ruleChanges } from "../../ceph/placement/managed-rules.ts";
 import { obstaclesOf, poolNamed, summarize } from "../../ceph/placement/obstacles.ts";
 import type { PlacementModel } from "../../ceph/placement/placement-model.ts";
 import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
-import { fewestPlaces, ourRules } from "../../ceph/plan/failure-domain.ts";
+import { fewestPlaces } from "../../ceph/plan/failure-domain.ts";
+import { ruleAtLevel, ruleShape } from "../../ceph/plan/rule-names.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { crushOptions } from "../failure-domain/planner.ts";
+import {
+  classesBySpace,
+  hasOnlyInternalPools,
+  placedDisks,
+  separationEdits,
+} from "../pools/default-class.ts";
 import { hostNames, type LiveFacts } from "./assessment.ts";
 import type { CapacityPlan } from "./contract.ts";
 import type { Reading } from "./reading.ts";
@@ -34,10 +42,11 @@ export async function planGain(
   const nameOf = hostNames(live);
   const viewAfter = async (changes: readonly Change[]): Promise<SpaceView> =>
     new SpaceView(applyChanges(snapshot, changes), await model.predict(snapshot, changes, signal), nameOf);
-  const widening = isDomainAutomatic ? spreadOverHosts(applyChanges(snapshot, [...newPool, ...disks])) : [];
+  const additions = [...newPool, ...(await separationFor(model, snapshot, disks, signal)), ...disks];
+  const widening = isDomainAutomatic ? spreadOverHosts(applyChanges(snapshot, additions)) : [];
   const before = await viewAfter(newPool);
-  const withDisks = await viewAfter([...newPool, ...disks]);
-  const widened = widening.length === 0 ? null : await viewAfter([...newPool, ...disks, ...widening]);
+  const withDisks = await viewAfter(additions);
+  const widened = widening.length === 0 ? null : await viewAfter([...additions, ...widening]);
   // The leader makes the same check before it changes the rule.
   const obstacles = widened === null ? [] : obstaclesOf(withDisks.forecast, widened.forecast);
   const after = widened !== null && obstacles.length === 0 ? widened : withDisks;
@@ -123,15 +132,35 @@ function checkPredictable({ snapshot, hasUsage }: Reading, disks: readonly Added
   }
 }
 
-/** Once three hosts have disks, the leader moves the pools from the rule over OSDs to the rule over hosts. */
+/** `disk add` keeps complete pools off the first disks of another class (`keepPoolsInPlace`). */
+async function separationFor(
+  model: Pick<PlacementModel, "predict">,
+  snapshot: PlacementSnapshot,
+  disks: readonly AddedDisk[],
+  signal: AbortSignal | undefined,
+): Promise<Change[]> {
+  const present = classesBySpace(placedDisks(snapshot));
+  const isForeign = disks.some(
+    ({ deviceClass }) => deviceClass !== undefined && !present.includes(deviceClass),
+  );
+  if (!isForeign || hasOnlyInternalPools(snapshot)) return [];
+  const { pools } = await model.predict(snapshot, [], signal);
+  return pools.every(({ unmappable }) => unmappable === 0) ? separationEdits(snapshot) : [];
+}
+
+/** Once three hosts have disks of a pool's class, the leader moves the pool from a rule over OSDs to one over hosts. */
 function spreadOverHosts({ crush, osds, pools }: PlacementSnapshot): Change[] {
   const tree = new CrushTree(crush);
-  const hosts = new Set(osds.flatMap(({ id, reweight }) => (reweight > 0 && tree.above(id, "host")) || []))
-    .size;
-  const moved = pools.filter(({ rule, size }) => rule === ourRules.osd && size <= hosts);
-  if (hosts < fewestPlaces || moved.length === 0) return [];
-  return [
-    { kind: "add-rule", name: ourRules.host, steps: replicatedSteps("host") },
-    ...moved.map(({ name }): Change => ({ kind: "set-pool", pool: name, rule: ourRules.host })),
-  ];
+  const defaultClass = defaultClassIn(crush);
+  return pools.flatMap(({ name, rule: current, size }): Change[] => {
+    const [shape, rule] = [ruleShape(current), ruleAtLevel(current, "host")];
+    if (shape?.domain !== "osd" || rule === null) return [];
+    const deviceClass = shape.deviceClass ?? defaultClass;
+    const usable = osds.filter(
+      ({ id, reweight }) => reweight > 0 && (deviceClass ?? tree.classOf(id)) === tree.classOf(id),
+    );
+    const hosts = new Set(usable.flatMap(({ id }) => tree.above(id, "host") ?? [])).size;
+    if (hosts < Math.max(fewestPlaces, size)) return [];
+    return [...ruleChanges(rule, defaultClass), { kind: "set-pool", pool: name, rule }];
+  });
 }

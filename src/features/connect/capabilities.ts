@@ -14,7 +14,12 @@ export interface ImageObjects {
 export interface Grants {
   readonly files: { readonly fs: string; readonly path: string; readonly metadataPool: string } | null;
   /** Without an image, the client may use the whole pool. */
-  readonly blocks: { readonly pool: string; readonly image: ImageObjects | null } | null;
+  readonly blocks: {
+    readonly pool: string;
+    /** The erasure-coded pool that holds the data of the pool's new images. */
+    readonly dataPool?: string | undefined;
+    readonly image: ImageObjects | null;
+  } | null;
 }
 
 type Grant = readonly [service: "mon" | "mgr" | "mds" | "osd", capability: string];
@@ -52,13 +57,14 @@ export function capabilitiesFor(kind: ClientKind, { files, blocks }: Grants): Re
   return caps;
 }
 
-function blockGrants(kind: ClientKind, { pool, image }: NonNullable<Grants["blocks"]>): Grant[] {
+function blockGrants(kind: ClientKind, { pool, dataPool, image }: NonNullable<Grants["blocks"]>): Grant[] {
   // The monitor profile lets a client fence the dead owner of an image's lock.
   const monitor: Grant = ["mon", "profile rbd"];
   if (image === null) {
     // ceph-csi hands flattening and deletion to the manager's task queue.
     const manager: Grant[] = kind === "kubernetes" ? [["mgr", `profile rbd pool=${pool}`]] : [];
-    return [monitor, ["osd", `profile rbd pool=${pool}`], ...manager];
+    const data: Grant[] = dataPool === undefined ? [] : [["osd", `profile rbd pool=${dataPool}`]];
+    return [monitor, ["osd", `profile rbd pool=${pool}`], ...data, ...manager];
   }
   const objects = [
     `allow rx pool=${pool} object_prefix rbd_id.${image.name}`,

@@ -12,6 +12,7 @@ import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { createFolder } from "../file-systems/create-folder.ts";
 import { createFileSystem, fileSystemsOf } from "../file-systems/file-systems.ts";
+import { companionOf } from "../pools/data-companion.ts";
 import { makePools } from "../pools/new-pools.ts";
 import type { Grants, ImageObjects } from "./capabilities.ts";
 import type { ClientStorage, ConnectRequest } from "./contract.ts";
@@ -78,7 +79,11 @@ export async function provideStorage(
     }
     const info = image === null ? undefined : (existingImage ?? (await readImage(rbd, [spec], call)));
     if (image !== null && info === undefined) throw missingImage(spec);
-    blocks = { pool, image: image && info ? await objectsOf(rbd, pool, image, info, call) : null };
+    blocks = {
+      pool,
+      dataPool: companionOf(pools, pool)?.name,
+      image: image && info ? await objectsOf(rbd, pool, image, info, call) : null,
+    };
   }
 
   let files: Grants["files"] = null;

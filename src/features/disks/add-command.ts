@@ -6,6 +6,7 @@ import { line } from "../../cli/render/words.ts";
 import type { Session } from "../../cli/session.ts";
 import { isErrorCode } from "../../errors/codes.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import { deviceClasses } from "../pools/storage-values.ts";
 import type { DiskReport } from "./contract.ts";
 import { diskReportTable, dryRunData, dryRunText } from "./disk-lists.ts";
 import { checkDiskRequest, type DiskRequest } from "./disk-request.ts";
@@ -23,6 +24,11 @@ export const addCommand = command("disk add", "Create OSDs on block devices, or 
   .option("--all-available", "use every available disk")
   .option("--wipe", "erase existing data on the devices")
   .option("--encrypt", "encrypt the OSDs")
+  .option(
+    "--class <class>",
+    "device class of the new OSDs (default: Ceph's guess, hdd or ssd)",
+    deviceClasses,
+  )
   .option("--wal-device <path>", "device for the write-ahead log (WAL); requires a single OSD")
   .option("--wal-wipe", "erase existing data on the WAL device, or on the disks that --wal-match selects")
   .option("--wal-encrypt", "encrypt the write-ahead log")
@@ -57,6 +63,7 @@ export const addCommand = command("disk add", "Create OSDs on block devices, or 
       db_match: options.dbMatch,
       db_size: options.dbSize,
       dry_run: options.dryRun,
+      class: options.class,
     };
     checkDiskRequest(request);
     const report =

@@ -17,6 +17,7 @@ import {
 } from "./carriers.ts";
 import { type Choice, type ChooseDeps, chooseDisks, type DiskResult, failure } from "./choose-disks.ts";
 import type { DiskReport } from "./contract.ts";
+import { presetClass } from "./new-disk-class.ts";
 import { type WantedDisks, type WantedOsd, wantedDisks } from "./wanted-disks.ts";
 
 export interface AddDisksDeps extends ChooseDeps, CarrierDeps {
@@ -25,6 +26,8 @@ export interface AddDisksDeps extends ChooseDeps, CarrierDeps {
   /** Runs an action once no other action holds any of these keys. */
   readonly exclusive: <T>(keys: readonly string[], act: () => Promise<T>) => Promise<T>;
   readonly onUp: (osd: OsdId) => void;
+  /** Runs once before the first of these OSDs is registered, and returns warnings. It must be idempotent. */
+  readonly beforeJoining?: (osds: readonly WantedOsd[]) => Promise<string[]>;
 }
 
 export interface AddDisksTools {
@@ -65,10 +68,15 @@ export async function addDisks(
   }
   if (request.dryRun) return dryRun(await chooseDisks(request, deps));
   const isAutomatic = request.osdMatch !== null || request.allAvailable;
+  let joining: Promise<string[]> | undefined;
   return deps
     .exclusive(isAutomatic ? [choiceKey] : [], async () => {
       const chosen = await storedChoice(tools, () => chooseDisks(request, deps));
-      const works = await start(chosen, request, deps, tools);
+      const prepare = async (): Promise<void> => {
+        joining ??= deps.beforeJoining?.(chosen.wanted);
+        await joining;
+      };
+      const works = await start(chosen, request, { ...deps, prepare }, tools);
       await Promise.allSettled(works.map(({ taken }) => taken));
       return { chosen, works };
     })
@@ -76,7 +84,8 @@ export async function addDisks(
       // Wait for every OSD before reporting an error, so that a stopping daemon leaves no creation behind that still
       // writes.
       const results = await Promise.allSettled(works.map(({ done }) => done));
-      return { report: [...chosen.refused, ...results.map(resultOf)], ...warningsField(chosen.warnings) };
+      const warnings = [...(chosen.warnings ?? []), ...((await joining?.catch(() => [])) ?? [])];
+      return { report: [...chosen.refused, ...results.map(resultOf)], ...warningsField(warnings) };
     });
 }
 
@@ -99,6 +108,11 @@ async function storedChoice(tools: AddDisksTools, choose: () => Promise<WantedDi
   return memory;
 }
 
+interface CreationDeps extends AddDisksDeps {
+  /** Prepares the cluster for the new OSDs. */
+  readonly prepare: () => Promise<void>;
+}
+
 /** `taken` resolves when the devices are recorded as the OSD's, and `done` when the OSD's creation has ended. */
 interface Work {
   readonly taken: Promise<unknown>;
@@ -108,7 +122,7 @@ interface Work {
 async function start(
   { wanted, carriers }: WantedDisks,
   request: AddRequest,
-  deps: AddDisksDeps,
+  deps: CreationDeps,
   tools: AddDisksTools,
 ): Promise<Work[]> {
   const reportStep = progressReporter(wanted, tools);
@@ -122,7 +136,7 @@ async function start(
   return wanted.map((osd): Work => {
     const taken = claimDevices(osd, ready, request, deps);
     taken.catch(() => undefined);
-    const done = createOsd(osd, taken, deps, tools, (step, id) => reportStep(osd, step, id));
+    const done = createOsd(osd, request, taken, deps, tools, (step, id) => reportStep(osd, step, id));
     done.catch(() => undefined);
     return { taken, done };
   });
@@ -195,8 +209,9 @@ async function diskKeys(osd: WantedOsd, deps: AddDisksDeps): Promise<string[]> {
 
 async function createOsd(
   osd: WantedOsd,
+  { deviceClass }: AddRequest,
   taken: Promise<void>,
-  deps: AddDisksDeps,
+  deps: CreationDeps,
   tools: AddDisksTools,
   onStep: (step: OsdStep, osd: OsdId | null) => void,
 ): Promise<DiskResult> {
@@ -208,8 +223,10 @@ async function createOsd(
       register: async (uuid) => {
         const call = { deadlineMs: registerTimeoutMs, signal: tools.signal };
         if (osd.osd !== null) return deps.ceph().osdNew(uuid, { ...call, id: osdId(osd.osd) });
+        await deps.prepare();
         const registered = await deps.ceph().osdNew(uuid, call);
         registeredId = registered.osd;
+        if (deviceClass !== undefined) await presetClass(deps.ceph(), registered.osd, deviceClass, call);
         return registered;
       },
       onStep,

@@ -36,6 +36,8 @@ export const addRequest = z.object({
   wal: aux.nullable().default(null),
   db: aux.nullable().default(null),
   dryRun: z.boolean().default(false),
+  /** Absent if Ceph guesses the class. */
+  deviceClass: z.string().max(64).optional(),
   /** The ID of the destroyed OSD that the request's single device replaces. */
   replaces: z.int().min(0).nullable().default(null),
 });

@@ -1,5 +1,7 @@
 import { type CliCommand, command } from "../../cli/command.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import { changeClass, consentOption } from "../pools/class-command.ts";
+import { deviceClasses } from "../pools/storage-values.ts";
 import { addCommand } from "./add-command.ts";
 import { adoptCommand } from "./adopt-command.ts";
 import { diskList, diskListText } from "./disk-lists.ts";
@@ -29,6 +31,19 @@ export const commands: CliCommand[] = [
   addCommand,
   adoptCommand,
   ...removeCommands,
+
+  command("disk set-class", "Correct the device class of OSDs, after showing how much data moves")
+    .argument("<osd...>", "the OSDs, as osd.N or N; they can be on any nodes")
+    .requiredOption("--class <class>", "device class", deviceClasses)
+    .option("--dry-run", "show the effect without changing anything")
+    .option(...consentOption)
+    .run((session, osds, options) => {
+      const request = { osds: osds.map(osdNumber), class: options.class, consent: options.yes };
+      return changeClass(session, options.dryRun, {
+        plan: () => session.client.planDiskClass(request),
+        start: () => session.client.setDiskClass(request),
+      });
+    }),
 
   // Where it is not supported it fails with the reason, as in MicroCeph.
   command("disk encryption-support", "Check whether a node can encrypt disks")

@@ -9,6 +9,8 @@ import type { Endpoint } from "../../api/contract/endpoint.ts";
 import { outlook } from "../../api/contract/outlook.ts";
 import { type DeepReadonly, flag, refusal, type Shape, text } from "../../api/contract/shape.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
+import { classPlan } from "../pools/contract.ts";
+import { deviceClass } from "../pools/storage-contract.ts";
 import { checkDiskRequest } from "./disk-request.ts";
 
 /** MicroCeph's keys. */
@@ -45,6 +47,7 @@ export const diskRequestFields = z.strictObject({
   db_match: match.default("").describe("expression that chooses disks for partitions of databases"),
   db_size: size.default("").describe("size of each DB partition, for example 60GiB"),
   dry_run: flag("report what would be created, without changing anything"),
+  class: deviceClass.optional().describe("device class of the new OSDs (default: Ceph's guess, hdd or ssd)"),
 });
 const addDisksRequest = diskRequestFields.superRefine((request, context) => {
   try {
@@ -115,6 +118,12 @@ const adoptedDisk = z.object({
 });
 export type AdoptedDisk = Shape<typeof adoptedDisk>;
 
+export const diskClassRequest = z.strictObject({
+  osds: z.array(z.int().min(0)).min(1).max(1000),
+  class: deviceClass,
+  consent: flag("accept the data movement"),
+});
+
 const osdActionRequest = z.strictObject({});
 
 export const diskEndpoints = {
@@ -146,6 +155,15 @@ export const diskEndpoints = {
     params: osdParams,
     body: replaceDiskRequest,
     reply: diskPlan,
+  },
+  planDiskClass: {
+    summary: "Estimate the effect of setDiskClass without changing anything",
+    body: diskClassRequest,
+    reply: classPlan,
+  },
+  setDiskClass: {
+    summary: "Change the device class of OSDs on any members. Job result: ClassPlan",
+    body: diskClassRequest,
   },
   adoptDisks: {
     summary:

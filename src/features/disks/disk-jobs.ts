@@ -4,6 +4,7 @@ import { z } from "zod";
 import { listLocalOsds } from "../../ceph/daemons/osd.ts";
 import { controlOsd, type OsdAction, rotateOsdKey } from "../../ceph/daemons/osd-control.ts";
 import { statDisk, surveyDisks, systemDeps, wipeDisk } from "../../ceph/disks/disks.ts";
+import { guessedClass } from "../../ceph/disks/guessed-class.ts";
 import { systemRoots } from "../../ceph/disks/inventory.ts";
 import { patternTest } from "../../ceph/disks/match/pattern-test.ts";
 import { readTable } from "../../ceph/disks/partitions.ts";
@@ -17,6 +18,7 @@ import { commandsOf, commandsOnceKnown } from "../../node/runtime-of.ts";
 import { runProgram } from "../../process/run-program.ts";
 import { addDisks } from "./add-disks.ts";
 import { type AddRequestDraft, addRequest } from "./add-request.ts";
+import { keepPoolsInPlace } from "./new-disk-class.ts";
 
 /** Milliseconds that a job waits at most for what Ceph says of its OSDs. */
 const lookMs = 1_000;
@@ -51,6 +53,16 @@ export const addDisksJob = defineJob({
         roots: systemRoots,
         run: runProgram,
         exclusive: (keys, act) => daemon.diskTurns.run(keys, act),
+        beforeJoining: async (osds) => {
+          const paths = osds.map(({ source }) =>
+            source.kind === "device" ? source.path : node.deps.paths.data,
+          );
+          const classes = await Promise.all(paths.map((path) => request.deviceClass ?? guessedClass(path)));
+          return keepPoolsInPlace(commandsOf(cluster), node.placement, classes, {
+            deadlineMs: 60_000,
+            signal: tools.signal,
+          });
+        },
         onUp: () => {
           cluster.upkeep.publishFacts();
           cluster.cephView.refresh();

@@ -30,6 +30,7 @@ export function addRequestOf(request: DiskRequest): AddRequestDraft {
     wal: auxOf("wal", request),
     db: auxOf("db", request),
     dryRun: request.dry_run ?? false,
+    ...(request.class && { deviceClass: request.class }),
   };
 }
 

@@ -10,6 +10,7 @@ import { osdConditions } from "./conditions.ts";
 import { diskEndpoints } from "./contract.ts";
 import { diskDecisions } from "./decisions.ts";
 import { adoptDisksJob } from "./disk-adoption.ts";
+import { previewDiskClass, setDiskClassJob } from "./disk-class.ts";
 import { addDisksJob, osdJobs } from "./disk-jobs.ts";
 import { cancelDiskRemoval, removeDiskJob } from "./disk-removal.ts";
 import { replaceDiskJob, startReplacement, vacateDiskJob } from "./disk-replacement.ts";
@@ -21,7 +22,15 @@ import { spareConsent } from "./spare-consent.ts";
 /** Disks, and the OSDs on them. */
 export const feature: Feature<typeof diskEndpoints> = {
   endpoints: diskEndpoints,
-  jobs: [addDisksJob, adoptDisksJob, removeDiskJob, replaceDiskJob, vacateDiskJob, ...Object.values(osdJobs)],
+  jobs: [
+    addDisksJob,
+    adoptDisksJob,
+    removeDiskJob,
+    replaceDiskJob,
+    vacateDiskJob,
+    setDiskClassJob,
+    ...Object.values(osdJobs),
+  ],
   conditions: osdConditions,
   upkeep: cleanOsds,
   decisions: diskDecisions,
@@ -47,6 +56,9 @@ export const feature: Feature<typeof diskEndpoints> = {
     },
     removeDisk: ({ osdid, bypass_safety_checks, ...consent }, { start }) =>
       start(removeDiskJob, { osd: osdid, bypass: bypass_safety_checks, ...spareConsent(consent) }),
+    planDiskClass: async (request, { cluster, signal }) =>
+      (await previewDiskClass(cluster, request, { deadlineMs: 20_000, signal })).plan,
+    setDiskClass: (request, { start }) => start(setDiskClassJob, request),
     planDiskRemoval,
     planDiskReplacement,
     cancelDiskRemoval: ({ osdid }, { cluster }) => cancelDiskRemoval(cluster, osdid),

@@ -3,8 +3,9 @@ import type { CallOptions } from "../../ceph/command/commands.ts";
 import { isUnanswered } from "../../ceph/command/words.ts";
 import { readReported } from "../../ceph/placement/read-reported.ts";
 import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
+import { planDomains } from "../../ceph/plan/class-domains.ts";
 import { crushSettings, parseDomainSpec, requestToGiveWay } from "../../ceph/plan/crush-spec.ts";
-import { type CrushStep, isNarrower, ourRules, planFailureDomain } from "../../ceph/plan/failure-domain.ts";
+import { type CrushStep, isNarrower, ourRules } from "../../ceph/plan/failure-domain.ts";
 import { estimateCrushChange } from "../../control/crush/crush-estimate.ts";
 import { leavingOsds, readCrush } from "../../control/crush/crush-facts.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
@@ -104,9 +105,8 @@ async function leaderSteps(
   const { settings, removals } = cluster.document.view();
   const spec = parseDomainSpec(settings[crushSettings.spec]);
   const current = {
+    ...state,
     spec,
-    defaultRule: state.defaultRule,
-    pools: state.pools,
     osds: state.osds.filter(({ id }) => !alsoLeaving.includes(id)),
     givesWay: spec.giveWayTo?.some((uuid) => removals[uuid] !== undefined) ?? false,
     stableMs: Number.POSITIVE_INFINITY,
@@ -121,7 +121,7 @@ async function leaderSteps(
       return move === undefined ? osd : { ...osd, rack: move.rack };
     }),
   };
-  const leadsToRacks = planFailureDomain(zoned, { settleMs: 0 }).next?.to === "rack";
+  const leadsToRacks = planDomains(zoned, { settleMs: 0 }).next?.to === "rack";
   const [facts, moves] = leadsToRacks ? [zoned, pending] : [current, []];
 
   /** The leader widens the failure domain only if the data fits and may move. */
@@ -138,16 +138,19 @@ async function leaderSteps(
     );
     return obstacles.length === 0 && moved.bytes <= allowedMoveBytes(cluster);
   };
-  const planned = planFailureDomain(facts, { settleMs: 0 }).next;
+  const planned = planDomains(facts, { settleMs: 0 }).next;
   const dueStep = planned !== null && (await willBeMade(planned)) ? planned : null;
 
-  const dueRule = dueStep === null ? null : ourRules[dueStep.to];
-  const { next } = planFailureDomain(
+  const dueRule = dueStep === null || dueStep.keepsDefault ? null : ourRules[dueStep.to];
+  const { next } = planDomains(
     {
       ...facts,
       defaultRule: dueRule ?? facts.defaultRule,
       pools: facts.pools.map((pool) =>
         dueRule !== null && dueStep?.pools.includes(pool.name) ? { ...pool, rule: dueRule } : pool,
+      ),
+      classPools: facts.classPools.map((pool) =>
+        dueStep?.pools.includes(pool.name) ? { ...pool, shape: { ...pool.shape, domain: dueStep.to } } : pool,
       ),
       osds: facts.osds.filter(({ id }) => !leavers.includes(id)),
       givesWay: true,

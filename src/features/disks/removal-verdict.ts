@@ -1,9 +1,12 @@
 import type { Change } from "../../ceph/placement/changes.ts";
+import { CrushTree } from "../../ceph/placement/crush-tree.ts";
 import { stuckPools } from "../../ceph/placement/drain.ts";
 import type { Forecast, PoolForecast } from "../../ceph/placement/forecast.ts";
+import { defaultClassIn } from "../../ceph/placement/managed-rules.ts";
 import { overfullOsds, overfullText, summarize, unmappableText } from "../../ceph/placement/obstacles.ts";
 import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
-import { type CrushStep, domainOfRule, type FailureDomain } from "../../ceph/plan/failure-domain.ts";
+import type { CrushStep, FailureDomain } from "../../ceph/plan/failure-domain.ts";
+import { ruleShape } from "../../ceph/plan/rule-names.ts";
 import { type CrushChange, modelChanges } from "../../control/crush/crush-estimate.ts";
 import { isCephsOwn } from "../../control/crush/crush-facts.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
@@ -106,7 +109,7 @@ export async function judgeRemoval(
     return blocked.length > 0 ? tooFewOsds(forecast, blocked) : ifItFits(forecast, "fewer-copies");
   }
 
-  const others = stuck.filter(({ rule }) => domainOfRule(rule) === null);
+  const others = stuck.filter(({ rule }) => ruleShape(rule) === null);
   if (others.length > 0 || downgrade === null)
     return tooFewOsds(forecast, others.length > 0 ? others : stuck);
   // From racks a confirmation would lead past hosts, down to disks. As in MicroCeph, it does not count there.
@@ -122,8 +125,11 @@ export async function judgeRemoval(
 }
 
 /** The leader lowers the size of Ceph's own pools to the number of OSDs that remain (`planPoolProfile`). */
-function shrinkCephsOwnPools({ osds, pools }: PlacementSnapshot, going: readonly number[]): Change[] {
-  const left = osds.filter(({ id, up, reweight }) => up && reweight > 0 && !going.includes(id)).length;
+function shrinkCephsOwnPools({ osds, pools, crush }: PlacementSnapshot, going: readonly number[]): Change[] {
+  const [tree, deviceClass] = [new CrushTree(crush), defaultClassIn(crush)];
+  const left = osds
+    .filter(({ id }) => deviceClass === null || tree.classOf(id) === deviceClass)
+    .filter(({ id, up, reweight }) => up && reweight > 0 && !going.includes(id)).length;
   return pools
     .filter(({ name, applications, size }) => isCephsOwn(name, applications) && size > left && left > 0)
     .map(({ name }) => ({ kind: "set-pool", pool: name, size: left }));

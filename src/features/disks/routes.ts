@@ -8,6 +8,8 @@ export const routes: Routes<typeof diskEndpoints> = {
   removeDisk: { method: "DELETE", path: "/1.0/disks/{osdid}" },
   planDiskRemoval: { method: "POST", path: "/1.0/disks/{osdid}/remove/plan", deadline: "ceph" },
   planDiskReplacement: { method: "POST", path: "/1.0/disks/{osdid}/replace/plan", deadline: "ceph" },
+  planDiskClass: { method: "POST", path: "/1.0/disks/class/plan", deadline: "ceph" },
+  setDiskClass: { method: "POST", path: "/1.0/disks/class" },
   adoptDisks: { method: "POST", path: "/1.0/disks/adopt" },
   replaceDisk: { method: "POST", path: "/1.0/disks/{osdid}/replace" },
   vacateDisk: { method: "POST", path: "/1.0/disks/{osdid}/vacate" },

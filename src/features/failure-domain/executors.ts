@@ -1,9 +1,11 @@
 import type { CallOptions, OsdTree } from "../../ceph/command/commands.ts";
 import { isRefusal } from "../../ceph/command/words.ts";
-import { domainOfRule, ourRules } from "../../ceph/plan/failure-domain.ts";
+import { domainOfRule, type FailureDomain, ourRules } from "../../ceph/plan/failure-domain.ts";
 import { minSizeFor } from "../../ceph/plan/pool-profile.ts";
+import { ruleAtLevel } from "../../ceph/plan/rule-names.ts";
 import { isOurRack, ourRoot, type Placement } from "../../ceph/plan/topology.ts";
 import { isCephsOwn, liveOsds, poolDefault } from "../../control/crush/crush-facts.ts";
+import { ensureRule } from "../../control/crush/pool-layout.ts";
 import {
   chooseTriesBody,
   failureDomainBody,
@@ -23,9 +25,15 @@ export function crushExecutors(deps: CrushExecutorDeps): Record<string, Executor
   const { ceph, callMs } = deps;
 
   const failureDomain: Executor = async (entry, signal) => {
-    const { from, to, pools: followers } = failureDomainBody.parse(entry.body);
-    const outdated = await whyOutdated(deps, { from, to, pools: followers }, signal);
+    const { pools: followers, poolStep, ...defaultStep } = failureDomainBody.parse(entry.body);
+    const { from, to } = poolStep ?? defaultStep;
+    const keepsDefault = poolStep !== undefined;
+    const outdated = await whyOutdated(deps, { from, to, pools: followers, keepsDefault }, signal);
     if (outdated !== null) return { state: "abandoned", reason: outdated, cancelAcknowledged: true };
+    if (keepsDefault) {
+      const moved = await moveClassPools(followers ?? [], to, signal);
+      return done(`pools that changed to the failure domain ${to}: ${moved.length}`, { pools: moved });
+    }
     const call = withinLease(callMs, signal);
     const rule = await ceph().createReplicatedRule(ourRules[to], to, call);
     const rules = await ceph().crushRules(call);
@@ -48,10 +56,31 @@ export function crushExecutors(deps: CrushExecutorDeps): Record<string, Executor
         (followers === undefined || followers.includes(pool.name)),
     );
     for (const pool of pools) await ceph().setPool(pool.name, "crush_rule", ourRules[to], call);
-    return done(`the failure domain is now ${to}; pools changed: ${pools.length}`, {
-      pools: pools.map((pool) => pool.name),
-    });
+    const others = (followers ?? []).filter((name) => !pools.some((pool) => pool.name === name));
+    const moved = [...pools.map((pool) => pool.name), ...(await moveClassPools(others, to, signal))];
+    return done(`the failure domain is now ${to}; pools changed: ${moved.length}`, { pools: moved });
   };
+
+  /** Gives pools with a managed rule the same rule for another failure domain. Returns the pools that changed. */
+  async function moveClassPools(
+    names: readonly string[],
+    to: FailureDomain,
+    signal: AbortSignal,
+  ): Promise<string[]> {
+    const moved: string[] = [];
+    for (const name of names) {
+      const call = withinLease(callMs, signal);
+      const pool = (await ceph().pools(call)).find((candidate) => candidate.name === name);
+      const current = (await ceph().crushRules(call)).find(({ id }) => id === pool?.crushRule)?.name ?? "";
+      const rule = ruleAtLevel(current, to);
+      if (rule === null || rule === current) continue;
+      // Ceph fences a new CRUSH map by its version, so this step may outlast the lease.
+      await ensureRule(ceph(), rule, { deadlineMs: 60_000, signal });
+      await ceph().setPool(name, "crush_rule", rule, withinLease(callMs, signal));
+      moved.push(name);
+    }
+    return moved;
+  }
 
   const poolProfile: Executor = async (entry, signal) => {
     const { size, minSize, only, most = Number.POSITIVE_INFINITY } = poolProfileBody.parse(entry.body);

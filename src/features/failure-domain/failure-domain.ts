@@ -4,8 +4,9 @@ import type { Draft, Shape } from "../../api/contract/shape.ts";
 import type { CallOptions } from "../../ceph/command/commands.ts";
 import { summarize } from "../../ceph/placement/obstacles.ts";
 import { readReported } from "../../ceph/placement/read-reported.ts";
+import { planDomains } from "../../ceph/plan/class-domains.ts";
 import { crushSettings, type DomainSpec, parseDomainSpec } from "../../ceph/plan/crush-spec.ts";
-import { isNarrower, planFailureDomain, twoHostRule } from "../../ceph/plan/failure-domain.ts";
+import { isNarrower, twoHostRule } from "../../ceph/plan/failure-domain.ts";
 import { type CrushChange, estimateCrushChange, type MovedData } from "../../control/crush/crush-estimate.ts";
 import { leavingOsds, readCrush, stayingOsds } from "../../control/crush/crush-facts.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
@@ -153,10 +154,10 @@ async function plan(
     const reasons = [`${state} up, so no change can be planned yet`];
     return { current: null, defaultRule: null, ...asked, reasons };
   }
-  const { defaultRule, pools } = state;
+  const { defaultRule } = state;
   const osds = stayingOsds(state.osds, cluster.document.view().removals);
-  const { current, next, reasons } = planFailureDomain(
-    { defaultRule, pools, osds, spec, stableMs: Number.POSITIVE_INFINITY },
+  const { current, next, reasons } = planDomains(
+    { ...state, osds, spec, stableMs: Number.POSITIVE_INFINITY },
     { settleMs: 0 },
   );
   const report = { current, defaultRule, ...asked, reasons };

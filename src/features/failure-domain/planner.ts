@@ -1,9 +1,11 @@
 import type { CallOptions } from "../../ceph/command/commands.ts";
 import { summarize } from "../../ceph/placement/obstacles.ts";
 import { cephsTries, triesNeeded } from "../../ceph/plan/choose-tries.ts";
+import { planDomains } from "../../ceph/plan/class-domains.ts";
 import { allowedBytes, crushSettings, parseDomainSpec } from "../../ceph/plan/crush-spec.ts";
-import { isNarrower, planFailureDomain, twoHostRule } from "../../ceph/plan/failure-domain.ts";
+import { isNarrower, twoHostRule } from "../../ceph/plan/failure-domain.ts";
 import { fullSize, minSizeFor, planPoolProfile } from "../../ceph/plan/pool-profile.ts";
+import { inClass } from "../../ceph/plan/rule-names.ts";
 import { planTopology } from "../../ceph/plan/topology.ts";
 import { fitsTwoHosts } from "../../ceph/plan/two-hosts.ts";
 import type { CrushChange } from "../../control/crush/crush-estimate.ts";
@@ -117,7 +119,7 @@ export function crushPlanner(
   };
 
   const layout: Plan = async (state, _settleMs, call) => {
-    const { osds } = state.tree;
+    const osds = inClass(state.tree.osds, state.defaultClass);
     const disks = fitsTwoHosts(osds) ? [deps.members().length, osds.map(({ id, up }) => [id, up])] : null;
     const isSettled =
       steadyDisks.forMs(disks === null ? "" : JSON.stringify(disks), deps.now()) >= options.settleMs;
@@ -128,11 +130,16 @@ export function crushPlanner(
     const removals = deps.removals();
     const osds = stayingOsds(state.osds, removals);
     const spec = parseDomainSpec(deps.setting(crushSettings.spec));
-    const places = [...new Set(osds.map(({ host, rack }) => `${rack ?? ""}/${host}`))].sort().join();
-    const plan = planFailureDomain(
+    const places = [
+      ...new Set(osds.map(({ host, rack, deviceClass }) => `${rack ?? ""}/${host}/${deviceClass}`)),
+    ]
+      .sort()
+      .join();
+    const plan = planDomains(
       {
-        defaultRule: state.defaultRule,
-        ...{ spec, osds, pools: state.pools },
+        ...state,
+        spec,
+        osds,
         givesWay: spec.giveWayTo?.some((uuid) => removals[uuid] !== undefined) ?? false,
         stableMs: steadyHosts.forMs(places, deps.now()),
       },
@@ -140,8 +147,12 @@ export function crushPlanner(
     );
     deps.explain("failure-domain", plan.reasons);
     if (plan.next === null) return [];
-    const { from, to, reason, pools } = plan.next;
-    const proposal = crushProposal(kinds.failureDomain, { from, to, pools: [...pools] }, reason);
+    const { from, to, reason, pools, keepsDefault } = plan.next;
+    const unchanged = plan.current ?? "osd";
+    const levels: Json = keepsDefault
+      ? { from: unchanged, to: unchanged, poolStep: { from, to } }
+      : { from, to };
+    const proposal = crushProposal(kinds.failureDomain, { ...levels, pools: [...pools] }, reason);
     // Whoever confirmed the removal wants its data moved.
     if (state.unused || (isNarrower(to, from) && spec.giveWayTo !== undefined)) return [proposal];
     return withConsent(proposal, { moves: [], domain: { to, pools } }, call);
@@ -151,7 +162,8 @@ export function crushPlanner(
     if (state.defaultRule === twoHostRule) return [];
     const chosen = state.chosenSize;
     const ours = lastSize(deps.entries());
-    const osds = stayingOsds(state.live, deps.removals()).length;
+    const live = inClass(state.live, state.defaultClass);
+    const osds = stayingOsds(live, deps.removals()).length;
     const ourPools = state.cephPools.filter((pool) => isCephsOwn(pool.name, pool.applications));
     if (chosen !== undefined && chosen !== ours) {
       deps.explain("pool-profile", [
@@ -167,7 +179,7 @@ export function crushPlanner(
       {
         members: deps.members().length,
         osds,
-        givesWay: osds < state.live.length,
+        givesWay: osds < live.length,
         stableMs: steadyOsds.forMs(String(osds), deps.now()),
         // Ceph's own default of osd_pool_default_size is the full number.
         defaultSize: chosen ?? fullSize,

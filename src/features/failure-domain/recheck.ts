@@ -1,10 +1,6 @@
 import { summarize } from "../../ceph/placement/obstacles.ts";
-import {
-  type FailureDomain,
-  isNarrower,
-  ourRules,
-  planFailureDomain,
-} from "../../ceph/plan/failure-domain.ts";
+import { planDomains } from "../../ceph/plan/class-domains.ts";
+import { type FailureDomain, isNarrower, ourRules } from "../../ceph/plan/failure-domain.ts";
 import { readCrush, stayingOsds } from "../../control/crush/crush-facts.ts";
 import type { ExecutorTools } from "../../control/engine/executor-deps.ts";
 import type { PlannerDeps } from "../../control/engine/planner-deps.ts";
@@ -25,6 +21,7 @@ export async function whyOutdated(
     readonly from: FailureDomain;
     readonly to: FailureDomain;
     readonly pools: readonly string[] | undefined;
+    readonly keepsDefault: boolean;
   },
   signal: AbortSignal,
 ): Promise<string | null> {
@@ -34,16 +31,18 @@ export async function whyOutdated(
   const state = await readCrush(deps.ceph(), call);
   if (state === "no manager") throw new MicrocephError("NOT_READY", "no Ceph manager is active");
   if (state === "no OSDs") return "no OSD is running";
-  const { next, reasons } = planFailureDomain(
+  const { next, reasons } = planDomains(
     {
-      defaultRule: state.defaultRule,
+      ...state,
+      // Without a managed default rule, only the steps of single pools are planned.
+      ...(step.keepsDefault ? { defaultRule: null } : { classPools: [] }),
       spec: { level: to, downgrade: false },
-      pools: state.pools,
       osds: stayingOsds(state.osds, deps.removals()),
       stableMs: Number.POSITIVE_INFINITY,
     },
     { settleMs: 0 },
   );
+  if (step.keepsDefault && next?.to !== to) return `too few ${to}s have OSDs of the pools' device class`;
   // An interrupted run has already changed the default rule, and only pools are left to follow.
   if (state.defaultRule !== ourRules[to] && next?.to !== to) return reasons.join("; ");
   if (state.unused) return null;

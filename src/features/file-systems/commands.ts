@@ -5,6 +5,7 @@ import type { Table } from "../../cli/render/table.ts";
 import { bytes as bytesText } from "../../cli/render/words.ts";
 import { packagedRuntime } from "../../process/runtime.ts";
 import { remindOfAdmission } from "../mesh/admission-reminder.ts";
+import { classOption, erasureOption, storageText } from "../pools/storage-options.ts";
 import type { FileSystemRow } from "./contract.ts";
 
 export const commands: CliCommand[] = [
@@ -17,11 +18,16 @@ export const commands: CliCommand[] = [
   command("fs create", "Create a file system with its data and metadata pools")
     .argument("<name>", "file system name: letters, digits, '.', '_' and '-'")
     .option("--size <n>", "number of replicas (default: the cluster's default for new pools)", numberFromOne)
+    .option(...classOption)
+    .option(...erasureOption)
     .option(confirmOption, "allow a single replica; one disk failure then loses data")
-    .run(async (session, name, { size, yesIReallyMeanIt: confirmed }) => {
+    .run(async (session, name, { size, yesIReallyMeanIt: confirmed, ...storage }) => {
       const { client, print, io } = session;
-      const request = { name, confirmed, size };
-      await print(client.createFileSystem(request), (made) => madeText(made, io.env));
+      const request = { name, confirmed, size, class: storage.class, erasure: storage.erasure };
+      await print(
+        client.createFileSystem(request),
+        (made) => `${storageText(made.storage)}${madeText(made, io.env)}`,
+      );
       await remindOfAdmission(session);
     }),
 

@@ -2,6 +2,7 @@ import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
 import { flag, type Shape, text } from "../../api/contract/shape.ts";
 import { newPoolName } from "../pools/contract.ts";
+import { storageFields, storageSummary } from "../pools/storage-contract.ts";
 import { folderName } from "./folder-name.ts";
 
 const fileSystemName = z.string().min(1).max(200);
@@ -9,12 +10,16 @@ const fileSystemName = z.string().min(1).max(200);
 const fileSystemRow = z.object({
   name: fileSystemName,
   metadata_pool: z.string(),
-  data_pools: z.array(z.string()).describe("the first pool is the default for new files"),
+  data_pools: z
+    .array(z.string())
+    .describe("new files go to the first pool, unless a layout names another one"),
   active: z.array(text).describe("metadata servers that serve it now"),
   standby: z.int().describe("number of standby metadata servers, shared by all file systems"),
   bytes: z.number().nullable().describe("stored data before replication; null if no manager has reported it"),
 });
 export type FileSystemRow = Shape<typeof fileSystemRow>;
+const createdFileSystem = fileSystemRow.extend({ storage: storageSummary.optional() });
+export type CreatedFileSystem = Shape<typeof createdFileSystem>;
 
 export const fileSystemRequest = z.strictObject({
   name: newPoolName.max(48),
@@ -25,6 +30,7 @@ export const fileSystemRequest = z.strictObject({
     .optional()
     .describe("number of replicas (default: the cluster's default for new pools)"),
   confirmed: flag("allow a single replica; one disk failure then loses data"),
+  ...storageFields,
 });
 
 const fileSystemParams = z.strictObject({ name: fileSystemName });
@@ -37,7 +43,7 @@ export const fileSystemEndpoints = {
   createFileSystem: {
     summary: "Create a file system with its data and metadata pools",
     body: fileSystemRequest,
-    reply: fileSystemRow,
+    reply: createdFileSystem,
   },
   createFolder: {
     summary:

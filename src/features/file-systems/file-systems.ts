@@ -8,11 +8,15 @@ import type { MemberContext } from "../../node/member/member-context.ts";
 import type { KnowsMembers, RunsCephCommands } from "../../node/member/member-roles.ts";
 import { daemonLimit } from "../../node/member/voter-control.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
-import { makePools } from "../pools/new-pools.ts";
+import { createStorage, planStorage, type WantedPool } from "../pools/new-storage.ts";
 import { checkSize, deleteCreatedPools, deletePools, usageOf } from "../pools/pools.ts";
-import type { FileSystemRow, fileSystemRequest } from "./contract.ts";
+import type { StorageLayout } from "../pools/storage-layout.ts";
+import type { CreatedFileSystem, FileSystemRow, fileSystemRequest } from "./contract.ts";
+import { attachErasurePool, awaitsErasurePool, erasurePoolOf } from "./erasure-data.ts";
 
 const callMs = 30_000;
+/** In an erasure-coded file system, the first data pool holds only a small object for each file. */
+const firstDataPoolGroups = 8;
 
 /** `ceph fs dump`, as far as it is used. */
 const dumpSchema = z.object({
@@ -84,23 +88,42 @@ export async function listFileSystems(
 /** Names of its pools, as Ceph's own `fs volume create` chooses them: metadata first. */
 const poolsFor = (name: string): readonly [string, string] => [`cephfs.${name}.meta`, `cephfs.${name}.data`];
 
+function wantedPools(name: string, { data, metadata }: StorageLayout): WantedPool[] {
+  const [metadataPool, dataPool] = poolsFor(name);
+  const application = "cephfs";
+  if (data.profile === undefined) {
+    return [
+      { name: metadataPool, target: metadata, application },
+      { name: dataPool, target: data, application },
+    ];
+  }
+  return [
+    { name: metadataPool, target: metadata, application },
+    { name: dataPool, target: metadata, application, groups: firstDataPoolGroups },
+    { name: erasurePoolOf(name), target: data, application },
+  ];
+}
+
 /**
- * Make both pools and the file system on them; cut off at any point, it completes when it is asked for again. Throws
- * NAME_TAKEN, MDS_NEEDED, DATA_LOSS_UNCONFIRMED, OSD_NEEDED, what Ceph refuses.
+ * Creates the pools and the file system on them. If it is interrupted, the same request completes it. Throws
+ * NAME_TAKEN, MDS_NEEDED, DATA_LOSS_UNCONFIRMED, OSD_NEEDED, CLASS_NEEDED, CEPH_REFUSED.
  */
 export async function createFileSystem(
   cluster: KnowsMembers & Pick<MemberContext, "deps">,
-  { name, size, confirmed }: Shape<typeof fileSystemRequest>,
+  request: Shape<typeof fileSystemRequest>,
   signal: AbortSignal,
-): Promise<FileSystemRow> {
+): Promise<CreatedFileSystem> {
+  const { name, size, confirmed } = request;
   const ceph = commandsOf(cluster);
   const call = { deadlineMs: callMs, signal };
   const { all, standby } = await present(ceph, call);
-  if (all.some((one) => one.name === name)) {
+  const pools = await ceph.pools(call);
+  const exists = all.some((one) => one.name === name);
+  if (exists && !(request.erasure !== undefined && awaitsErasurePool(name, pools))) {
     throw new MicrocephError("NAME_TAKEN", `file system ${name} already exists`, { data: { name } });
   }
   // In a new cluster the standby daemons may be still to come.
-  if (standby === 0 && all.length >= Math.min(daemonLimit, cluster.journal.members().size)) {
+  if (!exists && standby === 0 && all.length >= Math.min(daemonLimit, cluster.journal.members().size)) {
     const names = all.map((one) => one.name).join(", ");
     throw new MicrocephError(
       "MDS_NEEDED",
@@ -109,19 +132,28 @@ export async function createFileSystem(
   }
   checkSize(size, confirmed, `the file system ${name} would have`);
   const [metadata, data] = poolsFor(name);
-  const pools = await ceph.pools(call);
-  for (const there of pools.filter((one) => one.name === metadata || one.name === data)) {
-    checkUnused(there, all);
+  const names = [metadata, data, ...(request.erasure === undefined ? [] : [erasurePoolOf(name)])];
+  const others = all.filter((one) => one.name !== name);
+  for (const there of pools.filter((one) => names.includes(one.name))) checkUnused(there, others);
+  const plan = await planStorage(
+    cluster,
+    { ...request, hasMetadata: true, hasSizeOption: true, pools: (layout) => wantedPools(name, layout) },
+    call,
+  );
+  // The pools of an existing file system may hold files already, so they are not touched again.
+  if (!exists) {
+    const made = await createStorage(ceph, plan, call);
+    await ceph.run(["fs", "new", name, metadata, data], call).catch(async (error: unknown) => {
+      if (isMicrocephError(error)) await deleteCreatedPools(ceph, made);
+      throw error;
+    });
   }
-  const made = await makePools(cluster, [metadata, data], { size, application: "cephfs" }, call);
-  await ceph.run(["fs", "new", name, metadata, data], call).catch(async (error: unknown) => {
-    if (isMicrocephError(error)) await deleteCreatedPools(ceph, made);
-    throw error;
-  });
+  if (plan.layout.data.profile !== undefined)
+    await attachErasurePool(ceph, cluster.deps.cephNode.deps.paths, name, call);
   const row = (await listFileSystems(cluster, signal)).find((one) => one.name === name);
   if (row === undefined)
     throw new MicrocephError("NOT_FOUND", `file system ${name} was removed while it was being created`);
-  return row;
+  return { ...row, ...(plan.summary && { storage: plan.summary }) };
 }
 
 /** What an earlier try has left may be used; that it is empty is for Ceph to see. Throws NAME_TAKEN. */

@@ -5,6 +5,7 @@ import { printable } from "../../cli/render/sanitize.ts";
 import { line } from "../../cli/render/words.ts";
 import type { Session } from "../../cli/session.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import { adviceText } from "../advise/advice-text.ts";
 import type { DiskReport } from "../disks/contract.ts";
 
 /** Milliseconds between two looks at whether the cluster has taken this node. */
@@ -37,6 +38,7 @@ class Guide {
     else this.#say(`This node is already ${state === "member" ? "a member" : "claimed"}.`);
     await this.#untilMember();
     await this.#tokens();
+    await this.#advise();
     await this.#disks();
     this.#say("Done. Run `microceph status` to see the cluster.");
   }
@@ -142,6 +144,14 @@ class Guide {
         this.#say(`On ${name}: microceph cluster join TOKEN`);
       });
     }
+  }
+
+  /** The daemon of an earlier version gives no advice, and setup does not depend on it. */
+  async #advise(): Promise<void> {
+    const advice = await this.#session.client.advice().catch(() => null);
+    if (advice === null || advice.space.length === 0) return;
+    this.#say("Recommendation (`microceph advise` shows it again):");
+    this.#session.tell(advice, adviceText);
   }
 
   async #disks(): Promise<void> {

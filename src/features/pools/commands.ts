@@ -6,7 +6,10 @@ import { bytes as bytesText, warningLines } from "../../cli/render/words.ts";
 import { refuse } from "../../errors/microceph-error.ts";
 import { counted } from "../../ids/counted.ts";
 import { remindOfAdmission } from "../mesh/admission-reminder.ts";
+import { changeClass, consentOption } from "./class-command.ts";
 import type { ConversionPlan, PoolPlan, PoolRow, ReplicasPlan } from "./contract.ts";
+import { classOption, erasureOption, storageText } from "./storage-options.ts";
+import { deviceClasses } from "./storage-values.ts";
 
 export const commands: CliCommand[] = [
   command("pool", "Manage pools and their number of replicas"),
@@ -15,7 +18,7 @@ export const commands: CliCommand[] = [
     .alias("ls")
     .list(({ client, print }) => print(client.pools(), poolTable)),
 
-  command("pool create", "Create a replicated pool that uses the cluster's failure domain")
+  command("pool create", "Create a replicated or erasure-coded pool")
     .argument("<name>", "pool name: letters, digits, '.', '_' and '-'")
     .option("--size <n>", "number of replicas (default: the cluster's default for new pools)", numberFromOne)
     .option(
@@ -27,22 +30,39 @@ export const commands: CliCommand[] = [
       "--application <name>",
       "application that uses the pool: rbd, cephfs, rgw or a custom name (default: rbd)",
     )
+    .option(...classOption)
+    .option(...erasureOption)
     .option(confirmOption, "allow a single replica; one disk failure then loses data")
     .option("--dry-run", "show the effect without changing anything")
-    .run(async (session, name, { size, pgNum, application, dryRun, yesIReallyMeanIt: confirmed }) => {
-      const { client, print } = session;
-      const request = { name, confirmed, size, pg_num: pgNum, application };
-      if (dryRun) {
-        const plan = await client.planPool(request);
-        await print(plan, newPoolText);
-        return refuse(plan.refused);
-      }
-      await print(
-        await client.createPool(request),
-        (row) => `Created pool ${row.pool} with ${row.size} copies.\n`,
-      );
-      await remindOfAdmission(session);
-    }),
+    .run(
+      async (
+        session,
+        name,
+        { size, pgNum, application, dryRun, yesIReallyMeanIt: confirmed, ...storage },
+      ) => {
+        const { client, print } = session;
+        const request = {
+          name,
+          confirmed,
+          size,
+          pg_num: pgNum,
+          application,
+          class: storage.class,
+          erasure: storage.erasure,
+        };
+        if (dryRun) {
+          const plan = await client.planPool(request);
+          await print(plan, newPoolText);
+          return refuse(plan.refused);
+        }
+        await print(
+          await client.createPool(request),
+          (row) =>
+            `Created pool ${row.pool}${(row.storage?.data.data_shards ?? 1) > 1 ? "" : ` with ${row.size} copies`}.\n${storageText(row.storage)}`,
+        );
+        await remindOfAdmission(session);
+      },
+    ),
 
   command("pool remove", "Remove a pool and all its data")
     .argument("<name>", "pool to remove")
@@ -50,6 +70,23 @@ export const commands: CliCommand[] = [
     .run(({ client, printResult }, name, { yesIReallyMeanIt: confirmed }) =>
       printResult(client.removePool({ pool: name, confirmed }), () => `Removed pool ${name}.\n`),
     ),
+
+  command("pool set-class", "Move pools to another device class, after showing how much data moves")
+    .argument("[pool...]", "pools to move")
+    .requiredOption("--class <class>", "device class; any means all disks alike, and requires --default", [
+      ...deviceClasses,
+      "any",
+    ] as const)
+    .option("--default", "change the default class, which moves every pool that has no class of its own")
+    .option("--dry-run", "show the effect without changing anything")
+    .option(...consentOption)
+    .run((session, pools, options) => {
+      const request = { pools, class: options.class, default: options.default, consent: options.yes };
+      return changeClass(session, options.dryRun, {
+        plan: () => session.client.planPoolClass(request),
+        start: () => session.client.setPoolClass(request),
+      });
+    }),
 
   command("pool set-rf", "Set the number of replicas (the replication factor) of pools")
     .argument(
@@ -91,8 +128,19 @@ export const commands: CliCommand[] = [
     }),
 ];
 
-function newPoolText({ pool, size, min_size, crush_rule, pg_num, outlook, refused }: PoolPlan): string {
+function newPoolText({
+  pool,
+  size,
+  min_size,
+  crush_rule,
+  pg_num,
+  outlook,
+  storage,
+  refused,
+}: PoolPlan): string {
   if (refused) return "";
+  if (storage !== undefined)
+    return `Pool ${pool} would have ${pg_num} placement groups, with the CRUSH rule ${crush_rule}.\n${storageText(storage)}`;
   const copies = counted(size, "copy", "copies");
   return `Pool ${pool} would keep ${copies} (at least ${min_size} for writes) in ${pg_num} placement groups, with the CRUSH rule ${crush_rule}.\n${outlookText(outlook)}`;
 }
@@ -111,12 +159,23 @@ function conversionText(plan: ConversionPlan, verb: "would" | "will"): string {
 }
 
 function poolTable(pools: readonly PoolRow[]): Table {
+  const hasClasses = pools.some((row) => row.class !== undefined);
   return {
-    header: ["NAME", "SIZE", "CRUSH RULE", "MIN SIZE", "PGS", "APPLICATION", "STORED"],
+    header: [
+      "NAME",
+      "SIZE",
+      "CRUSH RULE",
+      "MIN SIZE",
+      "PGS",
+      "APPLICATION",
+      "STORED",
+      ...(hasClasses ? ["CLASS"] : []),
+    ],
     spare: ["CRUSH RULE", "MIN SIZE", "APPLICATION"],
-    rows: pools.map(({ pool, size, crush_rule, min_size, pg_num, applications, bytes }) => [
+    rows: pools.map(({ pool, size, crush_rule, min_size, pg_num, applications, bytes, ...row }) => [
       ...[pool, String(size), crush_rule, String(min_size), String(pg_num), applications.join(",")],
       bytes === null ? "" : bytesText(bytes),
+      ...(hasClasses ? [row.class ?? "any"] : []),
     ]),
   };
 }

@@ -2,6 +2,7 @@ import { z } from "zod";
 import type { Endpoint } from "../../api/contract/endpoint.ts";
 import { outlook } from "../../api/contract/outlook.ts";
 import { flag, refusal, type Shape, text } from "../../api/contract/shape.ts";
+import { deviceClass, storageFields, storageSummary } from "./storage-contract.ts";
 
 /** What this product makes; Ceph itself allows more, and such pools are listed all the same. */
 export const newPoolName = z
@@ -20,10 +21,13 @@ const poolRow = z.object({
   min_size: z.int(),
   pg_num: z.int(),
   erasure: z.boolean(),
+  class: z.string().optional().describe("device class; absent if the pool uses all disks"),
   applications: z.array(z.string()),
   bytes: z.number().nullable().describe("stored data before replication; null if no manager has reported it"),
 });
 export type PoolRow = Shape<typeof poolRow>;
+const createdPool = poolRow.extend({ storage: storageSummary.optional() });
+export type CreatedPool = Shape<typeof createdPool>;
 
 export const poolRequest = z.strictObject({
   name: newPoolName,
@@ -43,6 +47,7 @@ export const poolRequest = z.strictObject({
     .default("rbd")
     .describe("application that uses the pool: rbd, cephfs, rgw or a custom name (default: rbd)"),
   confirmed: flag("allow a single replica; one disk failure then loses data"),
+  ...storageFields,
 });
 
 const poolPlan = poolRow.pick({ pool: true, size: true, crush_rule: true, min_size: true }).extend({
@@ -50,6 +55,7 @@ const poolPlan = poolRow.pick({ pool: true, size: true, crush_rule: true, min_si
   outlook: outlook
     .optional()
     .describe("absent if the request is refused, or if no manager has reported usage"),
+  storage: storageSummary.optional(),
   refused: refusal,
 });
 export type PoolPlan = Shape<typeof poolPlan>;
@@ -117,15 +123,39 @@ export const conversionPlan = z.object({
 });
 export type ConversionPlan = Shape<typeof conversionPlan>;
 
+export const poolClassRequest = z.strictObject({
+  pools: z.array(poolName).max(1000).default([]),
+  default: flag("change the default class, which moves every pool that has no class of its own"),
+  class: z.enum([...deviceClass.options, "any"]).describe("any means all disks alike, and requires default"),
+  consent: flag("accept the data movement"),
+});
+
+/** What a change of the class of pools or disks leads to. */
+export const classPlan = z.object({
+  outlook: outlook.describe("the pools whose placement changes"),
+  warnings: z.array(text),
+  refused: refusal,
+});
+export type ClassPlan = Shape<typeof classPlan>;
+
 export const poolEndpoints = {
   pools: {
     summary: "Pools with their replica counts, CRUSH rules and usage",
     reply: z.array(poolRow),
   },
   createPool: {
-    summary: "Create a replicated pool that uses the cluster's failure domain",
+    summary: "Create a replicated or erasure-coded pool",
     body: poolRequest,
-    reply: poolRow,
+    reply: createdPool,
+  },
+  planPoolClass: {
+    summary: "Estimate the move of pools to another device class without making it",
+    body: poolClassRequest,
+    reply: classPlan,
+  },
+  setPoolClass: {
+    summary: "Move pools to another device class. Job result: ClassPlan",
+    body: poolClassRequest,
   },
   planPool: {
     summary: "Preview the creation of a pool without creating it",

@@ -1,4 +1,5 @@
 import type { Condition } from "../../api/contract/health.ts";
+import { defaultClassOf, inClass } from "../../ceph/plan/rule-names.ts";
 import { stayingOsds } from "../../control/crush/crush-facts.ts";
 import { layoutPools } from "../../control/crush/pool-layout.ts";
 import { kinds } from "../../control/decisions.ts";
@@ -6,6 +7,7 @@ import type { Feature } from "../../node/feature.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import { refusalOf } from "../../node/refusal.ts";
+import { previewPoolClass, setPoolClassJob } from "./class-move.ts";
 import { poolEndpoints } from "./contract.ts";
 import { checkConversion, convertPoolsJob, previewConversion } from "./conversion.ts";
 import { copyConditions } from "./copy-conditions.ts";
@@ -23,7 +25,7 @@ function poolConditions({
   const { pools, rules, osds } = cephView.maps;
   const layout = layoutConditions({
     members: journal.members().size,
-    osds: stayingOsds(osds, document.view().removals),
+    osds: stayingOsds(inClass(osds, defaultClassOf(rules)), document.view().removals),
     pools: layoutPools(pools, rules),
   });
   // On two hosts, the layout's condition describes the same risk with a better remedy.
@@ -36,7 +38,7 @@ function poolConditions({
 /** Pools, and how many copies they keep. */
 export const feature: Feature<typeof poolEndpoints> = {
   endpoints: poolEndpoints,
-  jobs: [removePoolJob, setReplicasJob, convertPoolsJob],
+  jobs: [removePoolJob, setReplicasJob, convertPoolsJob, setPoolClassJob],
   conditions: ({ cluster }) => (cluster ? poolConditions(cluster) : []),
   // The failure domain's planner proposes these decisions, because both change the default rule.
   decisions: (_, holder) => ({
@@ -47,7 +49,10 @@ export const feature: Feature<typeof poolEndpoints> = {
     pools: (_, { cluster, signal }) => listPools(cluster, signal),
     createPool: (request, { cluster, signal }) => createPool(cluster, request, signal),
     removePool: async ({ pool, confirmed }, { cluster, signal, start }) =>
-      start(removePoolJob, { pool, id: await checkPoolRemoval(cluster, pool, confirmed, signal) }),
+      start(removePoolJob, { pool, ...(await checkPoolRemoval(cluster, pool, confirmed, signal)) }),
+    planPoolClass: async (request, { cluster, signal }) =>
+      (await previewPoolClass(cluster, request, { deadlineMs: 20_000, signal })).plan,
+    setPoolClass: (request, { start }) => start(setPoolClassJob, request),
     planPool: (request, { cluster, signal }) => planPool(cluster, request, signal),
     planReplicas: async (request, { cluster, signal }) => {
       const preview = await previewReplicas(cluster, request, signal);

@@ -4,6 +4,7 @@ import { summarize } from "../../ceph/placement/obstacles.ts";
 import type { Placement } from "../../ceph/placement/placement-model.ts";
 import { ourRules } from "../../ceph/plan/failure-domain.ts";
 import { fullSize } from "../../ceph/plan/pool-profile.ts";
+import { inClass } from "../../ceph/plan/rule-names.ts";
 import {
   fitsTwoHosts,
   type LayoutFacts,
@@ -78,7 +79,7 @@ function factsOf(state: CrushState, deps: LayoutDeps): LayoutFacts {
   const internal = state.cephPools.filter(({ name, applications }) => isCephsOwn(name, applications));
   return {
     members: deps.members().length,
-    osds: stayingOsds(state.tree.osds, deps.removals()),
+    osds: stayingOsds(inClass(state.tree.osds, state.defaultClass), deps.removals()),
     pools: state.pools.map((pool) => ({
       ...pool,
       internal: internal.some(({ name }) => name === pool.name),

@@ -8,6 +8,7 @@ import type { JobTools } from "../../node/jobs.ts";
 import type { KnowsServices, ReadsDocument, RunsCephCommands } from "../../node/member/member-roles.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import type { PoolRow } from "./contract.ts";
+import { companionOf, ownerIdOf } from "./data-companion.ts";
 import { oncePermitted } from "./pool-target.ts";
 
 const callTimeoutMs = 30_000;
@@ -22,6 +23,10 @@ export async function listPools(cluster: RunsCephCommands, signal: AbortSignal):
     usageOf(ceph, call),
   ]);
   const ruleNames = new Map(rules.map(({ id, name }) => [id, name]));
+  const classOf = (rule: number): Pick<PoolRow, "class"> => {
+    const deviceClass = rules.find(({ id }) => id === rule)?.deviceClass;
+    return deviceClass === undefined ? {} : { class: deviceClass };
+  };
   return pools
     .map(({ name, size, crushRule, minSize, pgNum, erasure, applications }) => ({
       pool: name,
@@ -30,6 +35,7 @@ export async function listPools(cluster: RunsCephCommands, signal: AbortSignal):
       min_size: minSize,
       pg_num: pgNum,
       erasure,
+      ...classOf(crushRule),
       applications,
       bytes: usage?.get(name) ?? null,
     }))
@@ -73,18 +79,30 @@ export async function deleteCreatedPools(ceph: CephCommands, names: readonly str
 
 /**
  * Checks that a pool may be removed. Throws NOT_FOUND, POOL_NEEDED, DATA_LOSS_UNCONFIRMED.
- * @returns the pool's ID, which distinguishes it from a later pool with the same name
+ * @returns the pool's ID, which distinguishes it from a later pool with the same name, and the data pool that is
+ * removed with it
  */
 export async function checkPoolRemoval(
   cluster: ReadsDocument & KnowsServices & RunsCephCommands,
   name: string,
   confirmed: boolean,
   signal: AbortSignal,
-): Promise<number> {
+): Promise<{ readonly id: number; readonly companions: { pool: string; id: number }[] }> {
   const ceph = commandsOf(cluster);
   const call = { deadlineMs: callTimeoutMs, signal };
-  const pool = (await ceph.pools(call)).find((one) => one.name === name);
+  const pools = await ceph.pools(call);
+  const pool = pools.find((one) => one.name === name);
   if (pool === undefined) throw noPool(name);
+  const owner = pools.find(({ id }) => id === ownerIdOf(pool));
+  if (owner !== undefined) {
+    throw new MicrocephError(
+      "POOL_NEEDED",
+      `the pool ${name} holds the data of the images in ${owner.name}`,
+      {
+        hint: `\`microceph pool remove ${owner.name}\` removes both pools.`,
+      },
+    );
+  }
   const { fileSystems } = await ceph.mdsStat(call);
   // Our command and Ceph's both name a file system's pools in this way. A pool with another name may have been added by
   // hand.
@@ -102,12 +120,18 @@ export async function checkPoolRemoval(
         ? `a file system (${(own.length > 0 ? own : fileSystems).join(", ")})`
         : null;
   if (user !== null) throw new MicrocephError("POOL_NEEDED", `the pool ${name} is used by ${user}`);
-  if (confirmed) return pool.id;
-  const bytes = (await usageOf(ceph, call))?.get(name);
+  const companion = companionOf(pools, name);
+  if (confirmed)
+    return { id: pool.id, companions: companion ? [{ pool: companion.name, id: companion.id }] : [] };
+  const bytes = (await usageOf(ceph, call))?.get(companion?.name ?? name);
   const held = bytes === undefined ? "all its data" : `its ${bytes} bytes of data`;
-  throw new MicrocephError("DATA_LOSS_UNCONFIRMED", `removing pool ${name} would delete ${held}`, {
-    data: { pool: name, bytes: bytes ?? null },
-  });
+  throw new MicrocephError(
+    "DATA_LOSS_UNCONFIRMED",
+    `removing pool ${name} would delete ${companion ? `the pool ${companion.name} and ` : ""}${held}`,
+    {
+      data: { pool: name, bytes: bytes ?? null },
+    },
+  );
 }
 
 export const noPool = (pool: string): MicrocephError =>
@@ -118,14 +142,16 @@ export const noPool = (pool: string): MicrocephError =>
 
 const allowDeleteOption = "mon_allow_pool_delete";
 
+const storedPool = z.object({ pool: z.string(), id: z.int() });
+
 /** The job of `pool remove`. */
 export const removePoolJob = defineJob({
   kind: "pool.remove",
-  request: z.object({ pool: z.string(), id: z.int() }),
+  request: storedPool.extend({ companions: z.array(storedPool).default([]) }),
   needs: "ceph",
-  run: async ({ pool, id }, work) => {
+  run: async ({ pool, id, companions }, work) => {
     work.report(30, `removing pool ${pool}`);
-    await deletePools(work.ceph, [{ pool, id }], work);
+    await deletePools(work.ceph, [{ pool, id }, ...companions], work);
     return { pool };
   },
 });

@@ -14,6 +14,7 @@ import { commandsOf, runtimeOf } from "../../node/runtime-of.ts";
 import type { FollowedService } from "../../node/services/follow-service.ts";
 import { hostsOf, specOf } from "../../node/services/placed-report.ts";
 import { putSpec, refuseOwnPorts, targetsOf, zoneOf } from "../../node/services/placed-services.ts";
+import { createStorage } from "../pools/new-storage.ts";
 import { readCertificate, storeCertificatePair } from "./certificate-store.ts";
 import type { certificateRequest, enableGatewayRequest } from "./contract.ts";
 import {
@@ -24,6 +25,7 @@ import {
   withCertificate,
 } from "./gateway-certificates.ts";
 import { checkGatewayCapacity } from "./gateway-pools.ts";
+import { planGatewayStorage } from "./gateway-storage.ts";
 import { s3Kind } from "./kind.ts";
 import { defaultPort, defaultTlsPort, type GatewaySpec } from "./spec.ts";
 
@@ -39,26 +41,36 @@ export async function configureGateways(
   signal: AbortSignal,
 ): Promise<FollowedService> {
   const cluster = runtimeOf(daemon);
-  const before = specOf(cluster, s3Kind);
-  const targets = targetsOf(cluster, request, before ?? { targets: [], count: 0 });
-  const { commands } = cluster.deps.cephNode;
-  if (before === null && commands !== null) {
-    await checkGatewayCapacity(commands, { deadlineMs: callTimeoutMs, signal }).catch((error: unknown) => {
-      // The service can be enabled before Ceph answers.
-      if (!isUnanswered(error)) throw error;
-    });
+  const targets = (): readonly PeerId[] =>
+    targetsOf(cluster, request, specOf(cluster, s3Kind) ?? { targets: [], count: 0 });
+  // Everything else in the request is checked before a pool is created.
+  targets();
+  const { pair } = listenersOf(daemon, request);
+  if (pair !== null) parseCertificate(pair, daemon.now());
+
+  const call = { deadlineMs: callTimeoutMs, signal };
+  const isRequested = (request.class ?? request.erasure) !== undefined;
+  if (isRequested || (specOf(cluster, s3Kind) === null && cluster.deps.cephNode.commands !== null)) {
+    try {
+      const plan = await planGatewayStorage(cluster, request, call);
+      if (plan === null) await checkGatewayCapacity(commandsOf(cluster), call);
+      else await createStorage(commandsOf(cluster), plan, call);
+    } catch (error) {
+      // Without options for the pools, the service can be enabled before Ceph answers.
+      if (isRequested || !isUnanswered(error)) throw error;
+    }
   }
-  return gatewaysOn(daemon, targets, request, signal);
+  return gatewaysOn(daemon, targets(), request, signal);
 }
 
-async function gatewaysOn(
+/** The ports and the certificate that the gateways get. Throws USAGE. */
+function listenersOf(
   daemon: NodeContext,
-  targets: readonly PeerId[],
   request: Shape<typeof enableGatewayRequest>,
-  signal: AbortSignal,
-): Promise<FollowedService> {
-  const cluster = runtimeOf(daemon);
-  const before = specOf(cluster, s3Kind) ?? { port: defaultPort, targets: [], count: 0 };
+): { readonly port: number | null; readonly tlsPort: number; readonly pair: CertificatePair | null } {
+  const before: Pick<GatewaySpec, "port" | "tls"> = specOf(runtimeOf(daemon), s3Kind) ?? {
+    port: defaultPort,
+  };
   const pair = givenPair(request);
   const tlsPort = request.ssl_port ?? before.tls?.port ?? defaultTlsPort;
   if (pair === null && before.tls === undefined && request.ssl_port !== undefined) {
@@ -69,6 +81,18 @@ async function gatewaysOn(
   if (port === tlsPort && (pair !== null || before.tls !== undefined)) {
     throw new MicrocephError("USAGE", `port ${port} cannot be used for both HTTP and HTTPS`);
   }
+  return { port, tlsPort, pair };
+}
+
+async function gatewaysOn(
+  daemon: NodeContext,
+  targets: readonly PeerId[],
+  request: Shape<typeof enableGatewayRequest>,
+  signal: AbortSignal,
+): Promise<FollowedService> {
+  const cluster = runtimeOf(daemon);
+  const before = specOf(cluster, s3Kind) ?? { port: defaultPort, targets: [], count: 0 };
+  const { port, tlsPort, pair } = listenersOf(daemon, request);
   const given = pair === null ? undefined : await storeCertificate(daemon, pair, signal);
   const running = hostsOf(cluster, s3Kind);
   const added = targets.filter((peer) => !running.includes(peer));

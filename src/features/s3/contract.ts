@@ -8,6 +8,7 @@ import {
   port,
 } from "../../api/contract/services.ts";
 import { flag, nodeReference, type Shape, text } from "../../api/contract/shape.ts";
+import { storageFields, storageSummary } from "../pools/storage-contract.ts";
 import { bucketName } from "./bucket-name.ts";
 
 /** Any name that the gateways accept, such as `a@b.c` or `TENANT$USER`, including spaces and letters of any script. */
@@ -46,6 +47,7 @@ export const enableGatewayRequest = placementRequest.extend({
     .describe("HTTP port; omitted: unchanged, initially 80, or no HTTP if a certificate is given"),
   ssl_port: port.optional().describe("HTTPS port; omitted: unchanged, initially 443"),
   ...certificateFields.partial().shape,
+  ...storageFields,
 });
 export const certificateRequest = certificateFields.extend({
   node: nodeReference.optional().describe("member whose gateway gets the certificate (default: all)"),
@@ -55,6 +57,11 @@ export const s3Endpoints = {
   gateways: {
     summary: "Configured S3 gateways, and where they run",
     reply: placedReport,
+  },
+  planGatewayStorage: {
+    summary: "Preview where the first S3 gateway would keep its data; nothing is changed",
+    body: z.strictObject(storageFields),
+    reply: z.object({ storage: storageSummary.optional() }),
   },
   enableGateway: {
     summary: "Enable S3 gateways; the job ends when they serve, with a PlacedReport",

@@ -10,6 +10,7 @@ import { CertificateExpiry } from "./certificate-expiry.ts";
 import { configureGateways, setCertificate } from "./configure-gateways.ts";
 import { s3Endpoints } from "./contract.ts";
 import { createBucket } from "./create-bucket.ts";
+import { planGatewayStorage } from "./gateway-storage.ts";
 import { s3Kind } from "./kind.ts";
 import { removeS3UserJob, s3UsersOf } from "./s3-users.ts";
 import { reconcilePoolTags } from "./tag-upkeep.ts";
@@ -30,6 +31,10 @@ export const feature: Feature<typeof s3Endpoints> = {
   },
   handlers: {
     gateways: (_, { cluster }) => placedReport(cluster, s3Kind),
+    planGatewayStorage: async (request, { cluster, signal }) => {
+      const plan = await planGatewayStorage(cluster, request, { deadlineMs: 30_000, signal });
+      return plan?.summary === undefined ? {} : { storage: plan.summary };
+    },
     enableGateway: async (request, { cluster, daemon, signal, start }) => {
       await assertPackages(cluster, s3Kind, request, signal);
       return start(serviceJob, await configureGateways(daemon, request, signal));

@@ -17,12 +17,14 @@ interface GatewayPool {
  * This pool is created last. If it exists, the pools are complete, or a gateway or an operator has created their own.
  */
 export const rootPool = ".rgw.root";
+/** The only pool that may be erasure-coded. */
+export const dataPool = "default.rgw.buckets.data";
 /**
  * The pools of the S3 gateways in Ceph's default zone. If radosgw created them on demand, each would soon have 32
  * placement groups, and three disks would have no capacity for other pools.
  */
-const gatewayPools: readonly GatewayPool[] = [
-  { name: "default.rgw.buckets.data", pgNum: 16 },
+export const gatewayPools: readonly GatewayPool[] = [
+  { name: dataPool, pgNum: 16 },
   { name: "default.rgw.buckets.index", pgNum: 8, keys: true },
   { name: "default.rgw.buckets.non-ec", pgNum: 8 },
   { name: "default.rgw.log", pgNum: 8 },
@@ -39,12 +41,22 @@ export function missingGatewayPools(pools: readonly Pick<Pool, "name">[]): reado
 
 /** Creates the pools. If it is interrupted, the next run completes it. */
 export async function ensureGatewayPools(ceph: CephCommands, call: CallOptions): Promise<void> {
-  if (missingGatewayPools(await ceph.pools(call)).length === 0) return;
+  const missing = missingGatewayPools(await ceph.pools(call));
+  if (missing.length === 0) return;
   for (const { name, pgNum, keys } of gatewayPools) {
-    await ceph.createPool(name, { ...call, pgNum });
-    if (keys) await ceph.setPool(name, "pg_autoscale_bias", "4", call);
+    // Ceph refuses to create a replicated pool under the name of an erasure-coded one.
+    if (missing.some((pool) => pool.name === name)) await ceph.createPool(name, { ...call, pgNum });
+    if (keys) await biasAutoscaler(ceph, name, call);
     await ceph.enableApplication(name, "rgw", call);
   }
+}
+
+export function biasAutoscaler(
+  ceph: Pick<CephCommands, "setPool">,
+  pool: string,
+  call: CallOptions,
+): Promise<void> {
+  return ceph.setPool(pool, "pg_autoscale_bias", "4", call);
 }
 
 /** Throws OSD_NEEDED unless Ceph's limit of placement groups leaves enough for all pools of the gateways. */

@@ -3,7 +3,8 @@ import type { s3Endpoints } from "./contract.ts";
 
 export const routes: Routes<typeof s3Endpoints> = {
   gateways: { method: "GET", path: "/1.0/services/rgw" },
-  enableGateway: { method: "PUT", path: "/1.0/services/rgw", deadline: "ceph" },
+  enableGateway: { method: "PUT", path: "/1.0/services/rgw", deadline: "minutes" },
+  planGatewayStorage: { method: "POST", path: "/1.0/services/rgw/storage/plan", deadline: "minutes" },
   disableGateway: { method: "DELETE", path: "/1.0/services/rgw" },
   setGatewayCertificate: {
     method: "PUT",

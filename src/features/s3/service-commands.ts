@@ -12,6 +12,7 @@ import {
   waitOption,
   zoneOption,
 } from "../../cli/service-commands.ts";
+import { classOption, erasureOption, storageText } from "../pools/storage-options.ts";
 
 const view: ServiceView = { read: (client) => client.gateways(), none: "No S3 gateway configured." };
 
@@ -28,16 +29,25 @@ export const serviceCommands: CliCommand[] = [
     .option("--ssl-port <port>", "HTTPS port (default: unchanged, initially 443)", portNumber)
     .option(...certificateOption)
     .option(...keyOption)
+    .option(...classOption)
+    .option(...erasureOption)
     .preset(...waitOption("the service is running"))
-    .run(
-      changeService(view, async (client, options) =>
-        client.enableGateway({
+    .run((session, options) =>
+      changeService(view, async (client) => {
+        const storage = { class: options.class, erasure: options.erasure };
+        const plan =
+          (storage.class ?? storage.erasure) === undefined ? {} : await client.planGatewayStorage(storage);
+        const job = await client.enableGateway({
           ...placementOf(options),
+          ...storage,
           port: options.port || undefined,
           ssl_port: options.sslPort || undefined,
           ...(await pairOf(options)),
-        }),
-      ),
+        });
+        if (plan.storage && session.format === "table")
+          session.tell(plan.storage, storageText, session.io.stdout);
+        return job;
+      })(session, options),
     ),
 
   disableCommand(

@@ -11,6 +11,7 @@ export const pageCalls = {
   ready: [],
   fingerprint: [],
   capacity: [],
+  advice: [],
   jobs: [],
   waitForJob: ["id", "timeout"],
   plan: [],

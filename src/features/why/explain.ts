@@ -1,6 +1,7 @@
 import type { ConfiguredDisk } from "../../api/contract/disks.ts";
 import type { CrushRule, Pool } from "../../ceph/command/commands.ts";
 import { twoHostRule } from "../../ceph/plan/failure-domain.ts";
+import { ruleShape } from "../../ceph/plan/rule-names.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { closest } from "../../ids/closest.ts";
 import type { PeerId } from "../../ids/ids.ts";
@@ -178,12 +179,15 @@ export function reasonsOfPool(
 ): string[] | null {
   const pool = pools.find(({ name }) => name === subject);
   const rule = rules.find(({ id, name }) => (pool === undefined ? name === subject : id === pool.crushRule));
-  const spread = ({ name, failureDomain }: CrushRule): string => {
+  const spread = ({ name, failureDomain, deviceClass }: CrushRule): string => {
+    const only = deviceClass === undefined ? "" : `, and uses only ${deviceClass} disks`;
+    if (ruleShape(name)?.pairs !== undefined)
+      return `the CRUSH rule ${name} places two parts on each host, on different disks${only}`;
     if (name === twoHostRule)
-      return `the CRUSH rule ${name} places two copies on each host, on different disks`;
+      return `the CRUSH rule ${name} places two copies on each host, on different disks${only}`;
     return failureDomain === null
       ? `the CRUSH rule ${name} has no failure domain`
-      : `the CRUSH rule ${name} places each copy on a different ${failureDomain}`;
+      : `the CRUSH rule ${name} places each copy on a different ${failureDomain}${only}`;
   };
   if (pool !== undefined) {
     const parts = pool.erasure ? "parts" : "copies";

@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { withReplicatedRule } from "../../../src/ceph/command/crush-source.ts";
+import { withExactWeights, withRule } from "../../../src/ceph/command/crush-source.ts";
 import { applyChanges } from "../../../src/ceph/placement/changes.ts";
 import type { Forecast } from "../../../src/ceph/placement/forecast.ts";
 import { readSnapshot } from "../../../src/ceph/placement/read-snapshot.ts";
@@ -36,7 +36,9 @@ export class PlacementTrial {
       { prefix: "osd set", key: "nodown" },
       { prefix: "config set", who: "global", name: "mon_max_pg_per_osd", value: "1000" },
     );
-    await this.#editCrushMap((source) => withReplicatedRule(source, twoHostTarget.rule, twoHostRuleSource));
+    await this.#editCrushMap((source) =>
+      withRule(withExactWeights(source), twoHostTarget.rule, "replicated", twoHostRuleSource),
+    );
   }
 
   /** Uses the product's own reader. Its commands are sent ahead over one connection, which is much faster. */

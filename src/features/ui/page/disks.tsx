@@ -4,6 +4,7 @@ import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
 import { bytes, naturally } from "../../../cli/render/words.ts";
 import type { DiskReport } from "../../disks/contract.ts";
 import type { StatusReport } from "../../status/contract.ts";
+import { Advice } from "./advice.tsx";
 import { call, finish, Refusal } from "./api.ts";
 import { type Tell, useAction, useAnswer } from "./hooks.ts";
 import { Progress, Refused, Section } from "./parts.tsx";
@@ -23,6 +24,7 @@ export function Disks({ status }: { readonly status: StatusReport }): VNode {
             found={value.find(({ location }) => location === member.name)?.disks ?? []}
           />
         ))}
+      <Advice />
       <p class="quiet">
         This page never erases a disk. To erase and add a disk that contains old data, run{" "}
         <code>microceph disk add PATH --wipe</code> on its node.

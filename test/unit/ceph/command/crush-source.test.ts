@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, it } from "vitest";
-import { withReplicatedRule } from "../../../../src/ceph/command/crush-source.ts";
+import { withExactWeights, withRule } from "../../../../src/ceph/command/crush-source.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "microceph-crush-source-"));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -59,7 +59,9 @@ it("adds a rule under a free ID, and changes nothing else in the map", () => {
   const decompiled = readFileSync(join(directory, "decompiled"), "utf8");
   expect(compiled(decompiled), "a plain round trip changes weights").not.toEqual(before);
 
-  const after = compiled(withReplicatedRule(decompiled, "added", ["take default", "emit"]));
+  const after = compiled(
+    withRule(withExactWeights(decompiled), "added", "replicated", ["take default", "emit"]),
+  );
   expect(after.rules[1]).toMatchObject({ rule_id: 1, rule_name: "added" });
   expect({ ...after, rules: after.rules.toSpliced(1, 1) }).toEqual(before);
 });

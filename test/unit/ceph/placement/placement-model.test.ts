@@ -6,10 +6,10 @@ import type { Change } from "../../../../src/ceph/placement/changes.ts";
 import { replicatedSteps } from "../../../../src/ceph/placement/crush-tree.ts";
 import { evaluateNow } from "../../../../src/ceph/placement/evaluate.ts";
 import { hashShare, stableMod } from "../../../../src/ceph/placement/group-hash.ts";
+import { ruleChanges } from "../../../../src/ceph/placement/managed-rules.ts";
 import { obstaclesOf } from "../../../../src/ceph/placement/obstacles.ts";
 import { PlacementModel } from "../../../../src/ceph/placement/placement-model.ts";
 import type { GroupFacts, PlacementSnapshot } from "../../../../src/ceph/placement/snapshot.ts";
-import { ruleChanges } from "../../../../src/control/crush/pool-layout.ts";
 import { runProgram } from "../../../../src/process/run-program.ts";
 import { gib, model, snapshotOf } from "../../../support/placement.ts";
 

@@ -45,7 +45,11 @@ describe("file systems by their pools", () => {
     expect(await restoreFileSystems(ceph([]), signal)).toEqual(["files"]);
     expect(said).toEqual([
       "fs new files files.meta files.data --force --recover",
+      // Ceph refuses to add a pool that still has its `data` tag.
+      "osd pool application set late.data cephfs microceph_data_of files",
+      "osd pool application rm late.data cephfs data",
       "fs add_data_pool files late.data",
+      "osd pool application rm late.data cephfs microceph_data_of",
       "fs set files joinable true",
     ]);
     said.length = 0;

@@ -1,8 +1,8 @@
 import type { CephCommands } from "../../../../src/ceph/command/commands.ts";
 import { applyChanges, type Change } from "../../../../src/ceph/placement/changes.ts";
 import { CrushTree } from "../../../../src/ceph/placement/crush-tree.ts";
+import { ruleChanges } from "../../../../src/ceph/placement/managed-rules.ts";
 import type { PlacementSnapshot } from "../../../../src/ceph/placement/snapshot.ts";
-import { ruleChanges } from "../../../../src/control/crush/pool-layout.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { JobKind } from "../../../../src/node/define-job.ts";

@@ -1,0 +1,103 @@
+import { counted } from "../../ids/counted.ts";
+import {
+  type CrushFacts,
+  type CrushLimits,
+  type CrushPlan,
+  type CrushStep,
+  type FailureDomain,
+  fewestPlaces,
+  isNarrower,
+  planFailureDomain,
+} from "./failure-domain.ts";
+import { inClass, type RuleShape } from "./rule-names.ts";
+
+/** A pool with a managed rule other than the default rules: it has its own device class, or is erasure-coded. */
+export interface ClassPool {
+  readonly name: string;
+  readonly size: number;
+  readonly shape: RuleShape;
+}
+
+export interface ClassFacts extends CrushFacts {
+  readonly osds: readonly (CrushFacts["osds"][number] & { readonly deviceClass: string | null })[];
+  readonly defaultClass: string | null;
+  readonly classPools: readonly ClassPool[];
+}
+
+/**
+ * The next change of any failure domain. Hosts and racks are counted per device class: the default rules follow the
+ * default class, and every other managed pool follows the class that it uses.
+ */
+export function planDomains(facts: ClassFacts, limits: CrushLimits): CrushPlan {
+  const plan = planFailureDomain({ ...facts, osds: inClass(facts.osds, facts.defaultClass) }, limits);
+  const withStep = (next: CrushStep): CrushPlan => ({ ...plan, next, reasons: [next.reason] });
+
+  // One removal can take the third host from several classes, and must be judged with all of them narrowed.
+  const cramped = facts.givesWay ? facts.classPools.filter((pool) => isCramped(facts, pool)) : [];
+  const [first] = cramped;
+  if (first !== undefined) {
+    if (plan.next?.to === "osd")
+      return withStep({ ...plan.next, pools: [...plan.next.pools, ...namesOf(cramped)] });
+    const reason = `the confirmed removal leaves ${placesText(facts, first, first.shape.domain)}`;
+    return withStep({
+      from: first.shape.domain,
+      to: "osd",
+      pools: namesOf(cramped),
+      reason,
+      keepsDefault: true,
+    });
+  }
+  if (plan.next !== null) return plan;
+
+  const due = facts.classPools.flatMap((pool) => {
+    const to = dueLevel(facts, pool);
+    return to === null ? [] : [{ pool, to }];
+  });
+  const [leading] = due;
+  if (leading === undefined || facts.stableMs < limits.settleMs) return plan;
+  const { pool, to } = leading;
+  const from = pool.shape.domain;
+  const alike = due.filter((other) => other.to === to && other.pool.shape.domain === from);
+  const reason = isNarrower(to, from)
+    ? `an operator set the failure domain to ${to}`
+    : `there are ${placesText(facts, pool, to)}`;
+  return withStep({ from, to, pools: namesOf(alike.map((one) => one.pool)), reason, keepsDefault: true });
+}
+
+/** Erasure-coded pools are never narrowed for a removal, because one host could then hold too many of their shards. */
+function isCramped(facts: ClassFacts, pool: ClassPool): boolean {
+  const { erasure, domain } = pool.shape;
+  return !erasure && domain !== "osd" && placesOf(facts, pool, domain) < Math.min(fewestPlaces, pool.size);
+}
+
+/** The failure domain that a pool should change to; null if it stays. */
+function dueLevel(facts: ClassFacts, pool: ClassPool): FailureDomain | null {
+  const { level, downgrade } = facts.spec;
+  const { domain, pairs } = pool.shape;
+  const widest = level === "auto" ? "rack" : level;
+  if (isNarrower(widest, domain)) {
+    // An erasure-coded pool was created to survive the failure of a host, and stays that way.
+    const narrower = pool.shape.erasure ? "host" : widest;
+    return downgrade && narrower !== domain ? narrower : null;
+  }
+  const wider = (["rack", "host"] as const).filter(
+    (to) => !isNarrower(widest, to) && (isNarrower(domain, to) || pairs !== undefined),
+  );
+  return wider.find((to) => placesOf(facts, pool, to) >= Math.max(fewestPlaces, pool.size)) ?? null;
+}
+
+/** Racks count only if every OSD of the class is in one, because the others would receive no data. */
+function placesOf(facts: ClassFacts, { shape }: ClassPool, level: FailureDomain): number {
+  const osds = inClass(facts.osds, shape.deviceClass ?? facts.defaultClass);
+  const places = new Set(osds.map(({ host, rack }) => (level === "rack" ? rack : host)));
+  return places.has(null) ? 0 : places.size;
+}
+
+function placesText(facts: ClassFacts, pool: ClassPool, level: FailureDomain): string {
+  const deviceClass = pool.shape.deviceClass ?? facts.defaultClass;
+  return `${deviceClass === null ? "" : `${deviceClass} `}OSDs on ${counted(placesOf(facts, pool, level), level)}`;
+}
+
+function namesOf(pools: readonly ClassPool[]): string[] {
+  return pools.map(({ name }) => name);
+}
