@@ -35,6 +35,34 @@ labSuite("after Ceph's own commands", () => {
   const warnings = async (node: string): Promise<string[]> =>
     (await lab.cephStatus(node)).conditions.map(({ code }) => code);
 
+  it("a renamed pool keeps its data, and a client that loses access to it is reported", async () => {
+    const rename = (from: string, to: string): Promise<string> =>
+      cluster.ceph("n1", "osd", "pool", "rename", from, to);
+    const isReported = async (): Promise<boolean> => (await warnings("n2")).includes("CLIENT_POOL_MISSING");
+    await cluster.run("n1", "pool", "create", "guests", "--pg-num", "4");
+    await cluster.run("n1", "connect", "libvirt", "host", "--pool", "guests", "--newer-key");
+    await cluster.put("n1", "guests", "disk", "a guest's data");
+    const asClient = ["-n", "client.connect-host", "--key", (await keyOf("client.connect-host")).trim()];
+    const read = (pool: string): Promise<string> =>
+      cluster.rados("n2", [...asClient, "-p", pool, "get", "disk", "-"]);
+    expect(await isReported()).toBe(false);
+
+    await rename("guests", "renamed");
+    expect(await cluster.object("n2", "renamed", "disk")).toBe("a guest's data");
+    await expect(read("renamed")).rejects.toThrow(/not permitted/);
+    await lab.waitFor("the warning", isReported, slowly);
+    const pools = await cluster.run("n2", "pool", "list");
+    expect([pools.includes("renamed"), pools.includes("guests")]).toEqual([true, false]);
+    expect((await cluster.cli("n1", "connect", "libvirt", "host")).stderr).toContain(
+      "ceph osd pool rename NEW-NAME guests",
+    );
+
+    await rename("renamed", "guests");
+    expect(await read("guests")).toBe("a guest's data");
+    await lab.waitFor("the warning to end", async () => !(await isReported()), slowly);
+    await cluster.run("n1", "connect", "remove", "host", "--force");
+  });
+
   it("daemons get new secrets for their deleted keys, and adopt a key that the operator has created", async () => {
     const osd = `osd.${(await diskOf("n2"))?.osd}`;
     const units = [osd, "mgr.n2", "mds.n2"];

@@ -19,6 +19,7 @@ import { clientRecords, deleteRecord, entityOf, saveRecord } from "./records.ts"
 import { setupScript, undoScript } from "./setup/scripts.ts";
 
 const callMs = 60_000;
+const refreshMs = 3_000;
 
 const authEntries = z.tuple([z.object({ key: z.string(), caps: z.record(z.string(), z.string()) })]);
 
@@ -64,6 +65,8 @@ export const connectClient: Handler<"connectClient"> = async (request, { cluster
   }
 
   const { storage, grants, notes } = await provideStorage(cluster, request, previous, call);
+  // A client's record is compared with the known pools, so a new pool must be known first.
+  if (previous === undefined && storage.pool !== null) await cluster.cephView.renewed(refreshMs);
   const caps = capabilitiesFor(kind, grants);
   const { fsid, monitors } = await ceph.monMap(call);
   const endpoints = monitorList({ ...monitorFacts(cluster), monitors });

@@ -2,13 +2,22 @@ import type { Feature } from "../../node/feature.ts";
 import { clientConditions, listClients, monitorGuards } from "./client-monitors.ts";
 import { connectClient, disconnectClient } from "./connect-client.ts";
 import { connectEndpoints } from "./contract.ts";
+import { missingPoolConditions } from "./missing-pools.ts";
 import { storageGuards } from "./storage-guards.ts";
 
 /** Outside clients: their storage, keys, setup scripts and monitor lists. */
 export const feature: Feature<typeof connectEndpoints> = {
   endpoints: connectEndpoints,
   guards: { ...monitorGuards, ...storageGuards },
-  conditions: ({ cluster }) => (cluster === null ? [] : clientConditions(listClients(cluster))),
+  conditions: ({ cluster }) => {
+    if (cluster === null) return [];
+    const clients = listClients(cluster);
+    const { health, maps } = cluster.cephView;
+    return [
+      ...clientConditions(clients),
+      ...(health === null ? [] : missingPoolConditions(clients, maps.pools)),
+    ];
+  },
   handlers: {
     connectedClients: (_, { cluster }) => listClients(cluster),
     connectClient,

@@ -52,7 +52,10 @@ export function planStorage(
   }
   if (named.pool != null && !existing.pools.some(({ name }) => name === named.pool)) {
     throw new MicrocephError("NOT_FOUND", `the pool ${named.pool} does not exist`, {
-      hint: hintFor(`pool create ${named.pool}`),
+      hint:
+        record === undefined
+          ? hintFor(`pool create ${named.pool}`)
+          : `If you renamed it, restore its name with \`ceph osd pool rename NEW-NAME ${named.pool}\`. If you removed it, run \`microceph connect remove ${record.name}\` to start again with empty storage.`,
     });
   }
   const { fs, folder, mount, pool, image } = record ?? chooseStorage(request, existing);
