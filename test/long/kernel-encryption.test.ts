@@ -60,12 +60,14 @@ kernelSuite("a kernel client and network encryption", () => {
     await client.ok("systemctl stop 'microceph-laptop-*'", deadlineMs);
     await client.ok(`${rbdCommand} device map images/laptop`, deadlineMs);
     expect(await readablePackets(rbdDevice)).toBeGreaterThan(0);
+    const sessions = await cluster.ceph("n1", "tell", "mon.n1", "sessions");
     const { stderr } = await cluster.cli("n1", "cluster", "encryption", "set", "strict", "--force");
-    expect(stderr).toMatch(/laptop at .*\[CLIENT_CONNECTED\]/);
+    expect(stderr, sessions).toMatch(/laptop at .*\[CLIENT_CONNECTED\]/);
     await client.ok(`${rbdCommand} device unmap ${rbdDevice}`, deadlineMs);
   });
 
   it("keeps its mount through the change to strict mode, where rbd map needs no option", async () => {
+    await cluster.ceph("n1", "config", "set", "global", "rbd_default_map_options", "noshare");
     await cluster.run("n1", "cluster", "encryption", "set", "strict", "--force");
     await client.ok(`${rbdCommand} device map images/laptop`, deadlineMs);
     expect(await readablePackets("/mnt/files/note", rbdDevice)).toBe(0);

@@ -42,7 +42,10 @@ const entriesOf: Readonly<Record<EncryptionMode, readonly ConfigEntry[]>> = {
 /** `rbd map` uses version 1 of the protocol unless this option or its command line says otherwise. */
 const mapOptions = global("rbd_default_map_options", "ms_mode=secure");
 
-function valueIn(entries: readonly ConfigEntry[], { section, key }: ConfigEntry): string | null {
+function valueIn(
+  entries: readonly ConfigEntry[],
+  { section, key }: Omit<ConfigEntry, "value">,
+): string | null {
   return entries.find((entry) => entry.section === section && entry.key === key)?.value ?? null;
 }
 
@@ -53,13 +56,29 @@ function modeChanges(present: readonly ConfigEntry[], mode: EncryptionMode): Con
     .map(({ entry, value }) => ({ ...entry, value }));
 }
 
-/** The changes that put a cluster into a mode. Map options that the operator has set are kept. */
+/** Adds `ms_mode=secure` to the map options of every section, unless the operator has chosen a mode there. */
+function addSecureMapping(present: readonly ConfigEntry[]): ConfigChange[] {
+  const extended = present
+    .filter(({ key, value }) => key === mapOptions.key && !value.includes("ms_mode="))
+    .map((entry) => ({ ...entry, value: [entry.value, mapOptions.value].filter(Boolean).join(",") }));
+  return valueIn(present, mapOptions) === null ? [mapOptions, ...extended] : extended;
+}
+
+function removeSecureMapping(present: readonly ConfigEntry[]): ConfigChange[] {
+  return present
+    .filter(({ key, value }) => key === mapOptions.key && value.split(",").at(-1) === mapOptions.value)
+    .map((entry) => ({ ...entry, value: entry.value.split(",").slice(0, -1).join(",") || null }));
+}
+
+/**
+ * The changes that put a cluster into a mode. Map options that the operator has set are kept. Ours are added last and
+ * removed first, so `ms_mode=secure` outside strict mode is always the operator's.
+ */
 export function encryptionChanges(present: readonly ConfigEntry[], mode: EncryptionMode): ConfigChange[] {
   const changes = modeChanges(present, mode);
-  const options = valueIn(present, mapOptions);
-  if (mode === "strict" && options === null) return [mapOptions, ...changes];
-  if (mode !== "strict" && options === mapOptions.value) return [...changes, { ...mapOptions, value: null }];
-  return changes;
+  if (mode === "strict") return [...changes, ...addSecureMapping(present)];
+  const wasStrict = valueIn(present, { section: "global", key: "ms_service_mode" }) === "secure";
+  return wasStrict ? [...removeSecureMapping(present), ...changes] : changes;
 }
 
 /** The mode that these options amount to, or `custom` if the operator has set any of them differently. */

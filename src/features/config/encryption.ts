@@ -66,6 +66,13 @@ const sessionsSchema = z.array(
 );
 
 /**
+ * The types of address with which a monitor lists a session of protocol version 1. A kernel does not know its own
+ * address when it first connects, and the monitor fills in the address but not its type
+ * (ProtocolV1::handle_client_banner). The type is `v1` only after the kernel has reconnected.
+ */
+const legacyAddressTypes = ["v1", "none"];
+
+/**
  * A kernel speaks one protocol version with all daemons, and reports no host name. Ceph's libraries use version 2 for
  * data even if they reach the monitors through version 1.
  */
@@ -79,9 +86,8 @@ export async function legacyKernelClients(
   );
   const clients = answers
     .flatMap((answer) => parseAnswer("sessions", sessionsSchema, answer))
-    .filter(
-      (one) => one.entity_name.startsWith("client.") && one.socket_addr.type === "v1" && !one.remote_host,
-    )
+    .filter(({ entity_name, remote_host }) => entity_name.startsWith("client.") && remote_host === "")
+    .filter(({ socket_addr }) => legacyAddressTypes.includes(socket_addr.type))
     .map(({ entity_name, socket_addr }) => `${entity_name} at ${socket_addr.addr.replace(/:\d+$/, "")}`);
   return [...new Set(clients)];
 }

@@ -42,3 +42,18 @@ it("keeps the operator's own map options", () => {
   const own = { section: "global", key: "rbd_default_map_options", value: "noshare" };
   expect(apply(apply([own], "strict"), "off")).toEqual([own]);
 });
+
+it.each(["global", "client"])("adds the secure mode to the operator's map options in %s", (section) => {
+  const own = { section, key: "rbd_default_map_options", value: "rxbounce" };
+  const strict = apply([own], "strict");
+  expect(strict).toContainEqual({ ...own, value: "rxbounce,ms_mode=secure" });
+  expect(encryptionChanges(strict, "strict")).toEqual([]);
+  expect(apply(strict, "off")).toEqual([own]);
+});
+
+it("keeps a mode that the operator has put into the map options", () => {
+  const own = { section: "global", key: "rbd_default_map_options", value: "ms_mode=prefer-crc" };
+  expect(apply([own], "strict")).toContainEqual(own);
+  const secure = { ...own, value: "rxbounce,ms_mode=secure" };
+  expect(apply([secure], "prefer")).toContainEqual(secure);
+});
