@@ -1,0 +1,157 @@
+// Types docs/tutorial.md step by step on real Ceph, and checks the results that its text promises.
+// With MICROCEPH_SCREENSHOTS=docs/images, it also takes the pictures of the README.
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { browserOn, picture, visit } from "../lab/support/browser.ts";
+import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { configureClient, connect } from "../lab/support/connected-client.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
+import { shownLines, type Typed, typeLines } from "../lab/support/manual.ts";
+import { terminalPicture } from "../lab/support/terminal-picture.ts";
+
+const members = ["n1", "n2", "n3"];
+/** A fourth machine, which is never admitted. */
+const outsider = "n4";
+
+/** Lab hosts cannot mount CephFS in the kernel, so the client writes and reads through libcephfs. */
+const writeAndReadNote = `
+import cephfs, sys
+with cephfs.LibCephFS(conffile=sys.argv[1], auth_id=sys.argv[2]) as fs:
+    note = fs.open("/note", "w+", 0o644)
+    fs.write(note, b"hello", 0)
+    fs.fsync(note, 0)
+    print(fs.read(note, 0, 100).decode())`;
+
+labSuite("docs/tutorial.md", () => {
+  let lab: Lab;
+  let cluster: LabCluster;
+  let directory = "";
+  const typedLines: string[] = [];
+
+  /** Types the commands under a heading, which must all succeed. Returns what the last one printed. */
+  const typeStep = async (
+    heading: string,
+    typed: Record<string, Typed> = {},
+    node = "n1",
+  ): Promise<string> => {
+    let printed = "";
+    const exec: Lab["exec"] = async (...call) => {
+      const result = await lab.exec(...call);
+      printed = result.stdout;
+      return result;
+    };
+    const lines = shownLines("tutorial.md", heading);
+    typedLines.push(...lines.map(({ text }) => text));
+    expect(await typeLines({ exec }, lines, typed, { "": [node] })).toEqual([]);
+    return printed;
+  };
+
+  beforeAll(async () => {
+    directory = await mkdtemp(join(tmpdir(), "microceph-tutorial-"));
+    lab = await Lab.up("tutorial", { nodes: 4, bare: true });
+    cluster = new LabCluster(lab);
+  });
+  afterAll(async () => {
+    await lab?.down();
+    await rm(directory, { recursive: true, force: true });
+  });
+
+  it("forms a cluster of three living members once the service runs", async () => {
+    const left = "test/package/three-machines.test.ts builds and installs the package";
+    await typeStep("1. Install the package", {
+      "npm run package": { left },
+      "apt-get install ./microceph-mesh_*.deb": { left },
+    });
+    await Promise.all(members.map((node) => lab.start(node)));
+    const printed = await typeStep(
+      "2. Check that the cluster has formed",
+      { "microceph mesh status": { first: () => cluster.formed(members, minutes(1)) } },
+      "n2",
+    );
+    for (const node of members) expect(printed).toMatch(new RegExp(`^\\W*${node}\\b.* alive\\b`, "m"));
+  });
+
+  it("stops admitting machines automatically", async () => {
+    await typeStep("3. Stop admitting machines automatically", {}, "n3");
+    await expect
+      .poll(() => cluster.run("n1", "mesh", "status"), { timeout: 30_000 })
+      .toMatch(/^Admission +approve/m);
+  });
+
+  it("is healthy and survives any one host after a disk was added to each", async () => {
+    const disks: string[] = [];
+    for (const node of members) disks.push(...(await lab.disk(node, "20G")));
+    const addListedDisks = async (): Promise<void> => {
+      for (const [index, node] of members.entries()) {
+        const disk = disks[index] ?? "";
+        expect(await cluster.run(node, "disk", "list")).toContain(disk);
+        if (node !== "n1") await cluster.run(node, "disk", "add", disk);
+      }
+    };
+    await typeStep("4. Add the disks", {
+      "microceph disk add /dev/sdb": { first: addListedDisks, as: `microceph disk add ${disks[0]}` },
+    });
+    await expect
+      .poll(() => cluster.run("n1", "status"), { timeout: 60_000, interval: 1_000 })
+      .toMatch(/^Health:? +HEALTH_OK[\s\S]*^Survives:? +any one host/m);
+    await terminalPicture(lab, "n1", "microceph status", "status");
+    await terminalPicture(lab, "n1", "microceph mesh status", "mesh-status");
+  });
+
+  it("creates the file system and the block device, and a key that can use them", async () => {
+    const left = "test/long/connect-linux.test.ts pastes the block into a machine with a real kernel";
+    const block = await typeStep("5. Mount the share", {
+      "echo hello >/mnt/files/note": { left },
+      "cat /mnt/files/note": { left },
+    });
+    const connection = await connect(cluster, "n1", "linux", "laptop");
+    expect(block).toContain(`key = ${connection.key}`);
+    expect(block).toContain("The file system files is mounted on /mnt/files.");
+    const { conf, options } = await configureClient(cluster, outsider, connection);
+    const user = connection.entity.replace("client.", "");
+    expect(await lab.run(outsider, ["python3", "-c", writeAndReadNote, conf, user], minutes(2))).toBe(
+      "hello\n",
+    );
+    expect(await lab.run(outsider, ["rbd", ...options, "info", "images/laptop"])).toContain("size 10 GiB");
+    expect((await lab.exec(outsider, ["rados", ...options, "-p", ".mgr", "ls"])).stderr).toContain(
+      "not permitted",
+    );
+  });
+
+  it("prints a link that opens the page once", async () => {
+    const [link = ""] = /https:\S+/.exec(await typeStep("6. Open the web page")) ?? [];
+    const browser = await browserOn(lab, "n1", directory);
+    try {
+      const page = await visit(browser, link);
+      page.setDefaultTimeout(60_000);
+      await page.getByText("The cluster is healthy: 3 nodes and 3 disks are working.").waitFor();
+      await page.getByText("3 copies, each on a different node.").waitFor();
+      await page
+        .getByRole("region", { name: "Capacity" })
+        .getByText(/The pool .* can store/)
+        .first()
+        .waitFor();
+      await expect.poll(() => page.getByLabel(/^Used space of osd/).count(), { timeout: 30_000 }).toBe(3);
+      await page.getByRole("button", { name: "Sign out" }).waitFor();
+      await picture(page, "page");
+      const second = await visit(browser, link);
+      expect(await second.getByRole("alert").innerText()).toContain("already been used");
+    } finally {
+      await browser.close();
+    }
+  });
+
+  it("makes a new machine wait for approval", async () => {
+    await lab.start(outsider);
+    await expect
+      .poll(async () => (await lab.mesh("n1")).pending.map(({ name }) => name), { timeout: 60_000 })
+      .toEqual([outsider]);
+  });
+
+  it("has no commands under other headings", () => {
+    expect(typedLines).toEqual(shownLines("tutorial.md").map(({ text }) => text));
+  });
+});
