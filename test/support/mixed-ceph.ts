@@ -12,6 +12,7 @@ import type { CrushMap, PlacementSnapshot } from "../../src/ceph/placement/snaps
 import { crushMapSchema } from "../../src/ceph/placement/snapshot-schemas.ts";
 import { ourRules } from "../../src/ceph/plan/failure-domain.ts";
 import type { MemberContext } from "../../src/node/member/member-context.ts";
+import { partialMember } from "./partial-member.ts";
 import { placementOf, settled, snapshotOf, type TestCluster } from "./placement.ts";
 
 /** Compiles the source of a map. Returns the map, and the source that `crushtool -d` makes of it. */
@@ -107,7 +108,7 @@ export class MixedCeph {
   }
 
   get member(): MemberContext {
-    return {
+    return partialMember({
       deps: {
         cephNode: {
           commands: this.commands,
@@ -115,9 +116,9 @@ export class MixedCeph {
           deps: { paths: {} },
         },
       },
-      journal: { members: () => new Set(["n1", "n2", "n3"]) },
+      journal: { members: () => new Map(["n1", "n2", "n3"].map((name) => [name, {}])) },
       document: { view: () => ({ settings: {}, removals: {} }) },
-    } as unknown as MemberContext;
+    });
   }
 
   get commands(): CephCommands {

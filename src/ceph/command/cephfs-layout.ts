@@ -20,6 +20,6 @@ export async function setRootPool(
   const args = ["--pdeathsig", "KILL", "ceph", "--version"];
   const { stdout } = await runProgram("setpriv", args, { deadlineMs, env, ...(signal && { signal }) });
   if (!stdout.includes("layout set")) {
-    throw new MicrocephError("PROGRAM_FAILED", `the Python of ceph did not set the data pool of ${fs}`);
+    throw new MicrocephError("PROGRAM_FAILED", `could not set the data pool of the file system ${fs}`);
   }
 }

@@ -117,7 +117,7 @@ function redundancyLimits(main: ClassSpace, hosts: readonly HostDisks[]): string
   }
   if (main.hosts < fewestPlaces) {
     return [
-      `No class has most of the space on three hosts, so pools have to use all disks alike to survive the failure of a host.`,
+      `The device class with the most space is on fewer than three hosts, so pools must use the disks of all classes to survive the failure of a host.`,
     ];
   }
   if (main.hosts > fewestPlaces) return [];

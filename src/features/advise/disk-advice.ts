@@ -81,7 +81,7 @@ export function diskRecommendations(plans: readonly HostPlan[]): Recommendation[
   const keepsFlash = plain.some(
     ({ disks }) => new Set(disks.map(({ deviceClass }) => deviceClass === "hdd")).size > 1,
   );
-  const why = keepsFlash ? " The flash disks serve better as a class of their own than as DB devices." : "";
+  const why = keepsFlash ? " The flash disks are more useful for pools of their own than as DB devices." : "";
   const commands = plain.flatMap(({ host, disks }) =>
     // Ceph guesses `ssd` for an NVMe disk.
     [...Map.groupBy(disks, ({ deviceClass }) => deviceClass === "nvme")].map(

@@ -43,7 +43,7 @@ export function planClassMove(
   if (deviceClass === null && !request.default) {
     throw new MicrocephError(
       "USAGE",
-      "--class any requires --default, because Ceph's autoscaler needs all pools to have a class or none",
+      "--class any requires --default, because Ceph's autoscaler works only if either all pools or no pools have a class",
     );
   }
   if (inClass(placedDisks(snapshot), deviceClass).length === 0) {

@@ -73,10 +73,11 @@ export const commands: CliCommand[] = [
 
   command("pool set-class", "Move pools to another device class, after showing how much data moves")
     .argument("[pool...]", "pools to move")
-    .requiredOption("--class <class>", "device class; any means all disks alike, and requires --default", [
-      ...deviceClasses,
-      "any",
-    ] as const)
+    .requiredOption(
+      "--class <class>",
+      "the new device class, or any to use the disks of all classes; any requires --default",
+      [...deviceClasses, "any"] as const,
+    )
     .option("--default", "change the default class, which moves every pool that has no class of its own")
     .option("--dry-run", "show the effect without changing anything")
     .option(...consentOption)

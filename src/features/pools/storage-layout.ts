@@ -199,7 +199,7 @@ function erasureTarget(
   const profile = erasure === "auto" ? best : erasure;
   if (profile === null) {
     notes.push(
-      `No erasure code would keep working with redundancy left when a host fails, so the data is replicated. Erasure coding needs ${kind} on four hosts, or two on each of three hosts.`,
+      `The data is replicated, because with these disks no erasure code would still have redundancy after a host fails. Erasure coding needs ${kind} on four hosts, or two on each of three hosts.`,
     );
     return null;
   }

@@ -113,7 +113,7 @@ describe("erasure coding", () => {
   it("says so and keeps replicas where no profile is safe", async () => {
     const ceph = await fresh({ n1: [100], n2: [100], n3: [100] });
     const { storage } = await pool(ceph, { erasure: "auto" });
-    expect(storage?.notes.join()).toContain("so the data is replicated");
+    expect(storage?.notes.join()).toContain("The data is replicated");
     expect(Object.keys(ceph.pools())).toEqual([".mgr", "new"]);
   });
 
