@@ -48,7 +48,10 @@ export function fileSystemsOf(answer: unknown): FileSystem[] {
  * gone (Ceph's documentation, "Recovering the file system after catastrophic Monitor store loss"). Idempotent.
  * @returns the names of the file systems
  */
-export async function restoreFileSystems(ceph: CephCommands, signal: AbortSignal): Promise<string[]> {
+export async function restoreFileSystems(
+  ceph: Pick<CephCommands, "run">,
+  signal: AbortSignal,
+): Promise<string[]> {
   const call = { deadlineMs: callTimeoutMs, signal };
   const found = fileSystemsOf(await ceph.run(["osd", "dump"], call));
   if (found.length === 0) return [];

@@ -6,6 +6,7 @@ import type { Refusal } from "../../../src/api/contract/shape.ts";
 import type { ForwardReply, ForwardRequest, Handlers, Served } from "../../../src/api/handlers.ts";
 import { notInitialized } from "../../../src/api/not-initialized.ts";
 import { MicrocephError } from "../../../src/errors/microceph-error.ts";
+import { advise } from "../../../src/features/advise/advise.ts";
 import { features } from "../../../src/features/features.ts";
 import type { FileSystemRow } from "../../../src/features/file-systems/contract.ts";
 import type { NfsExportRow } from "../../../src/features/nfs/contract.ts";
@@ -475,6 +476,11 @@ export class StubOperations implements Partial<Handlers> {
     this.#note("migrate", input);
     this.jobResult = { source: "n1", destination: "n2", moved: ["voter", "mon"] };
     return this.#newJob("cluster.migrate");
+  }
+
+  async advice() {
+    const free = [{ path: "/dev/sdb", sizeBytes: 2 ** 40, type: "sata", rotational: true }];
+    return advise({ hosts: [{ name: "n1", osds: [], free }], pools: [] });
   }
 
   async pools() {

@@ -32,6 +32,11 @@ describe("the guide through the first set-up", () => {
     expect(done.stdout.trim().split("\n")).toHaveLength(1);
   });
 
+  test("shows the recommendation for the disks", async () => {
+    await using api = await runServer();
+    expect((await guide(api, "", "")).stderr).toContain("\n  microceph disk add --target n1 /dev/sdb\n");
+  });
+
   test("asks again for what it cannot take, and joins the cluster that was chosen by its words", async () => {
     await using api = await runServer();
     fresh(api);

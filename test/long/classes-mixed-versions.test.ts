@@ -1,0 +1,119 @@
+// Erasure coding and classes on three hosts with two disks each. Only n1 runs this version; the others run the released one.
+import { afterAll, beforeAll, expect, it } from "vitest";
+import type { CephCommands } from "../../src/ceph/command/commands.ts";
+import { parseOutput } from "../../src/ceph/command/words.ts";
+import { restoreFileSystems } from "../../src/control/monitors/file-systems.ts";
+import type { Connection } from "../../src/features/connect/contract.ts";
+import type { FileSystemRow } from "../../src/features/file-systems/contract.ts";
+import type { PoolRow } from "../../src/features/pools/contract.ts";
+import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { trio } from "../lab/support/healthy-trio.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
+import { useVersion } from "../lab/support/released.ts";
+
+labSuite("classes and erasure coding next to members of the released version", () => {
+  let lab: Lab;
+  let cluster: LabCluster;
+
+  const json = async <T>(...args: string[]): Promise<T> =>
+    JSON.parse(await cluster.run("n1", ...args, "--format", "json")) as T;
+  const shell = (script: string): Promise<string> => lab.run("n1", ["sh", "-ec", script], minutes(2));
+  const inFileSystem = (script: string): Promise<string> =>
+    shell(`m=$(mktemp -d); ceph-fuse --client_fs home $m >&2; trap 'umount $m' EXIT; ${script}`);
+
+  beforeAll(async () => {
+    useVersion("d72783f");
+    lab = await Lab.up("classes-mixed", { nodes: 3 });
+    cluster = new LabCluster(lab);
+    await cluster.formedWithDisks(trio, async () => ["loop,1G,2"]);
+    useVersion("current");
+    await lab.kill("n1", "daemon");
+    await cluster.holder("n2", ({ name }) => name !== "n1");
+    await lab.start("n1");
+    await cluster.formed(trio);
+    await cluster.run("n1", "waitready", "--timeout", "120");
+    await lab.waitFor(
+      "copies on different hosts",
+      async () => (await cluster.defaultRule("n1")).domain === "host",
+      minutes(2),
+    );
+  });
+  afterAll(async () => {
+    useVersion("current");
+    await lab?.down();
+  });
+
+  it("an older member refuses the options instead of ignoring them", async () => {
+    for (const command of [
+      "pool create p --erasure auto",
+      "fs create f --class hdd",
+      "enable rgw --erasure auto",
+      "disk add loop,1G,1 --class ssd",
+    ]) {
+      const { exitCode, stderr } = await cluster.cli("n2", ...command.split(" "));
+      process.stdout.write(`${command}: ${stderr}`);
+      expect(exitCode, command).not.toBe(0);
+    }
+    expect((await json<PoolRow[]>("pool", "list")).filter(({ pool }) => pool !== ".mgr")).toEqual([]);
+    expect(await json("disk", "list")).toHaveProperty("ConfiguredDisks.length", 6);
+  });
+
+  it("an older member runs a gateway on erasure-coded pools", async () => {
+    expect(await cluster.run("n1", "enable", "rgw", "--erasure", "auto", "--target", "n2")).toContain(
+      "erasure-coded 3+3",
+    );
+    expect((await cluster.holder("n1")).name).not.toBe("n1");
+  });
+
+  it("the key of a connected hypervisor can create and write erasure-coded images", async () => {
+    await cluster.run("n1", "pool", "create", "vms", "--erasure", "auto", "--pg-num", "8");
+    const { entity, key } = await json<Connection>("connect", "libvirt", "host1", "--pool", "vms");
+    const rbd = `rbd -n ${entity} --key ${key} --no-progress`;
+    await shell(`echo shards | ${rbd} import - vms/disk`);
+    expect(await cluster.rados("n1", ["-p", "vms.data", "ls"])).toMatch(/^rbd_data\./m);
+  });
+
+  it("an erasure-coded file system is restored after the loss of the monitors' map of file systems", async () => {
+    await cluster.run("n1", "fs", "create", "home", "--erasure", "auto");
+    await inFileSystem("echo kept >$m/old");
+    await shell("ceph fs fail home --yes-i-really-mean-it; ceph fs rm home --yes-i-really-mean-it");
+    const ceph: Pick<CephCommands, "run"> = {
+      run: async (words) => parseOutput(await cluster.ceph("n1", "-f", "json", ...words)),
+    };
+    expect(await restoreFileSystems(ceph, AbortSignal.timeout(120_000))).toEqual(["home"]);
+    await lab.waitFor(
+      "a metadata server for the restored file system",
+      async () => (await json<FileSystemRow[]>("fs", "list"))[0]?.active.length === 1,
+      { ...minutes(2), everyMs: 1000 },
+    );
+    expect(await inFileSystem("cat $m/old; echo new >$m/new")).toContain("kept");
+    expect((await cluster.rados("n1", ["-p", "cephfs.home.erasure", "ls"])).trim().split("\n")).toHaveLength(
+      2,
+    );
+  });
+
+  it("a disk whose class Ceph guesses takes no data from pools of another class", async () => {
+    const [guess] = await cluster.cephJson<string[]>("n1", "osd", "crush", "class", "ls");
+    const osds = (await cluster.cephJson<number[]>("n1", "osd", "ls")).map(String);
+    await cluster.run("n1", "disk", "set-class", ...osds, "--class", "nvme");
+    const placement = async (): Promise<string> =>
+      shell(
+        "m=$(mktemp); ceph osd getmap -o $m 2>/dev/null; osdmaptool $m --test-map-pgs-dump 2>/dev/null | grep -E '^[0-9]+\\.[0-9a-f]+\\s'",
+      );
+    await cluster.ceph("n1", "balancer", "off");
+    const before = await placement();
+    const { stderr } = await cluster.cli("n1", "disk", "add", "loop,1G,1");
+    expect(stderr).toContain(`existing pools stay on the nvme disks, and no pool uses ${guess} disks yet`);
+    expect(await placement()).toBe(before);
+  });
+
+  it("3+3 keeps working while one of the three hosts is off", async () => {
+    await lab.kill("n3", "all");
+    expect(
+      await shell(
+        "echo more | rbd import --no-progress - vms/second; rbd export --no-progress vms/disk - | head -1",
+      ),
+    ).toContain("shards");
+  });
+});
