@@ -14,6 +14,7 @@ const benches: Readonly<Record<string, () => Promise<{ readonly bench: Bench }>>
   cli: () => import("./cli.ts"),
   discovery: () => import("./discovery.ts"),
   disks: () => import("./disks.ts"),
+  erasure: () => import("./erasure.ts"),
   events: () => import("./events.ts"),
   formation: () => import("./formation.ts"),
   growth: () => import("./growth.ts"),
