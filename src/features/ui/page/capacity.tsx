@@ -11,7 +11,9 @@ interface Props {
   readonly report: Capacity;
 }
 
-/** Pools that are listed by name. A cluster with S3 has several more that only hold metadata. */
+/** The pools of file systems and of S3 that hold no files or objects. */
+const metadataPool = /^(?:cephfs\..+\.meta|\.rgw\.root|default\.rgw\.(?!buckets\.data$).+)$/;
+/** Pools that are listed by name. */
 const mostPools = 4;
 /** A smaller stranded part of a host is the normal unevenness of Ceph's placement. */
 const notableStranded = 0.1;
@@ -21,7 +23,7 @@ export function FreeSpace({
   usage,
 }: Props & { readonly usage: CephHealth["usage"] | undefined }): VNode {
   const pools = report.pools
-    .filter(({ internal }) => !internal)
+    .filter(({ internal, pool }) => !internal && !metadataPool.test(pool ?? ""))
     .toSorted((a, b) => (b.storedBytes ?? 0) - (a.storedBytes ?? 0));
   const spaces = pools.length > 0 || report.space === null ? pools.slice(0, mostPools) : [report.space];
   const stranded = report.hosts.filter((host) => host.strandedBytes > host.sizeBytes * notableStranded);
