@@ -117,7 +117,8 @@ export const errorCodes = {
   CLASS_NEEDED: {
     http: 409,
     exit: 4,
-    meaning: "A pool can have a device class only if the existing pools have one too.",
+    meaning:
+      "A pool can have a device class only if the existing pools have one too, or can safely be given one.",
     remedy:
       "Give the existing pools a class, for example with `microceph pool set-class --default --class hdd`, or omit --class. Nothing was changed.",
   },

@@ -117,7 +117,7 @@ export class MixedCeph {
         },
       },
       journal: { members: () => new Map(["n1", "n2", "n3"].map((name) => [name, {}])) },
-      document: { view: () => ({ settings: {}, removals: {} }) },
+      document: { view: () => ({ settings: {}, removals: {}, nodes: {} }) },
     });
   }
 

@@ -22,6 +22,8 @@ export interface ClassFacts extends CrushFacts {
   readonly osds: readonly (CrushFacts["osds"][number] & { readonly deviceClass: string | null })[];
   readonly defaultClass: string | null;
   readonly classPools: readonly ClassPool[];
+  /** With `givesWay`, the classes of the OSDs whose removal was confirmed. Pools of other classes are not narrowed. */
+  readonly leavingClasses?: readonly (string | null)[];
 }
 
 /**
@@ -29,11 +31,18 @@ export interface ClassFacts extends CrushFacts {
  * default class, and every other managed pool follows the class that it uses.
  */
 export function planDomains(facts: ClassFacts, limits: CrushLimits): CrushPlan {
-  const plan = planFailureDomain({ ...facts, osds: inClass(facts.osds, facts.defaultClass) }, limits);
+  const givesWay = (deviceClass: string | null): boolean =>
+    facts.givesWay === true && (deviceClass === null || facts.leavingClasses?.includes(deviceClass) === true);
+  const plan = planFailureDomain(
+    { ...facts, givesWay: givesWay(facts.defaultClass), osds: inClass(facts.osds, facts.defaultClass) },
+    limits,
+  );
   const withStep = (next: CrushStep): CrushPlan => ({ ...plan, next, reasons: [next.reason] });
 
   // One removal can take the third host from several classes, and must be judged with all of them narrowed.
-  const cramped = facts.givesWay ? facts.classPools.filter((pool) => isCramped(facts, pool)) : [];
+  const cramped = facts.classPools.filter(
+    (pool) => givesWay(pool.shape.deviceClass ?? facts.defaultClass) && isCramped(facts, pool),
+  );
   const [first] = cramped;
   if (first !== undefined) {
     if (plan.next?.to === "osd")

@@ -10,9 +10,9 @@ export interface SharedHosts {
   readonly hosts: number;
   /**
    * `domain`: the failure domain can be wider. `rule`: a rule that is not ours allows it, and this one would not.
-   * `hosts`: there are too few to keep them apart.
+   * `hosts`: there are too few to keep them apart. `class`: the pools' device class is on too few of the hosts.
    */
-  readonly mendedBy: "domain" | "hosts" | { readonly rule: string | null };
+  readonly mendedBy: "domain" | "hosts" | "class" | { readonly rule: string | null };
 }
 
 type LiveOsd = Pick<OsdNode, "host"> & Partial<Pick<OsdNode, "deviceClass">>;
@@ -27,13 +27,24 @@ export function sharedHosts(
   osds: readonly LiveOsd[],
 ): SharedHosts[] {
   const byClass = Map.groupBy(pools, (pool) => rules.find(({ id }) => id === pool.crushRule)?.deviceClass);
-  return [...byClass].flatMap(([deviceClass, classPools]) =>
-    sharedInClass(
-      classPools,
-      rules.filter((rule) => rule.deviceClass === deviceClass),
-      inClass(osds, deviceClass),
-    ),
-  );
+  const hostsOf = (some: readonly LiveOsd[]): number => new Set(some.map(({ host }) => host)).size;
+  return [...byClass].flatMap(([deviceClass, classPools]): SharedHosts[] => {
+    const classRules = rules.filter((rule) => rule.deviceClass === deviceClass);
+    const classOsds = inClass(osds, deviceClass);
+    const hosts = hostsOf(classOsds);
+    if (hosts >= Math.min(fewestPlaces, hostsOf(osds)))
+      return sharedInClass(classPools, classRules, classOsds);
+    const loose = classPools.filter(({ size, crushRule }) => {
+      const rule = rules.find(({ id }) => id === crushRule);
+      return (
+        size > 1 &&
+        rule?.failureDomain === "osd" &&
+        rule.name !== twoHostTarget.rule &&
+        !ruleShape(rule.name)?.pairs
+      );
+    });
+    return loose.length === 0 ? [] : [{ pools: loose.map(nameOf), hosts, mendedBy: "class" }];
+  });
 }
 
 function sharedInClass(

@@ -89,6 +89,11 @@ export function leavingOsds(removals: Readonly<Record<string, OsdRemoval>>): num
     .sort((a, b) => a - b);
 }
 
+/** The device classes of these OSDs, whether they are up or down. */
+export function classesOfOsds({ tree }: Pick<CrushState, "tree">, ids: readonly number[]): (string | null)[] {
+  return tree.osds.filter(({ id }) => ids.includes(id)).map(({ deviceClass }) => deviceClass);
+}
+
 /** The OSDs that are up, in, and below a host. */
 export function liveOsds(tree: OsdTree): OsdTree["osds"] {
   return tree.osds.filter((osd) => osd.up && osd.reweight > 0 && osd.host !== null);

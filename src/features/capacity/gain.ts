@@ -9,10 +9,10 @@ import { ruleAtLevel, ruleShape } from "../../ceph/plan/rule-names.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { crushOptions } from "../failure-domain/planner.ts";
 import {
+  automaticSeparation,
   classesBySpace,
   hasOnlyInternalPools,
   placedDisks,
-  separationEdits,
 } from "../pools/default-class.ts";
 import { hostNames, type LiveFacts } from "./assessment.ts";
 import type { CapacityPlan } from "./contract.ts";
@@ -132,7 +132,7 @@ function checkPredictable({ snapshot, hasUsage }: Reading, disks: readonly Added
   }
 }
 
-/** `disk add` keeps complete pools off the first disks of another class (`keepPoolsInPlace`). */
+/** `disk add` may keep the pools off the first disks of another class (`keepPoolsInPlace`). */
 async function separationFor(
   model: Pick<PlacementModel, "predict">,
   snapshot: PlacementSnapshot,
@@ -144,8 +144,7 @@ async function separationFor(
     ({ deviceClass }) => deviceClass !== undefined && !present.includes(deviceClass),
   );
   if (!isForeign || hasOnlyInternalPools(snapshot)) return [];
-  const { pools } = await model.predict(snapshot, [], signal);
-  return pools.every(({ unmappable }) => unmappable === 0) ? separationEdits(snapshot) : [];
+  return automaticSeparation(model, snapshot, [], signal);
 }
 
 /** Once three hosts have disks of a pool's class, the leader moves the pool from a rule over OSDs to one over hosts. */

@@ -8,6 +8,7 @@ import { guessedClass } from "../../ceph/disks/guessed-class.ts";
 import { systemRoots } from "../../ceph/disks/inventory.ts";
 import { patternTest } from "../../ceph/disks/match/pattern-test.ts";
 import { readTable } from "../../ceph/disks/partitions.ts";
+import { leavingOsds } from "../../control/crush/crush-facts.ts";
 import { renewKey } from "../../control/renew-key.ts";
 import { type OsdId, osdId } from "../../ids/ids.ts";
 import { untilCephAnswers } from "../../node/ceph-wait.ts";
@@ -58,10 +59,16 @@ export const addDisksJob = defineJob({
             source.kind === "device" ? source.path : node.deps.paths.data,
           );
           const classes = await Promise.all(paths.map((path) => request.deviceClass ?? guessedClass(path)));
-          return keepPoolsInPlace(commandsOf(cluster), node.placement, classes, {
-            deadlineMs: 60_000,
-            signal: tools.signal,
-          });
+          const leaving = leavingOsds(cluster.document.view().removals);
+          return keepPoolsInPlace(
+            commandsOf(cluster),
+            node.placement,
+            { classes, leaving },
+            {
+              deadlineMs: 60_000,
+              signal: tools.signal,
+            },
+          );
         },
         onUp: () => {
           cluster.upkeep.publishFacts();

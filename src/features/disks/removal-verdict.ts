@@ -79,7 +79,7 @@ export async function judgeRemoval(
       forecast,
       new MicrocephError(
         "OSD_NEEDED",
-        `${name} is needed: without it, ${summarize(pools.map(unmappableText))} (${leavers.how})${downNote}`,
+        `${name} is needed: without it, ${summarize(pools.map(unmappableText))} (${leavers.how})${downNote}${otherClassNote(forecast, pools)}`,
         { data: { osds: [...osds], pools: pools.map((pool) => pool.name), ...countsOf(pools) } },
       ),
     );
@@ -133,6 +133,13 @@ function shrinkCephsOwnPools({ osds, pools, crush }: PlacementSnapshot, going: r
   return pools
     .filter(({ name, applications, size }) => isCephsOwn(name, applications) && size > left && left > 0)
     .map(({ name }) => ({ kind: "set-pool", pool: name, size: left }));
+}
+
+/** A disk of another class can stand in for a failing one, but only after it has been given that class. */
+function otherClassNote({ osds }: Forecast, pools: readonly PoolForecast[]): string {
+  const deviceClass = pools.find((pool) => pool.deviceClass !== null)?.deviceClass;
+  if (deviceClass == null || osds.every((osd) => osd.deviceClass === deviceClass)) return "";
+  return `. To let a disk of another class stand in, run \`microceph disk set-class osd.N --class ${deviceClass}\` first`;
 }
 
 function countsOf([pool]: readonly PoolForecast[]): { copies: number; left: number } {

@@ -9,7 +9,13 @@ import { inClass } from "../../ceph/plan/rule-names.ts";
 import { planTopology } from "../../ceph/plan/topology.ts";
 import { fitsTwoHosts } from "../../ceph/plan/two-hosts.ts";
 import type { CrushChange } from "../../control/crush/crush-estimate.ts";
-import { type CrushState, isCephsOwn, readCrush, stayingOsds } from "../../control/crush/crush-facts.ts";
+import {
+  type CrushState,
+  classesOfOsds,
+  isCephsOwn,
+  readCrush,
+  stayingOsds,
+} from "../../control/crush/crush-facts.ts";
 import { kinds, poolProfileBody } from "../../control/decisions.ts";
 import type { Planner, Proposal } from "../../control/engine/controller.ts";
 import type { PlannerDeps } from "../../control/engine/planner-deps.ts";
@@ -141,6 +147,10 @@ export function crushPlanner(
         spec,
         osds,
         givesWay: spec.giveWayTo?.some((uuid) => removals[uuid] !== undefined) ?? false,
+        leavingClasses: classesOfOsds(
+          state,
+          spec.giveWayTo?.flatMap((uuid) => removals[uuid]?.osd ?? []) ?? [],
+        ),
         stableMs: steadyHosts.forMs(places, deps.now()),
       },
       { settleMs },

@@ -171,7 +171,8 @@ class Guide {
       const what = path === "all" ? { all_available: true, path: [] } : { path: [path] };
       await this.#tolerantly(async () => {
         const job = await this.#session.finish(await client.addDisks({ ...what, wipe, encrypt }));
-        const { report } = job.result as unknown as DiskReport;
+        const { report, warnings = [] } = job.result as unknown as DiskReport;
+        for (const warning of warnings) this.#say(`Warning: ${warning}`);
         for (const line of report) {
           this.#say(`${line.path}: ${line.report}${line.error === "" ? "" : `, ${line.error}`}`);
         }

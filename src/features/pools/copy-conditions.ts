@@ -1,5 +1,6 @@
 import type { Condition } from "../../api/contract/health.ts";
 import type { SharedHosts } from "../../ceph/plan/shared-hosts.ts";
+import { counted } from "../../ids/counted.ts";
 import { warning } from "../status/condition.ts";
 
 /** Pools that are named; more are counted. */
@@ -12,6 +13,11 @@ export function copyConditions(found: readonly SharedHosts[]): Condition[] {
     if (mendedBy === "hosts") {
       const text = `all ${which} and be lost if it fails; add disks on a third host to keep them apart`;
       return { code: "COPIES_SHARE_HOST", severity: "info", text: hosts === 2 ? text : `all ${which}` };
+    }
+    if (mendedBy === "class") {
+      const cause = `their device class is on only ${counted(hosts, "host")}`;
+      const text = `${which}, because ${cause}; add disks of that class to other hosts, or let the pools of the default class use all disks: microceph pool set-class --default --class any`;
+      return warning("COPIES_SHARE_HOST", text);
     }
     const command =
       mendedBy === "domain"

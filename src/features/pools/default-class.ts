@@ -1,10 +1,13 @@
 import type { CrushEdit } from "../../ceph/placement/changes.ts";
-import { CrushTree } from "../../ceph/placement/crush-tree.ts";
+import { CrushTree, domainsOf } from "../../ceph/placement/crush-tree.ts";
 import { defaultClassIn, ruleChanges } from "../../ceph/placement/managed-rules.ts";
+import type { PlacementModel } from "../../ceph/placement/placement-model.ts";
 import type { PlacementSnapshot, Rule } from "../../ceph/placement/snapshot.ts";
-import { ourRules, twoHostRule } from "../../ceph/plan/failure-domain.ts";
+import { fewestPlaces, ourRules, twoHostRule } from "../../ceph/plan/failure-domain.ts";
 import { ruleShape } from "../../ceph/plan/rule-names.ts";
 import { isCephsOwn } from "../../control/crush/crush-facts.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import type { KnowsMembers } from "../../node/member/member-roles.ts";
 
 /** An OSD that CRUSH can choose. It may be down or out at the moment. */
 export interface PlacedDisk {
@@ -88,6 +91,64 @@ export function separationEdits(snapshot: PlacementSnapshot): CrushEdit[] {
   if (only === null || others.length > 0) return [];
   const edits = defaultClassEdits(snapshot, only);
   return edits.some((edit) => edit.kind === "set-rule-class" && edit.keepsMapping) ? edits : [];
+}
+
+/**
+ * The edits with which the cluster keeps pools off a new class by itself. There are none unless the pools could gain no
+ * redundancy from new disks: they are spread over three or more hosts, are complete, and no OSD is down or leaving.
+ */
+export async function automaticSeparation(
+  model: Pick<PlacementModel, "predict">,
+  snapshot: PlacementSnapshot,
+  leaving: readonly number[],
+  signal?: AbortSignal,
+): Promise<CrushEdit[]> {
+  const { crush, pools } = snapshot;
+  const isSpread = crush.rules
+    .filter(({ name }) => pools.some(({ rule }) => rule === name))
+    .every((rule) => rule.name !== twoHostRule && (domainsOf(rule)[0] ?? "osd") !== "osd");
+  if (!isSpread || disksPerHost(placedDisks(snapshot)).length < fewestPlaces) return [];
+  if (missingDisks(snapshot, leaving).length > 0) return [];
+  const forecast = await model.predict(snapshot, [], signal);
+  return forecast.pools.every(({ unmappable }) => unmappable === 0) ? separationEdits(snapshot) : [];
+}
+
+/** The OSDs in the CRUSH tree that are down, out or leaving. */
+export function missingDisks({ crush, osds }: PlacementSnapshot, leaving: readonly number[]): number[] {
+  const tree = new CrushTree(crush);
+  return osds
+    .filter(
+      ({ id, up, reweight }) =>
+        tree.above(id, "host") !== null && (!up || reweight === 0 || leaving.includes(id)),
+    )
+    .map(({ id }) => id);
+}
+
+/** Whether another member runs a version that does not know device classes. Such a member publishes no `cephLinks`. */
+export function hasOlderMembers({ journal, document, self }: KnowsMembers): boolean {
+  const { nodes } = document.view();
+  return [...journal.members().keys()].some((peer) => peer !== self && nodes[peer]?.cephLinks === undefined);
+}
+
+/**
+ * A leader of an earlier version counts the hosts of all classes. It would spread pools over three hosts although the
+ * default class is on fewer, and their I/O would stop. Throws CLASS_NEEDED.
+ */
+export function checkOlderLeader(
+  snapshot: PlacementSnapshot,
+  edits: readonly CrushEdit[],
+  isMixed: () => boolean,
+): void {
+  for (const edit of edits) {
+    if (edit.kind !== "set-rule-class" || edit.deviceClass === null) continue;
+    const disks = placedDisks(snapshot).filter(({ deviceClass }) => deviceClass === edit.deviceClass);
+    if (disksPerHost(disks).length >= fewestPlaces || !isMixed()) continue;
+    throw new MicrocephError(
+      "CLASS_NEEDED",
+      `${edit.deviceClass} cannot become the default class, because it is on fewer than three hosts and a member runs an earlier version of MicroCeph Mesh`,
+      { hint: "Upgrade MicroCeph Mesh on every member first, or omit --class. Nothing was changed." },
+    );
+  }
 }
 
 function classesOf({ steps }: Rule): (string | null)[] {

@@ -16,6 +16,7 @@ import { layoutExecutor } from "./layout-decisions.ts";
 import { createPool, planPool } from "./new-pools.ts";
 import { checkPoolRemoval, listPools, removePoolJob } from "./pools.ts";
 import { checkReplicas, previewReplicas, setReplicasJob } from "./replicas.ts";
+import { unusedDiskConditions } from "./unused-disks.ts";
 
 function poolConditions({
   cephView,
@@ -32,7 +33,7 @@ function poolConditions({
   const sharing = cephView.sharing.filter(
     ({ mendedBy, hosts }) => layout.length === 0 || mendedBy !== "hosts" || hosts > 2,
   );
-  return [...layout, ...copyConditions(sharing)];
+  return [...layout, ...copyConditions(sharing), ...unusedDiskConditions(cephView.maps)];
 }
 
 /** Pools, and how many copies they keep. */

@@ -12,6 +12,7 @@ import {
   spreadOf,
 } from "../../ceph/plan/erasure.ts";
 import { type FailureDomain, fewestPlaces, ourRules, twoHostRule } from "../../ceph/plan/failure-domain.ts";
+import { fullSize } from "../../ceph/plan/pool-profile.ts";
 import { inClass, ruleName } from "../../ceph/plan/rule-names.ts";
 import { isManagedRule, type PoolTarget } from "../../ceph/plan/two-hosts.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
@@ -23,6 +24,7 @@ import {
   defaultClassEdits,
   disksPerHost,
   hasOnlyInternalPools,
+  missingDisks,
   type PlacedDisk,
   placedDisks,
   separationEdits,
@@ -125,7 +127,7 @@ function classOfDefault({ crush }: PlacementSnapshot, defaults: PoolTarget): str
  * names it, or if the disks are mixed and no pool has data yet.
  */
 function separate(
-  { snapshot, defaults }: StorageFacts,
+  { snapshot, defaults, leaving }: StorageFacts,
   disks: readonly PlacedDisk[],
   chosen: string | null,
 ): CrushEdit[] {
@@ -133,11 +135,22 @@ function separate(
   const classes = classesBySpace(disks);
   if (classes.length < 2) return chosen === null ? [] : separationEdits(snapshot);
   if (!hasOnlyInternalPools(snapshot) || !isManagedRule(defaults.rule)) return [];
-  // Unless the operator asks for classes, the default must not leave most of the space unused.
-  const candidates = chosen === null ? classes.slice(0, 1) : classes;
-  const deviceClass = candidates.find(
-    (name) => name !== null && canReplace(inClass(disks, name), disks, defaults),
+  // The default class must also suit Ceph's own pools and later pools, whatever size this request has.
+  const size = Math.max(
+    defaults.size,
+    Math.min(fullSize, disks.length),
+    ...snapshot.pools.map((pool) => pool.size),
   );
+  const suits = (name: string | null): boolean =>
+    name !== null && canReplace(inClass(disks, name), disks, { ...defaults, size });
+  // Unless the operator asks for classes, the default must neither leave most of the space unused, nor keep the pools
+  // from hosts that they will need.
+  const [largest = null] = classes;
+  const isSafeUnasked =
+    defaults.rule !== twoHostRule &&
+    missingDisks(snapshot, leaving).length === 0 &&
+    disksPerHost(inClass(disks, largest)).length >= Math.max(fewestPlaces, size);
+  const deviceClass = (chosen !== null ? classes : isSafeUnasked ? [largest] : []).find(suits);
   return deviceClass == null ? [] : defaultClassEdits(snapshot, deviceClass);
 }
 

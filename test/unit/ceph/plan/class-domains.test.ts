@@ -58,11 +58,23 @@ it("narrows nothing because hosts have failed", () => {
 
 it("narrows replicated pools of every class for a confirmed removal, but never an erasure-coded pool", () => {
   const pools = [{ name: "plain", rule: ourRules.host, size: 3 }];
-  const facts = { pools, classPools: [pool("auto_host_ssd"), pool("erasure_host", 4)], givesWay: true };
+  const facts = {
+    pools,
+    classPools: [pool("auto_host_ssd"), pool("erasure_host", 4)],
+    givesWay: true,
+    leavingClasses: ["hdd", "ssd"],
+  };
   expect(next(3, 2, facts)).toMatchObject({ to: "osd", pools: ["auto_host_ssd"], keepsDefault: true });
   expect(next(2, 2, facts)?.pools).toEqual(["plain", "auto_host_ssd"]);
   const spec = { level: "osd", downgrade: true } as const;
   expect(next(4, 3, { classPools: facts.classPools, defaultRule: ourRules.osd, spec })?.pools).toEqual([
     "auto_host_ssd",
   ]);
+});
+
+it("does not narrow another class whose host reboots during a confirmed removal", () => {
+  const facts = { classPools: [pool("auto_host_ssd")], givesWay: true };
+  expect(next(3, 2, { ...facts, leavingClasses: ["hdd"] })).toBeNull();
+  const pools = [{ name: "plain", rule: ourRules.host, size: 3 }];
+  expect(next(2, 3, { ...facts, pools, leavingClasses: ["ssd"] })).toBeNull();
 });

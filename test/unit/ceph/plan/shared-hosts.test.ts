@@ -42,3 +42,14 @@ it.each([
 ] as const)("copies on one host: %s", (_what, pools, there, found) => {
   expect(sharedHosts(pools, rules, there)).toEqual(found);
 });
+
+it("counts only the hosts that have a pool's device class", () => {
+  const rule = { id: 4, name: "microceph_auto_osd_ssd", failureDomain: "osd", deviceClass: "ssd" };
+  const ssds = osds(3, 1).map((osd) => ({ ...osd, deviceClass: "ssd" }));
+  expect(sharedHosts([pool("a", 4)], [...rules, rule], [...osds(1, 1, 1), ...ssds])).toEqual([
+    { pools: ["a"], hosts: 2, mendedBy: "class" },
+  ]);
+  expect(sharedHosts([pool("a", 4)], [...rules, rule], [...osds(1, 1, 1), ...ssds.slice(0, 3)])).toEqual([
+    { pools: ["a"], hosts: 1, mendedBy: "class" },
+  ]);
+});

@@ -215,6 +215,16 @@ it("explains why a huge disk in one host would lower what the cluster survives",
   expect(await notesFor(100)).not.toContain("Do not add");
 });
 
+it("predicts that the first disk of another class takes no data", async () => {
+  const pools = [{ name: "data", storedGib: 50 }];
+  const reading = readingOf(await snapshotOf({ hosts: { n1: [100], n2: [100], n3: [100] }, pools }));
+  const disk = { kind: "add-osd", host: "n1", sizeBytes: 100 * gib, deviceClass: "ssd" } as const;
+  expect(await planGain(model, { reading, live, isDomainAutomatic: true }, [disk])).toMatchObject({
+    movedBytes: 0,
+    notes: expect.arrayContaining(["No pool would store data on a new disk in n1."]),
+  });
+});
+
 describe("a disk in a third host", () => {
   const planWith = async (sizeGib: number) => {
     const pools = [{ name: "data", rule: ourRules.osd, storedGib: 50 }];

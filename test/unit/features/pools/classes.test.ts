@@ -37,7 +37,7 @@ async function mappings(snapshot: PlacementSnapshot, changes: readonly Change[] 
 }
 
 function addDisks(ceph: MixedCeph, ...classes: string[]): Promise<string[]> {
-  return keepPoolsInPlace(ceph.commands, ceph.member.deps.cephNode.placement, classes, {});
+  return keepPoolsInPlace(ceph.commands, ceph.member.deps.cephNode.placement, { classes, leaving: [] }, {});
 }
 
 describe("the first disks of another class", () => {
@@ -60,6 +60,34 @@ describe("the first disks of another class", () => {
     const ceph = await MixedCeph.of({ hosts: { n1: [100], n2: [100] }, pools: [{ name: "old" }] });
     expect(await addDisks(ceph, "ssd")).toEqual([expect.stringContaining("data moves to the new ssd disks")]);
     expect(ceph.changes).toBe(0);
+  });
+
+  it.each<[string, TestCluster]>([
+    ["one disk", { hosts: { n1: [100] }, pools: [{ name: "old", size: 1, rule: "microceph_auto_osd" }] }],
+    ["one host", { hosts: { n1: [100, 100, 100] }, pools: [{ name: "old", rule: "microceph_auto_osd" }] }],
+    ["two hosts", { hosts: { n1: [100], n2: [100] }, pools: [{ name: "old", size: 2 }] }],
+    ["a rule over disks", { ...uniform, pools: [{ name: "old", rule: "microceph_auto_osd" }] }],
+  ])("are used by a growing cluster with %s", async (_, cluster) => {
+    const ceph = await MixedCeph.of(cluster);
+    expect([await addDisks(ceph, "ssd"), ceph.changes]).toEqual([[expect.stringContaining("data moves")], 0]);
+  });
+
+  it("can stand in for a disk that is down or leaving", async () => {
+    const ceph = await MixedCeph.of(uniform);
+    await keepPoolsInPlace(
+      ceph.commands,
+      ceph.member.deps.cephNode.placement,
+      { classes: ["ssd"], leaving: [1] },
+      {},
+    );
+    const whole = ceph.copy();
+    ceph.snapshot = applyChanges(ceph.snapshot, [{ kind: "stop-osds", osds: [1] }]);
+    await addDisks(ceph, "ssd");
+    expect(ceph.changes).toBe(0);
+    // Once the pools have a class, the warning says how the new disk can help.
+    await addDisks(whole, "ssd");
+    whole.snapshot = applyChanges(whole.snapshot, [{ kind: "stop-osds", osds: [1] }]);
+    expect((await addDisks(whole, "ssd"))[0]).toContain("microceph disk set-class osd.N --class hdd");
   });
 
   it("are the only disks that change a rule", async () => {
@@ -101,6 +129,12 @@ describe("set-class", () => {
     });
     expect(() => checkClassPlan(plan, false)).toThrow("3.00 GiB would move");
     expect(() => checkClassPlan(plan, true)).not.toThrow();
+  });
+
+  it("refuses a default class on one host while a member runs an earlier version", async () => {
+    const { member } = await MixedCeph.of({ hosts: { n1: [100, 100, 100] }, pools: [] });
+    const request = poolClassRequest.parse({ default: true, class: "hdd" });
+    await expect(previewPoolClass(member, request, {})).rejects.toThrow("earlier version");
   });
 
   it("refuses a pool that does not fit, even with consent", async () => {

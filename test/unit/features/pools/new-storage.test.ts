@@ -6,6 +6,7 @@ import { createFileSystem } from "../../../../src/features/file-systems/file-sys
 import { poolRequest } from "../../../../src/features/pools/contract.ts";
 import { createPool } from "../../../../src/features/pools/new-pools.ts";
 import { createStorage } from "../../../../src/features/pools/new-storage.ts";
+import { planStorageLayout } from "../../../../src/features/pools/storage-layout.ts";
 import { storageText } from "../../../../src/features/pools/storage-options.ts";
 import { planGatewayStorage } from "../../../../src/features/s3/gateway-storage.ts";
 import { MixedCeph } from "../../../support/mixed-ceph.ts";
@@ -80,6 +81,25 @@ describe("on mixed disks", () => {
   it("refuses more copies than the class has hosts, instead of letting them share a host", async () => {
     const ceph = await fresh({ ...mixed, n1: [100, "10 ssd", "10 ssd"] });
     await expect(pool(ceph, { class: "ssd", size: 4 })).rejects.toThrow("at most 3 copies");
+  });
+
+  it.each<[string, TestCluster["hosts"], number]>([
+    ["one host", { n1: [100, 100, 100, "10 ssd"] }, 3],
+    ["two hosts, for a pool of two copies", { n1: [100, "10 ssd"], n2: [100] }, 2],
+  ])("chooses no default class by itself on %s", async (_, hosts, size) => {
+    const ceph = await fresh(hosts);
+    const facts = {
+      snapshot: ceph.snapshot,
+      defaults: { rule: "microceph_auto_osd", size, minSize: 1 },
+      level: "auto",
+      leaving: [],
+    } as const;
+    expect(planStorageLayout(facts, { hasMetadata: true, hasSizeOption: true }).edits).toEqual([]);
+  });
+
+  it("does not make a class the default that is too small for the other pools", async () => {
+    const ceph = await fresh({ n1: [100, "10 ssd"], n2: [100] });
+    await expect(pool(ceph, { class: "hdd", size: 2 })).rejects.toThrow("use all disks alike");
   });
 
   it("warns of a class that is on one host", async () => {
