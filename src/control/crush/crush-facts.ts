@@ -2,6 +2,7 @@ import { z } from "zod";
 import type { CallOptions, CephCommands, OsdTree } from "../../ceph/command/commands.ts";
 import type { SpreadPool } from "../../ceph/plan/choose-tries.ts";
 import type { ClassFacts } from "../../ceph/plan/class-domains.ts";
+import type { DomainSpec } from "../../ceph/plan/crush-spec.ts";
 import { type CrushFacts, domainOfRule } from "../../ceph/plan/failure-domain.ts";
 import { cephPerOsd, newPoolPgs } from "../../ceph/plan/placement-groups.ts";
 import { defaultClassOf, ruleShape } from "../../ceph/plan/rule-names.ts";
@@ -92,6 +93,16 @@ export function leavingOsds(removals: Readonly<Record<string, OsdRemoval>>): num
 /** The device classes of these OSDs, whether they are up or down. */
 export function classesOfOsds({ tree }: Pick<CrushState, "tree">, ids: readonly number[]): (string | null)[] {
   return tree.osds.filter(({ id }) => ids.includes(id)).map(({ deviceClass }) => deviceClass);
+}
+
+/** Whether a removal that may narrow the failure domain is in progress, and the device classes that it concerns. */
+export function confirmedRemoval(
+  state: Pick<CrushState, "tree">,
+  { giveWayTo = [] }: Pick<DomainSpec, "giveWayTo">,
+  removals: Readonly<Record<string, OsdRemoval>>,
+): Required<Pick<ClassFacts, "givesWay" | "leavingClasses">> {
+  const osds = giveWayTo.flatMap((uuid) => removals[uuid]?.osd ?? []);
+  return { givesWay: osds.length > 0, leavingClasses: classesOfOsds(state, osds) };
 }
 
 /** The OSDs that are up, in, and below a host. */

@@ -7,7 +7,7 @@ import { planDomains } from "../../ceph/plan/class-domains.ts";
 import { crushSettings, parseDomainSpec, requestToGiveWay } from "../../ceph/plan/crush-spec.ts";
 import { type CrushStep, isNarrower, ourRules } from "../../ceph/plan/failure-domain.ts";
 import { estimateCrushChange } from "../../control/crush/crush-estimate.ts";
-import { classesOfOsds, leavingOsds, readCrush } from "../../control/crush/crush-facts.ts";
+import { classesOfOsds, confirmedRemoval, leavingOsds, readCrush } from "../../control/crush/crush-facts.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type {
   HasClocks,
@@ -108,8 +108,7 @@ async function leaderSteps(
     ...state,
     spec,
     osds: state.osds.filter(({ id }) => !alsoLeaving.includes(id)),
-    givesWay: spec.giveWayTo?.some((uuid) => removals[uuid] !== undefined) ?? false,
-    leavingClasses: classesOfOsds(state, spec.giveWayTo?.flatMap((uuid) => removals[uuid]?.osd ?? []) ?? []),
+    ...confirmedRemoval(state, spec, removals),
     stableMs: Number.POSITIVE_INFINITY,
   };
 

@@ -11,7 +11,7 @@ import { fitsTwoHosts } from "../../ceph/plan/two-hosts.ts";
 import type { CrushChange } from "../../control/crush/crush-estimate.ts";
 import {
   type CrushState,
-  classesOfOsds,
+  confirmedRemoval,
   isCephsOwn,
   readCrush,
   stayingOsds,
@@ -146,11 +146,7 @@ export function crushPlanner(
         ...state,
         spec,
         osds,
-        givesWay: spec.giveWayTo?.some((uuid) => removals[uuid] !== undefined) ?? false,
-        leavingClasses: classesOfOsds(
-          state,
-          spec.giveWayTo?.flatMap((uuid) => removals[uuid]?.osd ?? []) ?? [],
-        ),
+        ...confirmedRemoval(state, spec, removals),
         stableMs: steadyHosts.forMs(places, deps.now()),
       },
       { settleMs },

@@ -4,7 +4,7 @@ import { defaultClassIn, ruleChanges } from "../../ceph/placement/managed-rules.
 import type { PlacementModel } from "../../ceph/placement/placement-model.ts";
 import type { PlacementSnapshot, Rule } from "../../ceph/placement/snapshot.ts";
 import { fewestPlaces, ourRules, twoHostRule } from "../../ceph/plan/failure-domain.ts";
-import { ruleShape } from "../../ceph/plan/rule-names.ts";
+import { inClass, ruleShape } from "../../ceph/plan/rule-names.ts";
 import { isCephsOwn } from "../../control/crush/crush-facts.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { KnowsMembers } from "../../node/member/member-roles.ts";
@@ -46,10 +46,12 @@ export function hasOnlyInternalPools({ pools }: PlacementSnapshot): boolean {
 }
 
 /** The classes from which the rules of existing pools take disks. Null stands for a rule that takes any disk. */
-export function classesInUse({ crush, pools }: PlacementSnapshot): Set<string | null> {
-  return new Set(
-    crush.rules.filter(({ name }) => pools.some(({ rule }) => rule === name)).flatMap(classesOf),
-  );
+export function classesInUse(snapshot: PlacementSnapshot): Set<string | null> {
+  return new Set(rulesInUse(snapshot).flatMap(classesOf));
+}
+
+function rulesInUse({ crush, pools }: PlacementSnapshot): Rule[] {
+  return crush.rules.filter(({ name }) => pools.some(({ rule }) => rule === name));
 }
 
 /**
@@ -57,7 +59,7 @@ export function classesInUse({ crush, pools }: PlacementSnapshot): Set<string | 
  * operator's own rules that are in use are then restricted too, because that alone keeps their data where it is.
  */
 export function defaultClassEdits(snapshot: PlacementSnapshot, deviceClass: string | null): CrushEdit[] {
-  const { crush, pools } = snapshot;
+  const { crush } = snapshot;
   const current = defaultClassIn(crush);
   if (current === deviceClass) return [];
   // A leader of an earlier version would create a missing default rule without the class.
@@ -66,9 +68,7 @@ export function defaultClassEdits(snapshot: PlacementSnapshot, deviceClass: stri
     ...defaults,
     ...crush.rules.map(({ name }) => name).filter((name) => ruleShape(name)?.deviceClass === null),
   ]);
-  const others = crush.rules.filter(
-    ({ name }) => !managed.has(name) && pools.some(({ rule }) => rule === name),
-  );
+  const others = rulesInUse(snapshot).filter(({ name }) => !managed.has(name));
   const isUniform = placedDisks(snapshot).every((disk) => disk.deviceClass === deviceClass);
   const followers = others.filter((rule) => isUniform && classesOf(rule).every((taken) => taken === null));
   // The swap of bucket IDs would reshuffle every other rule that takes all disks, or the disks of this class.
@@ -103,10 +103,9 @@ export async function automaticSeparation(
   leaving: readonly number[],
   signal?: AbortSignal,
 ): Promise<CrushEdit[]> {
-  const { crush, pools } = snapshot;
-  const isSpread = crush.rules
-    .filter(({ name }) => pools.some(({ rule }) => rule === name))
-    .every((rule) => rule.name !== twoHostRule && (domainsOf(rule)[0] ?? "osd") !== "osd");
+  const isSpread = rulesInUse(snapshot).every(
+    (rule) => rule.name !== twoHostRule && (domainsOf(rule)[0] ?? "osd") !== "osd",
+  );
   if (!isSpread || disksPerHost(placedDisks(snapshot)).length < fewestPlaces) return [];
   if (missingDisks(snapshot, leaving).length > 0) return [];
   const forecast = await model.predict(snapshot, [], signal);
@@ -141,7 +140,7 @@ export function checkOlderLeader(
 ): void {
   for (const edit of edits) {
     if (edit.kind !== "set-rule-class" || edit.deviceClass === null) continue;
-    const disks = placedDisks(snapshot).filter(({ deviceClass }) => deviceClass === edit.deviceClass);
+    const disks = inClass(placedDisks(snapshot), edit.deviceClass);
     if (disksPerHost(disks).length >= fewestPlaces || !isMixed()) continue;
     throw new MicrocephError(
       "CLASS_NEEDED",

@@ -31,6 +31,7 @@ import {
   type StorageRequest,
   type StorageTarget,
 } from "./storage-layout.ts";
+import { hasStorageOptions } from "./storage-values.ts";
 
 /** The leader changes the layout about five seconds after the last disk was added. Without a leader it never does. */
 const layoutTimeoutMs = 15_000;
@@ -125,7 +126,7 @@ export async function planStorage(
   call: CallOptions,
 ): Promise<StoragePlan> {
   await waitForLayout(cluster, call);
-  const needsUsage = (wanted.class ?? wanted.erasure) !== undefined;
+  const needsUsage = hasStorageOptions(wanted);
   return checkStorage(cluster, await readStorageFacts(cluster, wanted.size, needsUsage, call), wanted, call);
 }
 

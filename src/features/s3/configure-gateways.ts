@@ -15,6 +15,7 @@ import type { FollowedService } from "../../node/services/follow-service.ts";
 import { hostsOf, specOf } from "../../node/services/placed-report.ts";
 import { putSpec, refuseOwnPorts, targetsOf, zoneOf } from "../../node/services/placed-services.ts";
 import { createStorage } from "../pools/new-storage.ts";
+import { hasStorageOptions } from "../pools/storage-values.ts";
 import { readCertificate, storeCertificatePair } from "./certificate-store.ts";
 import type { certificateRequest, enableGatewayRequest } from "./contract.ts";
 import {
@@ -49,7 +50,7 @@ export async function configureGateways(
   if (pair !== null) parseCertificate(pair, daemon.now());
 
   const call = { deadlineMs: callTimeoutMs, signal };
-  const isRequested = (request.class ?? request.erasure) !== undefined;
+  const isRequested = hasStorageOptions(request);
   if (isRequested || (specOf(cluster, s3Kind) === null && cluster.deps.cephNode.commands !== null)) {
     try {
       const plan = await planGatewayStorage(cluster, request, call);

@@ -7,6 +7,7 @@ import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.t
 import { commandsOf } from "../../node/runtime-of.ts";
 import { planStorage, type StorageCluster, type StoragePlan, type WantedPool } from "../pools/new-storage.ts";
 import type { StorageFields } from "../pools/storage-contract.ts";
+import { hasStorageOptions } from "../pools/storage-values.ts";
 import { biasAutoscaler, dataPool, gatewayPools, rootPool } from "./gateway-pools.ts";
 
 /**
@@ -20,7 +21,7 @@ export async function planGatewayStorage(
   call: CallOptions,
 ): Promise<StoragePlan | null> {
   const ceph = commandsOf(cluster);
-  const isRequested = (request.class ?? request.erasure) !== undefined;
+  const isRequested = hasStorageOptions(request);
   const existing = (await ceph.pools(call)).filter(({ name }) =>
     gatewayPools.some((pool) => pool.name === name),
   );

@@ -13,6 +13,7 @@ import {
   zoneOption,
 } from "../../cli/service-commands.ts";
 import { classOption, erasureOption, storageText } from "../pools/storage-options.ts";
+import { hasStorageOptions } from "../pools/storage-values.ts";
 
 const view: ServiceView = { read: (client) => client.gateways(), none: "No S3 gateway configured." };
 
@@ -35,8 +36,7 @@ export const serviceCommands: CliCommand[] = [
     .run((session, options) =>
       changeService(view, async (client) => {
         const storage = { class: options.class, erasure: options.erasure };
-        const plan =
-          (storage.class ?? storage.erasure) === undefined ? {} : await client.planGatewayStorage(storage);
+        const plan = hasStorageOptions(storage) ? await client.planGatewayStorage(storage) : {};
         const job = await client.enableGateway({
           ...placementOf(options),
           ...storage,
