@@ -122,17 +122,20 @@ export async function canUnlock(deps: LuksDeps, store: KeyStore, target: Encrypt
     if (isMicrocephError(error, "STATE_CORRUPT")) return [];
     throw error;
   });
-  if (keys.length === 0) return false;
-  for (const { path } of target.devices) {
-    if ((await fitting(deps, path, keys)) === undefined) return false;
-  }
-  return true;
+  return keys.length > 0 && opensAllDevices(deps, target, keys);
 }
 
 /** Whether this key opens every device of the OSD. Throws NOT_FOUND if a device has no LUKS header. */
-export async function isKeyOf(deps: LuksDeps, { devices }: EncryptedOsd, key: string): Promise<boolean> {
-  if (!isLuksKey(key)) return false;
-  for (const { path } of devices) if ((await fitting(deps, path, [key])) === undefined) return false;
+export async function isKeyOf(deps: LuksDeps, target: EncryptedOsd, key: string): Promise<boolean> {
+  return isLuksKey(key) && opensAllDevices(deps, target, [key]);
+}
+
+async function opensAllDevices(
+  deps: LuksDeps,
+  { devices }: EncryptedOsd,
+  keys: readonly string[],
+): Promise<boolean> {
+  for (const { path } of devices) if ((await fitting(deps, path, keys)) === undefined) return false;
   return true;
 }
 

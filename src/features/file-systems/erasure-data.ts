@@ -34,18 +34,18 @@ export async function attachErasurePool(
   const pool = erasurePoolOf(fileSystem);
   await addDataPool(ceph, fileSystem, pool, call);
   // The metadata server may still be starting, or may not know the pool yet.
-  for (
-    const deadline = performance.now() + mdsTimeoutMs;
-    ;
-    await delay(retryPauseMs, undefined, { signal: call.signal })
-  ) {
+  const deadline = performance.now() + mdsTimeoutMs;
+  for (;;) {
     try {
       await setRootPool(paths, fileSystem, pool, call);
       break;
     } catch (error) {
       if (!isMicrocephError(error, "PROGRAM_FAILED") && !isMicrocephError(error, "DEADLINE_EXCEEDED"))
         throw error;
-      if (performance.now() < deadline) continue;
+      if (performance.now() < deadline) {
+        await delay(retryPauseMs, undefined, { signal: call.signal });
+        continue;
+      }
       throw new MicrocephError(
         "MDS_NEEDED",
         `the file system ${fileSystem} exists, but its files are not erasure-coded yet, because it could not be mounted: ${messageOf(error)}`,

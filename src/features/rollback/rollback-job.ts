@@ -228,7 +228,8 @@ async function storeKeysInUse(tools: MemberWork): Promise<void> {
   await onceAnswered(() => commandsOf(cluster).osdStat({ deadlineMs: callTimeoutMs, signal }), tools);
   const keyring = await readFile(join(deps.paths.dataDir("mon", cluster.handle), "keyring"), "utf8");
   const monKey = keyOf(keyring, "mon.");
-  while (monKey !== undefined) {
+  if (monKey === undefined) return;
+  for (;;) {
     try {
       return await cluster.voter.storeCephKeys({ adminKey: access.adminKey, monKey });
     } catch (error) {
