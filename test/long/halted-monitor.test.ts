@@ -20,14 +20,7 @@ labSuite("a monitor that is rolled back by a few epochs", () => {
   beforeAll(async () => {
     lab = await Lab.up("halted", { nodes: 2 });
     cluster = new LabCluster(lab);
-    await cluster.run("n1", "cluster", "bootstrap");
-    await cluster.formed(hosts);
-    await Promise.all(
-      hosts.map(async (host) => {
-        await cluster.run(host, "waitready", "--timeout", "120");
-        await cluster.run(host, "disk", "add", "loop,1G,1");
-      }),
-    );
+    await cluster.bootstrappedWithDisks(hosts);
     await cluster.settled("n1");
     for (const host of hosts) await lab.pause(host, "ceph-osd");
     await lab.pause("n1", "ceph-mon");

@@ -43,14 +43,7 @@ labSuite("a monitor's host that is rolled back", () => {
   beforeAll(async () => {
     lab = await Lab.up("rollback", { nodes: 2 });
     cluster = new LabCluster(lab);
-    await cluster.run("n1", "cluster", "bootstrap");
-    await cluster.formed(hosts);
-    await Promise.all(
-      hosts.map(async (host) => {
-        await cluster.run(host, "waitready", "--timeout", "120");
-        await cluster.run(host, "disk", "add", "loop,1G,1");
-      }),
-    );
+    await cluster.bootstrappedWithDisks(hosts);
     await createPool("data");
     await cluster.put("n1", "data", "changed", "before the snapshot");
     userKey = await cluster.ceph("n1", "auth", "get-or-create-key", "client.app", "mon", "allow r");

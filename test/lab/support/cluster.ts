@@ -190,6 +190,18 @@ export class LabCluster {
     ]);
   }
 
+  /** Bootstraps the cluster on the first node, and adds a small OSD to each node. */
+  async bootstrappedWithDisks(nodes: readonly string[]): Promise<void> {
+    await this.run(nodes[0] ?? "", "cluster", "bootstrap");
+    await this.formed(nodes);
+    await Promise.all(
+      nodes.map(async (node) => {
+        await this.run(node, "waitready", "--timeout", "120");
+        await this.run(node, "disk", "add", "loop,1G,1");
+      }),
+    );
+  }
+
   /** Formed and seated by itself, with an OSD on each of these nodes, and this text in a pool of its own. */
   async holding(nodes: readonly string[], text: string): Promise<void> {
     const [first = ""] = nodes;
