@@ -12,7 +12,7 @@ const tib = 2 ** 40;
 /** How long the advice waits for Ceph's newest maps before it uses the last known ones. */
 const mapsTimeoutMs = 1_000;
 
-/** The other members' disks and memory are as each member last published them. */
+/** The other members' disks are as each member last published them. */
 function hardwareOf(
   cluster: KnowsMembers & Pick<MemberContext, "cephView">,
   ownDisks: readonly InventoryDisk[],

@@ -11,7 +11,7 @@ export interface HostHardware {
   readonly osds: readonly Disk[];
   /** The disks that are available for new OSDs. */
   readonly free: readonly Pick<InventoryDisk, "path" | "sizeBytes" | "type" | "rotational">[];
-  /** Undefined if the host runs an earlier version. */
+  /** Undefined if the host's memory is unknown. */
   readonly memory?: { readonly budgetBytes: number; readonly daemons: readonly DaemonGroup[] } | undefined;
 }
 

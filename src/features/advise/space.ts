@@ -23,7 +23,7 @@ export function bytesPerPlace(capacities: readonly number[], places: number): nu
   return Math.min(...bounds);
 }
 
-/** What the disks of one class can store. `hosts` lists the disks of each host that has any. */
+/** Estimates how much data one device class can store. `hosts` has one non-empty list of disks for each host. */
 export function spaceOf(
   deviceClass: string,
   hosts: readonly (readonly Disk[])[],

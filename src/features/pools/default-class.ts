@@ -36,7 +36,7 @@ export function classesBySpace(disks: readonly PlacedDisk[]): (string | null)[] 
     .map(({ name }) => name);
 }
 
-/** The number of disks of each host that has any. */
+/** Counts the disks on each host. Hosts without a disk are left out. */
 export function disksPerHost(disks: readonly Pick<PlacedDisk, "host">[]): number[] {
   return [...Map.groupBy(disks, ({ host }) => host).values()].map(({ length }) => length);
 }

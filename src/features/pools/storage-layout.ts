@@ -35,7 +35,7 @@ export interface StorageRequest {
   readonly erasure?: "auto" | ErasureProfile | undefined;
   /** True if the storage has metadata pools even when its data is replicated. */
   readonly hasMetadata: boolean;
-  /** False if the command has no `--size`, which a refusal then must not suggest. */
+  /** Whether the command has the option `--size`. An error suggests that option only if it exists. */
   readonly hasSizeOption: boolean;
 }
 

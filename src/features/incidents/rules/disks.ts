@@ -35,7 +35,10 @@ const suspiciousCrashes = 3;
 /** Disks of the same nominal size differ slightly. */
 const sameSize = 0.99;
 
-/** One incident for each OSD that is down or whose disk shows signs of failing. A failed DB or WAL device is one incident. */
+/**
+ * Reports one incident for each OSD that is down or whose disk shows signs of failing. OSDs that share a failed DB or
+ * WAL device also share one incident.
+ */
 export const disks: Rule = (situation) => {
   const causes = situation.disks.flatMap((disk) => causeOf(situation, disk) ?? []);
   const byDevice = Map.groupBy(causes, ({ id, nodes, device }) =>
