@@ -1,5 +1,5 @@
-import { describe, expect, it, vi } from "vitest";
-import { setRootPool } from "../../../../src/ceph/command/cephfs-layout.ts";
+import { afterEach, describe, expect, it, vi } from "vitest";
+import * as cephfsLayout from "../../../../src/ceph/command/cephfs-layout.ts";
 import { CephProgram } from "../../../../src/ceph/command/rbd.ts";
 import { overlappingPools } from "../../../../src/features/capacity/autoscaler.ts";
 import { createFileSystem } from "../../../../src/features/file-systems/file-systems.ts";
@@ -12,7 +12,7 @@ import { planGatewayStorage } from "../../../../src/features/s3/gateway-storage.
 import { MixedCeph } from "../../../support/mixed-ceph.ts";
 import type { TestCluster } from "../../../support/placement.ts";
 
-vi.mock("../../../../src/ceph/command/cephfs-layout.ts");
+afterEach(() => vi.restoreAllMocks());
 
 const { signal } = new AbortController();
 const manager = { name: ".mgr", groups: 1 };
@@ -37,7 +37,9 @@ function fileSystem(
   ceph: MixedCeph,
   fields: { readonly erasure?: string },
 ): ReturnType<typeof createFileSystem> {
-  vi.mocked(setRootPool).mockImplementation(async (_paths, _name, dataPool) => ceph.change(dataPool, "root"));
+  vi.spyOn(cephfsLayout, "setRootPool").mockImplementation(async (_paths, _name, dataPool) =>
+    ceph.change(dataPool, "root"),
+  );
   return createFileSystem(ceph.member, { name: "home", confirmed: false, ...fields }, signal);
 }
 
