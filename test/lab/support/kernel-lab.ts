@@ -51,9 +51,9 @@ export class KernelLab {
    */
   static async up(
     purpose: string,
-    options: { ceph?: CephRelease; settings?: readonly string[] } = {},
+    options: { ceph?: CephRelease; settings?: readonly string[]; nodes?: number } = {},
   ): Promise<KernelLab> {
-    const { ceph, settings = [] } = options;
+    const { ceph, settings = [], nodes = 3 } = options;
     const directory = mkdtempSync(join(tmpdir(), "microceph-kernel-"));
     process.env.MICROCEPH_LAB_CEPH_CONFIG = join(directory, "ceph.conf");
     // The machine's disk is shared, so its free space says nothing about the cluster.
@@ -65,7 +65,7 @@ export class KernelLab {
       // The NFS gateway is among the packages that only tests need.
       await run("sh", [join(checkout, "scripts/lab/tree.sh"), "--with-clients", ceph], minutes(10));
     }
-    const lab = await Lab.up(purpose, { nodes: 3, ceph });
+    const lab = await Lab.up(purpose, { nodes, ceph, ...(nodes > 3 && { expect: nodes }) });
     try {
       return new KernelLab(lab, await lab.client());
     } catch (error) {
