@@ -61,7 +61,10 @@ export const s3Endpoints = {
   planGatewayStorage: {
     summary: "Preview where the first S3 gateway would keep its data; nothing is changed",
     body: z.strictObject(storageFields),
-    reply: z.object({ storage: storageSummary.optional() }),
+    reply: z.object({
+      storage: storageSummary.optional(),
+      notes: z.array(z.string()).optional().describe("remarks about pools that exist already"),
+    }),
   },
   enableGateway: {
     summary: "Enable S3 gateways; the job ends when they serve, with a PlacedReport",

@@ -1,5 +1,6 @@
 import { deployedDaemons } from "../../control/services/placed-daemons.ts";
 import type { Feature } from "../../node/feature.ts";
+import { commandsOf } from "../../node/runtime-of.ts";
 import { placedReport } from "../../node/services/placed-report.ts";
 import { disablePlaced } from "../../node/services/placed-services.ts";
 import { serviceJob } from "../../node/services/service-job.ts";
@@ -10,7 +11,7 @@ import { CertificateExpiry } from "./certificate-expiry.ts";
 import { configureGateways, setCertificate } from "./configure-gateways.ts";
 import { s3Endpoints } from "./contract.ts";
 import { createBucket } from "./create-bucket.ts";
-import { planGatewayStorage } from "./gateway-storage.ts";
+import { existingStorageNotes, planGatewayStorage } from "./gateway-storage.ts";
 import { s3Kind } from "./kind.ts";
 import { removeS3UserJob, s3UsersOf } from "./s3-users.ts";
 import { reconcilePoolTags } from "./tag-upkeep.ts";
@@ -32,8 +33,11 @@ export const feature: Feature<typeof s3Endpoints> = {
   handlers: {
     gateways: (_, { cluster }) => placedReport(cluster, s3Kind),
     planGatewayStorage: async (request, { cluster, signal }) => {
-      const plan = await planGatewayStorage(cluster, request, { deadlineMs: 30_000, signal });
-      return plan?.summary === undefined ? {} : { storage: plan.summary };
+      const call = { deadlineMs: 30_000, signal };
+      const plan = await planGatewayStorage(cluster, request, call);
+      if (plan !== null) return plan.summary === undefined ? {} : { storage: plan.summary };
+      const notes = await existingStorageNotes(commandsOf(cluster), request, call);
+      return notes.length === 0 ? {} : { notes };
     },
     enableGateway: async (request, { cluster, daemon, signal, start }) => {
       await assertPackages(cluster, s3Kind, request, signal);

@@ -1,10 +1,12 @@
-import type { CallOptions } from "../../ceph/command/commands.ts";
+import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { ruleNamed } from "../../ceph/placement/changes.ts";
 import { classOfRule } from "../../ceph/placement/crush-tree.ts";
 import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
-import { defaultClassOf } from "../../ceph/plan/rule-names.ts";
+import { automaticProfile } from "../../ceph/plan/erasure.ts";
+import { defaultClassOf, inClass } from "../../ceph/plan/rule-names.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
+import { disksPerHost, placedDisks } from "../pools/default-class.ts";
 import { planStorage, type StorageCluster, type StoragePlan, type WantedPool } from "../pools/new-storage.ts";
 import type { StorageFields } from "../pools/storage-contract.ts";
 import { hasStorageOptions } from "../pools/storage-values.ts";
@@ -67,11 +69,26 @@ export async function planGatewayStorage(
   });
 }
 
+/** What the operator must know if a request for erasure coding finds the pools, and leaves them as they are. */
+export async function existingStorageNotes(
+  ceph: Pick<CephCommands, "pools">,
+  { erasure }: StorageFields,
+  call: CallOptions,
+): Promise<string[]> {
+  if (erasure === undefined) return [];
+  const isReplicated = (await ceph.pools(call)).some((pool) => pool.name === dataPool && !pool.erasure);
+  return isReplicated ? ["The S3 pools already exist, and their data stays replicated."] : [];
+}
+
 /** The same command may be repeated, but existing pools never change as a side effect. Throws USAGE. */
 function checkUnchanged(snapshot: PlacementSnapshot, request: StorageFields): void {
   const pool = snapshot.pools.find(({ name }) => name === dataPool);
   const profile = pool?.erasure ? `${pool.dataShards}+${pool.size - pool.dataShards}` : null;
-  if (request.erasure !== undefined && (profile === null || ![profile, "auto"].includes(request.erasure))) {
+  const deviceClass = pool && classOfRule(ruleNamed(snapshot, pool.rule));
+  // `auto` keeps replicas where no profile fits the disks.
+  const fitsAuto =
+    profile !== null || automaticProfile(disksPerHost(inClass(placedDisks(snapshot), deviceClass))) === null;
+  if (request.erasure === "auto" ? !fitsAuto : request.erasure !== undefined && request.erasure !== profile) {
     const kind = profile === null ? "not erasure-coded" : `erasure-coded ${profile}`;
     throw new MicrocephError(
       "USAGE",
@@ -81,10 +98,7 @@ function checkUnchanged(snapshot: PlacementSnapshot, request: StorageFields): vo
       },
     );
   }
-  if (
-    request.class !== undefined &&
-    (pool && classOfRule(ruleNamed(snapshot, pool.rule))) !== request.class
-  ) {
+  if (request.class !== undefined && deviceClass !== request.class) {
     throw new MicrocephError(
       "USAGE",
       `the S3 pools already exist, and their data is not on the ${request.class} disks`,

@@ -1,6 +1,7 @@
 import { certificateOption, keyOption, pairOf } from "../../cli/certificate-options.ts";
 import { type CliCommand, command } from "../../cli/command.ts";
 import { portNumber } from "../../cli/option-values.ts";
+import { line } from "../../cli/render/words.ts";
 import {
   changeService,
   countOption,
@@ -46,6 +47,7 @@ export const serviceCommands: CliCommand[] = [
         });
         if (plan.storage && session.format === "table")
           session.tell(plan.storage, storageText, session.io.stdout);
+        for (const note of plan.notes ?? []) session.tell(note, line);
         return job;
       })(session, options),
     ),
