@@ -5,6 +5,7 @@ import { abandonOsdPlan, makeOsd, type OsdStep, planOsd } from "../../ceph/daemo
 import type { OsdAux } from "../../ceph/daemons/osd-parts.ts";
 import { encryptionSupport, markOf, notSupported } from "../../ceph/disks/luks.ts";
 import type { WritableDevice } from "../../ceph/disks/writable-device.ts";
+import { messageOf } from "../../errors/microceph-error.ts";
 import { type OsdId, osdId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { type AddRequest, type AddRequestDraft, addRequest } from "./add-request.ts";
@@ -26,7 +27,10 @@ export interface AddDisksDeps extends ChooseDeps, CarrierDeps {
   /** Runs an action once no other action holds any of these keys. */
   readonly exclusive: <T>(keys: readonly string[], act: () => Promise<T>) => Promise<T>;
   readonly onUp: (osd: OsdId) => void;
-  /** Runs once before the first of these OSDs is registered, and returns warnings. It must be idempotent. */
+  /**
+   * Runs once before the first of these OSDs is registered, and returns warnings. It must be idempotent. It also runs in a
+   * dry run, and must change nothing then.
+   */
   readonly beforeJoining?: (osds: readonly WantedOsd[]) => Promise<string[]>;
 }
 
@@ -66,7 +70,11 @@ export async function addDisks(
     const support = await encryptionSupport(deps);
     if (!support.supported) throw notSupported(support.reason);
   }
-  if (request.dryRun) return dryRun(await chooseDisks(request, deps));
+  if (request.dryRun) {
+    const choice = await chooseDisks(request, deps);
+    const warnings = [...(choice.warnings ?? []), ...(await predictedWarnings(choice, deps, tools.signal))];
+    return dryRun({ ...choice, warnings });
+  }
   const isAutomatic = request.osdMatch !== null || request.allAvailable;
   let joining: Promise<string[]> | undefined;
   return deps
@@ -87,6 +95,19 @@ export async function addDisks(
       const warnings = [...(chosen.warnings ?? []), ...((await joining?.catch(() => [])) ?? [])];
       return { report: [...chosen.refused, ...results.map(resultOf)], ...warningsField(warnings) };
     });
+}
+
+/** A dry run also works while Ceph does not answer. */
+async function predictedWarnings(
+  { wanted }: Choice,
+  { beforeJoining }: Pick<AddDisksDeps, "beforeJoining">,
+  signal: AbortSignal,
+): Promise<string[]> {
+  if (wanted.length === 0 || beforeJoining === undefined) return [];
+  return beforeJoining(wanted).catch((error: unknown) => {
+    signal.throwIfAborted();
+    return [`the effect on existing pools is unknown: ${messageOf(error)}`];
+  });
 }
 
 function warningsField(warnings: string[] = []): { readonly warnings?: string[] } {

@@ -63,9 +63,9 @@ export const addDisksJob = defineJob({
           return keepPoolsInPlace(
             commandsOf(cluster),
             node.placement,
-            { classes, leaving },
+            { host: cluster.handle, classes, leaving, dryRun: request.dryRun },
             {
-              deadlineMs: 60_000,
+              deadlineMs: request.dryRun ? 10_000 : 60_000,
               signal: tools.signal,
             },
           );

@@ -1,8 +1,10 @@
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { isRefusal } from "../../ceph/command/words.ts";
+import { applyChanges, type CrushEdit, ruleNamed } from "../../ceph/placement/changes.ts";
 import { applyCrushEdits } from "../../ceph/placement/crush-source-edit.ts";
-import { CrushTree } from "../../ceph/placement/crush-tree.ts";
+import { CrushTree, classOfRule } from "../../ceph/placement/crush-tree.ts";
 import type { Placement } from "../../ceph/placement/placement-model.ts";
+import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
 import { isCephsOwn } from "../../control/crush/crush-facts.ts";
 import {
   automaticSeparation,
@@ -11,19 +13,42 @@ import {
   missingDisks,
   placedDisks,
 } from "../pools/default-class.ts";
+import { singleDiskWarnings } from "../pools/paired-shards.ts";
+
+/** The disks of one request. */
+export interface JoiningDisks {
+  /** The host's name in the CRUSH map. */
+  readonly host: string;
+  /** The device class of each disk. */
+  readonly classes: readonly string[];
+  /** The OSDs that are being removed meanwhile. */
+  readonly leaving: readonly number[];
+  readonly dryRun: boolean;
+}
 
 /**
- * Runs before disks of these classes join. If they are the first of another class, it restricts the existing pools to
- * the disks that they use now, where that costs no redundancy. Idempotent. Returns warnings for the operator.
+ * Runs before disks join. If they are the first of another class, it restricts the existing pools to the disks that they
+ * use now, where that costs no redundancy. A dry run changes nothing. Idempotent. Returns warnings for the operator.
  */
 export async function keepPoolsInPlace(
   ceph: Pick<CephCommands, "pools" | "editCrushSource">,
   placement: Placement,
-  { classes, leaving }: { readonly classes: readonly string[]; readonly leaving: readonly number[] },
+  joining: JoiningDisks,
   call: CallOptions,
 ): Promise<string[]> {
   if ((await ceph.pools(call)).every(({ name, applications }) => isCephsOwn(name, applications))) return [];
   const snapshot = await placement.read({ ...call, withoutUsage: true });
+  const { edits, warnings } = await planSeparation(placement, snapshot, joining, call.signal);
+  if (edits.length > 0 && !joining.dryRun) await applyCrushEdits(ceph, edits, call);
+  return [...warnings, ...shardWarnings(applyChanges(snapshot, edits), joining)];
+}
+
+async function planSeparation(
+  placement: Placement,
+  snapshot: PlacementSnapshot,
+  { classes, leaving, dryRun }: JoiningDisks,
+  signal: AbortSignal | undefined,
+): Promise<{ readonly edits: readonly CrushEdit[]; readonly warnings: readonly string[] }> {
   const present = classesBySpace(placedDisks(snapshot));
   const inUse = classesInUse(snapshot);
   const newClasses = [...new Set(classes)];
@@ -31,19 +56,32 @@ export async function keepPoolsInPlace(
     const tree = new CrushTree(snapshot.crush);
     const missing = missingDisks(snapshot, leaving).flatMap((osd) => tree.classOf(osd) ?? []);
     const short = [...new Set(missing)].filter((name) => inUse.has(name) && !newClasses.includes(name));
-    return [...short.map(shortText), ...newClasses.filter((name) => !inUse.has(name)).map(unusedText)];
+    const unused = newClasses.filter((name) => !inUse.has(name));
+    return { edits: [], warnings: [...short.map(shortText), ...unused.map(unusedText)] };
   }
   const foreign = newClasses.filter((name) => !present.includes(name));
-  if (foreign.length === 0 || present.length === 0) return [];
+  if (foreign.length === 0 || present.length === 0) return { edits: [], warnings: [] };
 
-  const edits = await automaticSeparation(placement, snapshot, leaving, call.signal);
+  const edits = await automaticSeparation(placement, snapshot, leaving, signal);
   if (edits.length === 0) {
-    return [
-      `existing pools use all disks alike, so some of their data moves to the new ${foreign.join(" and ")} disks; \`microceph advise\` shows how to separate the classes`,
-    ];
+    const warning = `existing pools use all disks alike, so some of their data ${dryRun ? "would move" : "moves"} to the new ${foreign.join(" and ")} disks; \`microceph advise\` shows how to separate the classes`;
+    return { edits, warnings: [warning] };
   }
-  await applyCrushEdits(ceph, edits, call);
-  return foreign.map((name) => `existing pools stay on the ${present[0]} disks, and ${unusedText(name)}`);
+  const restriction = `existing pools ${dryRun ? "would be restricted to" : "stay on"} the ${present[0]} disks`;
+  return { edits, warnings: foreign.map((name) => `${restriction}, and ${unusedText(name)}`) };
+}
+
+/** Warns if the host will have too few disks for a pool that stores two shards on each host. */
+function shardWarnings(snapshot: PlacementSnapshot, { host, classes }: JoiningDisks): string[] {
+  const pools = snapshot.pools.map(({ name, rule }) => ({
+    name,
+    rule,
+    deviceClass: classOfRule(ruleNamed(snapshot, rule)),
+  }));
+  return singleDiskWarnings(pools, [
+    ...placedDisks(snapshot).filter((disk) => disk.host === host),
+    ...classes.map((deviceClass) => ({ host, deviceClass })),
+  ]);
 }
 
 function shortText(deviceClass: string): string {

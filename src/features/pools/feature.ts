@@ -14,6 +14,7 @@ import { copyConditions } from "./copy-conditions.ts";
 import { layoutConditions } from "./layout-conditions.ts";
 import { layoutExecutor } from "./layout-decisions.ts";
 import { createPool, planPool } from "./new-pools.ts";
+import { singleDiskConditions } from "./paired-shards.ts";
 import { checkPoolRemoval, listPools, removePoolJob } from "./pools.ts";
 import { checkReplicas, previewReplicas, setReplicasJob } from "./replicas.ts";
 import { unusedDiskConditions } from "./unused-disks.ts";
@@ -33,7 +34,12 @@ function poolConditions({
   const sharing = cephView.sharing.filter(
     ({ mendedBy, hosts }) => layout.length === 0 || mendedBy !== "hosts" || hosts > 2,
   );
-  return [...layout, ...copyConditions(sharing), ...unusedDiskConditions(cephView.maps)];
+  return [
+    ...layout,
+    ...copyConditions(sharing),
+    ...unusedDiskConditions(cephView.maps),
+    ...singleDiskConditions(cephView.maps),
+  ];
 }
 
 /** Pools, and how many copies they keep. */

@@ -209,6 +209,7 @@ function erasureTarget(
   const hosts = disksPerHost(disks);
   const kind = dataClass === null ? "disks" : `${dataClass} disks`;
   const best = automaticProfile(hosts);
+  if (erasure === "auto" && best !== null) checkWorkingDisks(facts, disks, best);
   const profile = erasure === "auto" ? best : erasure;
   if (profile === null) {
     notes.push(
@@ -234,6 +235,25 @@ function erasureTarget(
   }
   const rule = ruleName({ ...spread, erasure: true, domain, deviceClass: chosen ?? null });
   return { rule, size, minSize: minShards(profile), profile };
+}
+
+/** A profile can never change, so `auto` must not depend on a disk that may be dead. Throws OSD_NEEDED. */
+function checkWorkingDisks(
+  { snapshot }: StorageFacts,
+  disks: readonly PlacedDisk[],
+  best: ErasureProfile,
+): void {
+  const missing = missingDisks(snapshot, []).filter((osd) => disks.some(({ id }) => id === osd));
+  const working = automaticProfile(disksPerHost(disks.filter(({ id }) => !missing.includes(id))));
+  if (working !== null && profileText(working) === profileText(best)) return;
+  const names = missing.map((osd) => `osd.${osd}`).join(", ");
+  throw new MicrocephError(
+    "OSD_NEEDED",
+    `erasure coding ${profileText(best)} would depend on disks that are down or out (${names}), and a pool's profile can never change`,
+    {
+      hint: `Start, replace or remove those disks first. If they will return, use \`--erasure ${profileText(best)}\`. Nothing was created.`,
+    },
+  );
 }
 
 function hostOrRack({ defaults }: StorageFacts, disks: readonly PlacedDisk[], size: number): FailureDomain {

@@ -384,6 +384,18 @@ describe("an expression for write-ahead logs", () => {
     expect(await ask(request)).toEqual(made);
   });
 
+  it("has a dry run that adds the effect on existing pools, or says that it is unknown", async () => {
+    const preview = async (beforeJoining: () => Promise<string[]>): Promise<unknown> => {
+      const survey = async () => [disk("sda", "sata")];
+      return (await ask({ ...request, dryRun: true }, { survey, beforeJoining })).warnings?.slice(1);
+    };
+    expect(await preview(async () => ["restricted"])).toEqual(["restricted"]);
+    expect(await preview(() => Promise.reject(new Error("no quorum")))).toEqual([
+      "the effect on existing pools is unknown: no quorum",
+    ]);
+    expect(registered).toEqual([]);
+  });
+
   it("that finds only disks with content is refused", async () => {
     const survey = async () => [disk("sda", "sata"), disk("nvme0n1", "nvme", ["holds data"])];
     await expect(ask(request, { survey })).rejects.toMatchObject({ code: "DISK_IN_USE" });

@@ -3,7 +3,7 @@ import { applyChanges, type Change, type CrushEdit } from "../../../../src/ceph/
 import { applyCrushEdits, editedSource } from "../../../../src/ceph/placement/crush-source-edit.ts";
 import type { PlacementSnapshot } from "../../../../src/ceph/placement/snapshot.ts";
 import { diskClassEdits, previewDiskClass } from "../../../../src/features/disks/disk-class.ts";
-import { keepPoolsInPlace } from "../../../../src/features/disks/new-disk-class.ts";
+import { type JoiningDisks, keepPoolsInPlace } from "../../../../src/features/disks/new-disk-class.ts";
 import { checkClassPlan } from "../../../../src/features/pools/class-estimate.ts";
 import { previewPoolClass } from "../../../../src/features/pools/class-move.ts";
 import { poolClassRequest } from "../../../../src/features/pools/contract.ts";
@@ -36,8 +36,13 @@ async function mappings(snapshot: PlacementSnapshot, changes: readonly Change[] 
   return (await model.predict(snapshot, changes)).pools.map(({ mapping }) => mapping);
 }
 
+function join(ceph: MixedCeph, disks: Partial<JoiningDisks>): Promise<string[]> {
+  const joining = { host: "n1", classes: ["ssd"], leaving: [], dryRun: false, ...disks };
+  return keepPoolsInPlace(ceph.commands, ceph.member.deps.cephNode.placement, joining, {});
+}
+
 function addDisks(ceph: MixedCeph, ...classes: string[]): Promise<string[]> {
-  return keepPoolsInPlace(ceph.commands, ceph.member.deps.cephNode.placement, { classes, leaving: [] }, {});
+  return join(ceph, { classes });
 }
 
 describe("the first disks of another class", () => {
@@ -47,6 +52,14 @@ describe("the first disks of another class", () => {
     expect(await mappings(ceph.snapshot, ssds)).not.toEqual(before);
     expect(await addDisks(ceph, "ssd")).toEqual([expect.stringContaining("stay on the hdd disks")]);
     expect(await mappings(ceph.snapshot, ssds)).toEqual(before);
+  });
+
+  it("are announced by a dry run, which changes nothing", async () => {
+    const ceph = await MixedCeph.of(uniform);
+    expect([await join(ceph, { dryRun: true }), ceph.changes]).toEqual([
+      [expect.stringContaining("would be restricted to the hdd disks")],
+      0,
+    ]);
   });
 
   it("move no data if two nodes apply the restriction at the same time", async () => {
@@ -74,12 +87,7 @@ describe("the first disks of another class", () => {
 
   it("can stand in for a disk that is down or leaving", async () => {
     const ceph = await MixedCeph.of(uniform);
-    await keepPoolsInPlace(
-      ceph.commands,
-      ceph.member.deps.cephNode.placement,
-      { classes: ["ssd"], leaving: [1] },
-      {},
-    );
+    await join(ceph, { leaving: [1] });
     const whole = ceph.copy();
     ceph.snapshot = applyChanges(ceph.snapshot, [{ kind: "stop-osds", osds: [1] }]);
     await addDisks(ceph, "ssd");

@@ -1,7 +1,9 @@
 import { afterEach, describe, expect, it, vi } from "vitest";
 import * as cephfsLayout from "../../../../src/ceph/command/cephfs-layout.ts";
 import { CephProgram } from "../../../../src/ceph/command/rbd.ts";
+import { applyChanges } from "../../../../src/ceph/placement/changes.ts";
 import { overlappingPools } from "../../../../src/features/capacity/autoscaler.ts";
+import { keepPoolsInPlace } from "../../../../src/features/disks/new-disk-class.ts";
 import { createFileSystem } from "../../../../src/features/file-systems/file-systems.ts";
 import { poolRequest } from "../../../../src/features/pools/contract.ts";
 import { createPool } from "../../../../src/features/pools/new-pools.ts";
@@ -125,6 +127,53 @@ describe("erasure coding", () => {
     const { storage } = await pool(ceph, { erasure: "auto" });
     expect(ceph.pools()["new.data"]).toMatch(/^erasure_3x2 any 6 /);
     expect(storage).toMatchObject({ tolerates: { hosts: 1, osds: 1 }, keeps_data: { hosts: 1 } });
+  });
+
+  it("does not let auto count on a disk that is down", async () => {
+    const ceph = await fresh({ n1: [100, 100, 100], n2: [100, 100], n3: [100, 100] });
+    const stop = (osd: number): void => {
+      ceph.snapshot = applyChanges(ceph.snapshot, [{ kind: "stop-osds", osds: [osd] }]);
+    };
+    stop(1);
+    await expect(pool(ceph.copy(), { erasure: "auto" })).resolves.toBeDefined();
+    stop(2);
+    await expect(pool(ceph, { erasure: "auto" })).rejects.toThrow("down or out (osd.1, osd.2)");
+    expect(ceph.changes).toBe(0);
+    await expect(pool(ceph, { erasure: "3+3" })).resolves.toBeDefined();
+  });
+
+  it("warns of a new host exactly if CRUSH cannot place two shards there", async () => {
+    const ceph = await fresh({ n1: [100, 100], n2: [100, 100], n3: [100, 100] });
+    await pool(ceph, { erasure: "auto" });
+    const { placement } = ceph.member.deps.cephNode;
+    for (const classes of [["hdd"], ["hdd", "hdd"]]) {
+      const joining = { host: "n4", classes, leaving: [], dryRun: true };
+      const warnings = await keepPoolsInPlace(ceph.commands, placement, joining, {});
+      const { pools } = await placement.predict(
+        ceph.snapshot,
+        classes.map((deviceClass) => ({
+          kind: "add-osd",
+          host: "n4",
+          sizeBytes: 100 * 2 ** 30,
+          deviceClass,
+        })),
+      );
+      const isShort = classes.length === 1;
+      expect(pools.some(({ unmappable }) => unmappable > 0)).toBe(isShort);
+      expect(warnings).toEqual(isShort ? [expect.stringContaining("add a second disk to n4")] : []);
+    }
+  });
+
+  it("accepts the same request for S3 again after it kept replicas, until a profile fits", async () => {
+    const ceph = await fresh({ n1: [100], n2: [100], n3: [100] });
+    await gateways(ceph, { erasure: "auto" });
+    const { changes } = ceph;
+    await gateways(ceph, { erasure: "auto" });
+    expect(ceph.changes).toBe(changes);
+    ceph.snapshot = applyChanges(ceph.snapshot, [
+      { kind: "add-osd", host: "n4", sizeBytes: 100 * 2 ** 30, deviceClass: "hdd" },
+    ]);
+    await expect(gateways(ceph, { erasure: "auto" })).rejects.toThrow("not erasure-coded");
   });
 
   it("places every shard although one host is tiny", async () => {
