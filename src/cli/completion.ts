@@ -12,6 +12,7 @@ const pending: Names = async (client) => (await client.mesh()).pending.map(({ na
 const osds: Names = async (client) => (await client.disks()).map(({ osd }) => `${osd}`);
 const pools: Names = async (client) => (await client.pools()).map(({ pool }) => pool);
 const s3Users: Names = async (client) => (await client.s3Users()).map(({ name }) => name);
+const s3Buckets: Names = async (client) => (await client.s3Buckets()).map(({ name }) => name);
 const things: Names = async (client) => [
   ...(await members(client)),
   ...(await osds(client)).map((osd) => `osd.${osd}`),
@@ -28,7 +29,11 @@ const names: Readonly<Record<string, Names>> = {
   "explain name": things,
   "history name": things,
   ...{ pool: pools, "pool remove name": pools },
-  ...{ "s3 user key name": s3Users, "s3 user remove name": s3Users },
+  "s3 user key name": s3Users,
+  "s3 user remove name": s3Users,
+  "s3 bucket show name": s3Buckets,
+  "s3 bucket set name": s3Buckets,
+  "s3 bucket remove name": s3Buckets,
   "fs remove name": async (client) => (await client.fileSystems()).map(({ name }) => name),
   "remote remove name": async (client) => (await client.remotes()).map(({ name }) => name),
   "cluster token revoke name": async (client) => (await client.tokens()).map(({ name }) => name),

@@ -27,6 +27,8 @@ export const examples: readonly string[] = [
   "nfs export create /shared --fs shared",
   "nfs export create /photos --fs shared --path /photos --read-only --client 192.0.2.0/24",
   "s3 user create alice",
+  "s3 bucket create photos --owner alice",
+  "s3 bucket set photos --versioning on --quota 500G",
   "enable rgw --count 2",
   "enable rgw --target n2 --port 8080",
   "enable nfs --cluster-id share",

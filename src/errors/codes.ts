@@ -598,6 +598,12 @@ export const errorCodes = {
     meaning: "The S3 user still owns buckets.",
     remedy: "Empty and remove the buckets first, or add --purge-data to delete them with all their objects.",
   },
+  BUCKET_NOT_EMPTY: {
+    http: 409,
+    exit: 4,
+    meaning: "The bucket still holds objects, or earlier versions of objects.",
+    remedy: "Empty the bucket first, or add --purge-data to delete the bucket with everything in it.",
+  },
   ALERT_NOT_DELIVERED: {
     http: 502,
     exit: 1,

@@ -94,6 +94,13 @@ labSuite("three hosts with a disk each and Ceph's own defaults", () => {
     await s3("photos/one", "-X", "PUT", "-H", "Content-Type: text/plain", "--data", text);
     // The pool for parts is made with the first upload that has some.
     await s3("photos/large?uploads=", "-X", "POST");
+    const limits = ["--versioning", "on", "--quota", "1G"];
+    expect(await cluster.run("n3", "s3", "bucket", "set", "photos", ...limits)).toMatch(
+      /quota 1\.00 ?GiB.*^Versioning: +on/ms,
+    );
+    expect((await cluster.cli("n1", "s3", "bucket", "remove", "photos")).stderr).toContain(
+      "[BUCKET_NOT_EMPTY]",
+    );
     await cluster.run("n3", "fs", "create", "files");
     await cluster.run("n3", "fs", "create", "more");
     await cluster.run("n1", "pool", "create", "another");

@@ -1,9 +1,8 @@
 import { type CliCommand, command } from "../../cli/command.ts";
 import type { Table } from "../../cli/render/table.ts";
-import { bytes as bytesText } from "../../cli/render/words.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import { remindOfAdmission } from "../mesh/admission-reminder.ts";
-import type { S3Bucket, S3UserRow } from "./contract.ts";
+import { bucketCommands } from "./bucket-commands.ts";
+import type { S3UserRow } from "./contract.ts";
 import { serviceCommands } from "./service-commands.ts";
 import { s3UserText } from "./user-text.ts";
 
@@ -49,30 +48,9 @@ export const commands: CliCommand[] = [
       await printResult(client.removeS3User(request), () => `Removed S3 user ${name}.\n`);
     }),
 
-  command("s3 bucket", "Manage the buckets of all users"),
-
-  command("s3 bucket create", "Create a bucket for a user")
-    .argument("<name>", "bucket name")
-    .requiredOption("--owner <user>", "user who owns the bucket (see `microceph s3 user list`)")
-    .run(async (session, name, { owner }) => {
-      const { client, print } = session;
-      const created = await client.createS3Bucket({ name, owner });
-      await print(created, (clean) => `Bucket ${clean.name} is ready and belongs to ${clean.owner}.\n`);
-      await remindOfAdmission(session);
-    }),
-
-  command("s3 bucket list", "List the buckets with their owners and sizes").list(({ client, print }) =>
-    print(client.s3Buckets(), bucketTable),
-  ),
+  ...bucketCommands,
 ];
 
 function userTable(users: readonly S3UserRow[]): Table {
   return { header: ["USER"], rows: users.map(({ name }) => [name]) };
-}
-
-function bucketTable(buckets: readonly S3Bucket[]): Table {
-  return {
-    header: ["BUCKET", "OWNER", "OBJECTS", "SIZE"],
-    rows: buckets.map(({ name, owner, objects, bytes }) => [name, owner, String(objects), bytesText(bytes)]),
-  };
 }

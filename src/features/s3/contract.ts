@@ -11,8 +11,8 @@ import { flag, nodeReference, type Shape, text } from "../../api/contract/shape.
 import { storageFields, storageSummary } from "../pools/storage-contract.ts";
 import { bucketName } from "./bucket-name.ts";
 
-/** Any name that the gateways accept, such as `a@b.c` or `TENANT$USER`, including spaces and letters of any script. */
-const s3UserName = z
+/** Any name that the gateways accept, including spaces and letters of any script. */
+const printableName = z
   .string()
   .min(1, "must not be empty")
   .max(255, "must have at most 255 characters")
@@ -20,6 +20,8 @@ const s3UserName = z
     (name) => !/[\p{Cc}\p{Cs}\p{Zl}\p{Zp}]/u.test(name) && name.trim() !== "",
     "must consist of printable characters",
   );
+/** Such as `alice`, `a@b.c` or `TENANT$USER`. */
+const s3UserName = printableName;
 const s3UserParams = z.strictObject({ user: s3UserName });
 const s3KeyRequest = z.strictObject({
   type: z.enum(["s3", "swift"]).default("s3").describe("`s3`: add an S3 key; `swift`: replace the Swift key"),
@@ -40,6 +42,22 @@ export type S3UserRow = Shape<typeof s3UserRow>;
 
 const s3Bucket = z.object({ name: text, owner: text, objects: z.int(), bytes: z.int() });
 export type S3Bucket = Shape<typeof s3Bucket>;
+const s3BucketDetails = s3Bucket.extend({
+  versioning: z.enum(["off", "enabled", "suspended", "unknown"]),
+  quota_bytes: z.number().nullable(),
+  quota_objects: z.number().nullable(),
+});
+export type S3BucketDetails = Shape<typeof s3BucketDetails>;
+/** `NAME` or `TENANT/NAME`. Swift creates buckets whose names S3 would refuse. */
+const s3BucketParams = z.strictObject({
+  bucket: printableName.regex(/^(?:[^/]+\/)?[^/]+$/, "must be NAME or TENANT/NAME"),
+});
+const bucketChange = z.strictObject({
+  versioning: z.boolean().optional().describe("keep the earlier versions of objects; omitted: unchanged"),
+  quota_bytes: z.int().positive().nullable().optional().describe("null: no limit; omitted: unchanged"),
+  quota_objects: z.int().positive().nullable().optional().describe("null: no limit; omitted: unchanged"),
+});
+export type BucketChange = Shape<typeof bucketChange>;
 
 export const enableGatewayRequest = placementRequest.extend({
   port: port
@@ -120,5 +138,21 @@ export const s3Endpoints = {
       owner: s3UserName,
     }),
     reply: s3Bucket,
+  },
+  s3Bucket: {
+    summary: "A bucket with its size, versioning and quota",
+    params: s3BucketParams,
+    reply: s3BucketDetails,
+  },
+  configureS3Bucket: {
+    summary: "Change the versioning or the quota of a bucket",
+    params: s3BucketParams,
+    body: bucketChange,
+    reply: s3BucketDetails,
+  },
+  removeS3Bucket: {
+    summary: "Remove a bucket; a bucket with objects requires purge_data. Job result: {name}",
+    params: s3BucketParams,
+    body: z.strictObject({ purge_data: flag("also delete all objects and their earlier versions") }),
   },
 } as const satisfies Record<string, Endpoint>;

@@ -7,19 +7,24 @@ import { serviceJob } from "../../node/services/service-job.ts";
 import { assertPackages } from "../../node/services/service-packages.ts";
 import { publishedPrograms } from "../upgrade/member-programs.ts";
 import { gatewayFaultConditions } from "../upgrade/version-conditions.ts";
+import { bucketDetails } from "./bucket-stats.ts";
 import { CertificateExpiry } from "./certificate-expiry.ts";
+import { configureBucket } from "./configure-bucket.ts";
 import { configureGateways, setCertificate } from "./configure-gateways.ts";
 import { s3Endpoints } from "./contract.ts";
 import { createBucket } from "./create-bucket.ts";
+import { existingBucket } from "./find-bucket.ts";
 import { existingStorageNotes, planGatewayStorage } from "./gateway-storage.ts";
 import { s3Kind } from "./kind.ts";
+import { radosgwAdminOf } from "./radosgw-admin.ts";
+import { checkBucketRemoval, removeBucketJob } from "./remove-bucket.ts";
 import { removeS3UserJob, s3UsersOf } from "./s3-users.ts";
 import { reconcilePoolTags } from "./tag-upkeep.ts";
 
 /** The S3 gateways, their users and their buckets. */
 export const feature: Feature<typeof s3Endpoints> = {
   endpoints: s3Endpoints,
-  jobs: [removeS3UserJob],
+  jobs: [removeS3UserJob, removeBucketJob],
   services: [s3Kind],
   upkeep: reconcilePoolTags,
   resident: CertificateExpiry,
@@ -60,5 +65,14 @@ export const feature: Feature<typeof s3Endpoints> = {
     },
     s3Buckets: (_, call) => s3UsersOf(call).buckets(),
     createS3Bucket: (asked, call) => createBucket(s3UsersOf(call), asked, call.signal),
+    s3Bucket: async ({ bucket }, call) => bucketDetails(await existingBucket(radosgwAdminOf(call), bucket)),
+    configureS3Bucket: ({ bucket, ...change }, call) =>
+      configureBucket(
+        { run: radosgwAdminOf(call), users: s3UsersOf(call), signal: call.signal },
+        bucket,
+        change,
+      ),
+    removeS3Bucket: async ({ bucket, purge_data }, call) =>
+      call.start(removeBucketJob, await checkBucketRemoval(radosgwAdminOf(call), bucket, purge_data)),
   },
 };

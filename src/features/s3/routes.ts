@@ -19,4 +19,7 @@ export const routes: Routes<typeof s3Endpoints> = {
   removeS3User: { method: "DELETE", path: "/1.0/s3/users/{user}", deadline: "minutes" },
   s3Buckets: { method: "GET", path: "/1.0/s3/buckets", deadline: "minutes" },
   createS3Bucket: { method: "POST", path: "/1.0/s3/buckets", deadline: "minutes" },
+  s3Bucket: { method: "GET", path: "/1.0/s3/buckets/{bucket}", deadline: "minutes" },
+  configureS3Bucket: { method: "PUT", path: "/1.0/s3/buckets/{bucket}", deadline: "minutes" },
+  removeS3Bucket: { method: "DELETE", path: "/1.0/s3/buckets/{bucket}", deadline: "minutes" },
 };

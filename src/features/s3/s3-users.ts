@@ -1,22 +1,15 @@
 import { z } from "zod";
-import { adminConnection } from "../../ceph/command/rbd.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import type { Call } from "../../node/call.ts";
 import { defineJob } from "../../node/define-job.ts";
 import type { JobTools } from "../../node/jobs.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { KnowsMembers, KnowsServices } from "../../node/member/member-roles.ts";
-import { activeVirtualIp, placedOn, placedReport } from "../../node/services/placed-report.ts";
-import { runProgram } from "../../process/run-program.ts";
+import { activeVirtualIp, placedReport } from "../../node/services/placed-report.ts";
+import { bucketRow, bucketStats } from "./bucket-stats.ts";
 import type { S3Bucket, S3User, S3UserRow } from "./contract.ts";
 import { s3Kind } from "./kind.ts";
-
-const callTimeoutMs = 100_000;
-/**
- * The time for one attempt to remove a bucket with its objects. After it, the remaining objects are counted and the
- * removal continues.
- */
-const roundTimeoutMs = 120_000;
+import { adminTimeoutMs, type RadosgwAdmin, radosgwAdminOf, removeInRounds } from "./radosgw-admin.ts";
 
 const userSchema = z.object({
   user_id: z.string(),
@@ -25,19 +18,6 @@ const userSchema = z.object({
   swift_keys: z.array(z.object({ user: z.string(), secret_key: z.string() })).default([]),
   subusers: z.array(z.object({ id: z.string() })).default([]),
 });
-const bucketSchema = z.object({
-  bucket: z.string(),
-  owner: z.string().default(""),
-  usage: z
-    .record(
-      z.string(),
-      z.object({ size_actual: z.number().default(0), num_objects: z.number().default(0) }).loose(),
-    )
-    .default({}),
-});
-
-/** Runs `radosgw-admin` and parses the JSON that it prints. */
-export type RadosgwAdmin = (args: readonly string[], deadlineMs: number) => Promise<unknown>;
 
 /** Manages the users and buckets of the S3 gateways through radosgw-admin(8). Throws GATEWAY_NEEDED. */
 export class S3Users {
@@ -50,7 +30,7 @@ export class S3Users {
   }
 
   #admin(args: readonly string[], user = ""): Promise<unknown> {
-    return this.#run(args, callTimeoutMs).catch((error: unknown) => {
+    return this.#run(args, adminTimeoutMs).catch((error: unknown) => {
       throw refusal(error, user) ?? error;
     });
   }
@@ -125,7 +105,7 @@ export class S3Users {
       return buckets.length === 0 ? undefined : buckets.reduce((sum, { objects }) => sum + objects, 0);
     };
     if ((await remaining()) === undefined) return;
-    await this.#inRounds(["user", "rm", `--uid=${name}`, "--purge-data"], remaining, (objects) =>
+    await removeInRounds(this.#run, ["user", "rm", `--uid=${name}`, "--purge-data"], remaining, (objects) =>
       report(0, `${objects} objects of ${name} are left`),
     );
   }
@@ -137,33 +117,12 @@ export class S3Users {
       progress(`removing bucket ${bucket} (${done + 1} of ${buckets.length})`);
       const remaining = async (): Promise<number | undefined> =>
         (await this.buckets([`--uid=${name}`])).find((one) => one.name === bucket)?.objects;
-      await this.#inRounds(["bucket", "rm", `--bucket=${bucket}`, "--purge-objects"], remaining, (objects) =>
-        progress(`${objects} objects are left in bucket ${bucket}`),
+      await removeInRounds(
+        this.#run,
+        ["bucket", "rm", `--bucket=${bucket}`, "--purge-objects"],
+        remaining,
+        (objects) => progress(`${objects} objects are left in bucket ${bucket}`),
       );
-    }
-  }
-
-  /**
-   * Repeats a removal that times out, as long as each round leaves fewer objects. `remaining` returns undefined once
-   * the removal is complete.
-   */
-  async #inRounds(
-    args: readonly string[],
-    remaining: () => Promise<number | undefined>,
-    progress: (objects: number) => void,
-  ): Promise<void> {
-    let before = Number.POSITIVE_INFINITY;
-    for (;;) {
-      try {
-        await this.#run(args, roundTimeoutMs);
-        return;
-      } catch (error) {
-        const objects = await remaining();
-        if (objects === undefined) return;
-        if (!isMicrocephError(error, "DEADLINE_EXCEEDED") || objects >= before) throw error;
-        before = objects;
-        progress(objects);
-      }
     }
   }
 
@@ -173,15 +132,8 @@ export class S3Users {
 
   /** The buckets of all users, or those that the arguments select. */
   async buckets(args: readonly string[] = []): Promise<S3Bucket[]> {
-    const stats = z.array(bucketSchema).parse(await this.#admin(["bucket", "stats", ...args]));
-    return stats
-      .map(({ bucket, owner, usage }) => {
-        const parts = Object.values(usage);
-        const sum = (field: "num_objects" | "size_actual"): number =>
-          parts.reduce((total, part) => total + part[field], 0);
-        return { name: bucket, owner, objects: sum("num_objects"), bytes: sum("size_actual") };
-      })
-      .sort((a, b) => (a.name < b.name ? -1 : 1));
+    const stats = z.array(bucketStats).parse(await this.#admin(["bucket", "stats", ...args]));
+    return stats.map(bucketRow).sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
   /** Runs a command that prints the user. */
@@ -193,21 +145,8 @@ export class S3Users {
 }
 
 /** Each method of the result throws GATEWAY_NEEDED if no gateway is deployed. */
-export function s3UsersOf({ cluster, signal }: Pick<Call, "cluster" | "signal">): S3Users {
-  const run: RadosgwAdmin = async (args, deadlineMs) => {
-    // Without a gateway, `radosgw-admin` would create the pools itself, and wait for OSDs that may not exist.
-    if (placedOn(cluster, s3Kind).every(([, gateway]) => gateway === undefined || gateway.open)) {
-      throw new MicrocephError("GATEWAY_NEEDED", "no S3 gateway is running yet");
-    }
-    const { paths } = cluster.deps.cephNode.deps;
-    const { stdout } = await runProgram(
-      "radosgw-admin",
-      [...args, "--format=json", ...adminConnection(paths)],
-      { deadlineMs, signal },
-    );
-    return stdout.trim() === "" ? null : JSON.parse(stdout);
-  };
-  return new S3Users(run, () => endpoints(cluster));
+export function s3UsersOf(call: Pick<Call, "cluster" | "signal">): S3Users {
+  return new S3Users(radosgwAdminOf(call), () => endpoints(call.cluster));
 }
 
 /** The job of `s3 user remove`. */

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { type RadosgwAdmin, S3Users } from "../../../../src/features/s3/s3-users.ts";
+import type { RadosgwAdmin } from "../../../../src/features/s3/radosgw-admin.ts";
+import { S3Users } from "../../../../src/features/s3/s3-users.ts";
 
 const failed = (text: string): MicrocephError => new MicrocephError("PROGRAM_FAILED", text);
 

@@ -1,0 +1,51 @@
+import { z } from "zod";
+import type { S3Bucket, S3BucketDetails } from "./contract.ts";
+
+/** One bucket, as `radosgw-admin bucket stats` prints it. */
+export const bucketStats = z.object({
+  bucket: z.string(),
+  tenant: z.string().default(""),
+  /** Unlike the name, the marker is never used again, and unlike the ID, it survives resharding. */
+  marker: z.string().default(""),
+  owner: z.string().default(""),
+  usage: z
+    .record(
+      z.string(),
+      z.object({ size_actual: z.number().default(0), num_objects: z.number().default(0) }).loose(),
+    )
+    .default({}),
+  /** Ceph 19 and later. Ceph 18 has the next two fields instead, and Ceph 16 has none of the three. */
+  versioning: z.enum(["off", "enabled", "suspended"]).optional().catch(undefined),
+  versioned: z.boolean().optional(),
+  versioning_enabled: z.boolean().optional(),
+  object_lock_enabled: z.boolean().default(false),
+  /** A negative limit means that there is none. */
+  bucket_quota: z
+    .object({ enabled: z.boolean(), max_size: z.number(), max_objects: z.number() })
+    .default({ enabled: false, max_size: -1, max_objects: -1 }),
+});
+export type BucketStats = z.output<typeof bucketStats>;
+
+export function bucketRow({ bucket, owner, usage }: BucketStats): S3Bucket {
+  const sum = (field: "num_objects" | "size_actual"): number =>
+    Object.values(usage).reduce((total, part) => total + part[field], 0);
+  return { name: bucket, owner, objects: sum("num_objects"), bytes: sum("size_actual") };
+}
+
+export function bucketDetails(stats: BucketStats): S3BucketDetails {
+  const { enabled, max_size, max_objects } = stats.bucket_quota;
+  const limit = (value: number): number | null => (enabled && value >= 0 ? value : null);
+  return {
+    ...bucketRow(stats),
+    versioning: versioningOf(stats),
+    quota_bytes: limit(max_size),
+    quota_objects: limit(max_objects),
+  };
+}
+
+function versioningOf(stats: BucketStats): S3BucketDetails["versioning"] {
+  if (stats.versioning !== undefined) return stats.versioning;
+  if (stats.versioned === undefined) return "unknown";
+  if (!stats.versioned) return "off";
+  return stats.versioning_enabled ? "enabled" : "suspended";
+}

@@ -1,0 +1,58 @@
+import { adminConnection } from "../../ceph/command/rbd.ts";
+import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
+import type { Call } from "../../node/call.ts";
+import { placedOn } from "../../node/services/placed-report.ts";
+import { runProgram } from "../../process/run-program.ts";
+import { s3Kind } from "./kind.ts";
+
+/** Runs `radosgw-admin` and parses the JSON that it prints. */
+export type RadosgwAdmin = (args: readonly string[], deadlineMs: number) => Promise<unknown>;
+
+export const adminTimeoutMs = 100_000;
+/**
+ * The time for one attempt to remove a bucket with its objects. After it, the remaining objects are counted and the
+ * removal continues.
+ */
+const roundTimeoutMs = 120_000;
+
+/** The result throws GATEWAY_NEEDED if no gateway is deployed. */
+export function radosgwAdminOf({ cluster, signal }: Pick<Call, "cluster" | "signal">): RadosgwAdmin {
+  return async (args, deadlineMs) => {
+    // Without a gateway, `radosgw-admin` would create the pools itself, and wait for OSDs that may not exist.
+    if (placedOn(cluster, s3Kind).every(([, gateway]) => gateway === undefined || gateway.open)) {
+      throw new MicrocephError("GATEWAY_NEEDED", "no S3 gateway is running yet");
+    }
+    const { paths } = cluster.deps.cephNode.deps;
+    const { stdout } = await runProgram(
+      "radosgw-admin",
+      [...args, "--format=json", ...adminConnection(paths)],
+      { deadlineMs, signal },
+    );
+    return stdout.trim() === "" ? null : JSON.parse(stdout);
+  };
+}
+
+/**
+ * Repeats a removal that times out, as long as each round leaves fewer objects. `remaining` returns undefined once the
+ * removal is complete.
+ */
+export async function removeInRounds(
+  run: RadosgwAdmin,
+  args: readonly string[],
+  remaining: () => Promise<number | undefined>,
+  progress: (objects: number) => void,
+): Promise<void> {
+  let before = Number.POSITIVE_INFINITY;
+  for (;;) {
+    try {
+      await run(args, roundTimeoutMs);
+      return;
+    } catch (error) {
+      const objects = await remaining();
+      if (objects === undefined) return;
+      if (!isMicrocephError(error, "DEADLINE_EXCEEDED") || objects >= before) throw error;
+      before = objects;
+      progress(objects);
+    }
+  }
+}
