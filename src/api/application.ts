@@ -261,7 +261,10 @@ function takeTarget(request: FastifyRequest): string | undefined {
   const target = query.target;
   if (target === undefined) return undefined;
   if (typeof target !== "string" || !nodeReference.safeParse(target).success) {
-    throw new MicrocephError("USAGE", "the target must be a single node name or PeerId prefix");
+    throw new MicrocephError(
+      "USAGE",
+      "the target must be one node, given by its name or by the beginning of its ID (PeerId)",
+    );
   }
   if (request.headers[forwardedHeader] !== undefined) {
     throw new MicrocephError("USAGE", "a forwarded request must not specify another target");

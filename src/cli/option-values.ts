@@ -36,10 +36,10 @@ export function portNumber(text: string): number {
   throw new MicrocephError("USAGE", `--port takes a number up to 65535, not "${text.slice(0, 40)}"`);
 }
 
-export const nodeHelp = "node name, or a PeerId prefix of at least six characters";
+export const nodeHelp = "node name, or at least the first six characters of the node's ID (PeerId)";
 
 /** For every command that replaces or removes a key that clients may be using. */
 export const disconnectOption = [
   "--disconnect-clients",
-  "go ahead even if this disconnects clients that are using a key",
+  "continue even if connected clients use an affected key; those clients are disconnected",
 ] as const;

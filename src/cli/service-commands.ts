@@ -31,12 +31,12 @@ export const targetOption = (help = "member to run the service on; repeatable (d
   ["--target <node>", help, collect, [] as string[]] as const;
 export const countOption = [
   "--count <n>",
-  "total number of instances, placed automatically and moved if a member stays offline",
+  "total number of instances; the cluster chooses their members, and moves an instance if its member stays offline",
   wholeNumber,
 ] as const;
 export const zoneOption = [
   "--zone <zone>",
-  "zone for the instances that --count places, or '*' for any zone (default: unchanged)",
+  "with --count, choose only members in this availability zone; '*' allows any zone (default: unchanged)",
 ] as const;
 export const waitOption = (until: string) => ["--wait [bool]", `wait until ${until}`, truth, true] as const;
 
@@ -86,7 +86,10 @@ export function placementOf({ target, count, zone }: PlacementOptions): {
 
 export function wholeNumber(text: string): number {
   if (!/^[1-9][0-9]{0,3}$/.test(text)) {
-    throw new MicrocephError("USAGE", `--count takes a whole number from 1, not "${text.slice(0, 40)}"`);
+    throw new MicrocephError(
+      "USAGE",
+      `--count takes a whole number of at least 1, not "${text.slice(0, 40)}"`,
+    );
   }
   return Number(text);
 }

@@ -68,7 +68,7 @@ export const errorCodes = {
     exit: 3,
     meaning: "This node is not a member of a cluster yet.",
     remedy:
-      "Three new machines form a cluster within seconds, and `microceph waitready` waits for that. `microceph mesh status` shows what this node is waiting for. With one or two machines, run `microceph cluster bootstrap`.",
+      "Three new machines on one network form a cluster automatically; `microceph waitready` waits until they have done so. `microceph mesh status` shows what this node is waiting for. With one or two machines, run `microceph cluster bootstrap`.",
   },
   NOT_READY: {
     http: 503,
@@ -92,8 +92,8 @@ export const errorCodes = {
   AMBIGUOUS_NODE: {
     http: 409,
     exit: 2,
-    meaning: "The name or prefix matches more than one node.",
-    remedy: "Use one of the listed PeerIds, or a longer prefix.",
+    meaning: "The name or ID prefix matches more than one node.",
+    remedy: "Use one of the node IDs (PeerIds) that the message lists, or a longer prefix.",
   },
   AMBIGUOUS_CLUSTER: {
     http: 409,
@@ -118,7 +118,7 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "A pool can have a device class only if the existing pools have one too, or can safely be given one.",
+      "A pool cannot be restricted to a device class while the existing pools use disks of all classes, unless those pools can safely be restricted too.",
     remedy:
       "Give the existing pools a class, for example with `microceph pool set-class --default --class hdd`, or omit --class. Nothing was changed.",
   },
@@ -138,7 +138,8 @@ export const errorCodes = {
   CONVERSION_UNCONFIRMED: {
     http: 409,
     exit: 4,
-    meaning: "The pools would keep three replicas on three hosts, instead of four replicas.",
+    meaning:
+      "The conversion would reduce the pools from four replicas to three, each on a different host, so it needs your confirmation.",
     remedy: "To convert the pools, run the command again with --yes. Nothing was changed.",
   },
   OSD_NEEDED: {
@@ -188,14 +189,14 @@ export const errorCodes = {
     meaning:
       "A daemon cannot move, because you enabled it on the source member or disabled it on the destination member.",
     remedy:
-      "Undo that setting first (`microceph enable` or `disable` with `mon`, `mgr` or `mds`), or choose another member.",
+      "Disable the daemon on the source member or enable it on the destination member (`microceph disable` or `microceph enable` with `mon`, `mgr` or `mds`), or choose another member.",
   },
   NOTHING_TO_MOVE: {
     http: 409,
     exit: 1,
     meaning: "The requested migration would change nothing.",
     remedy:
-      "`microceph status` shows the roles of each member. A member has at most one vote, monitor, manager and metadata server.",
+      "`microceph status` shows the roles of each member. A role can move only to a member that does not have that role yet.",
   },
   DOWNGRADE_UNCONFIRMED: {
     http: 409,
@@ -249,14 +250,17 @@ export const errorCodes = {
   STALE_DECISION: {
     http: 409,
     exit: 4,
-    meaning: "A later decision superseded this one, so it must not be executed.",
+    meaning:
+      "A planned change of the cluster (a decision) was not executed, because a later decision replaced it.",
     remedy: "No action is needed. The cluster executes the later decision instead.",
   },
   CANCEL_NOT_ACKNOWLEDGED: {
     http: 409,
     exit: 4,
-    meaning: "A node may still be executing the decision and has not acknowledged the cancellation.",
-    remedy: "Bring that node back online. The decision then ends automatically.",
+    meaning:
+      "A change of the cluster (a decision) cannot be cancelled yet, because a node may still be executing it and has not acknowledged the cancellation.",
+    remedy:
+      "Bring the node that executes the decision back online. The decision is then completed or cancelled automatically.",
   },
   DEADLINE_EXCEEDED: {
     http: 504,
@@ -330,13 +334,14 @@ export const errorCodes = {
     exit: 1,
     meaning: "A state file of the daemon is unreadable or corrupt.",
     remedy:
-      "A corrupt state.db is moved aside automatically, and a member fetches its contents from the other members. Restore any other file from a backup.",
+      "If the file is state.db, microcephd moves it aside and fetches the contents from the other members automatically. Restore any other file from a backup.",
   },
   STATE_TOO_NEW: {
     http: 500,
     exit: 4,
     meaning: "A state file of the daemon was written by a newer version.",
-    remedy: "Install that version or a newer one. Nothing was changed.",
+    remedy:
+      "Install the version of MicroCeph Mesh that wrote the file, or a newer version. Nothing was changed.",
   },
   CEPH_UNREACHABLE: {
     http: 503,
@@ -441,14 +446,14 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "Recovery is not possible or not needed on this node, or --lost does not name exactly the unreachable nodes.",
+      "The recovery was refused: it is not needed, it cannot run on this node, or the nodes given with --lost differ from the nodes that are unreachable.",
     remedy: "Run `microceph cluster recover --dry-run` to see the last known state of each member.",
   },
   RECOVERY_UNCONFIRMED: {
     http: 409,
     exit: 4,
     meaning:
-      "You must name each lost voter, because a recovery discards the decisions that only those voters stored.",
+      "You must confirm each lost voter by name, because a recovery discards any cluster changes that only the lost voters had recorded.",
     remedy: "Make sure that the lost voters are powered off and stay off, then specify each with --lost.",
   },
   PLACEMENT_REFUSED: {
@@ -470,12 +475,14 @@ export const errorCodes = {
     exit: 4,
     meaning:
       "This Ceph cluster was adopted, and MicroCeph does not change the parts that it does not manage.",
-    remedy: "Use the tool that deployed the daemon, or see `microceph cluster take-over --dry-run`.",
+    remedy:
+      "Make the change with the tool that deployed Ceph, or let this cluster take full control of Ceph; see `microceph cluster take-over --dry-run`.",
   },
   CLIENT_NEEDS_MONITOR: {
     http: 409,
     exit: 4,
-    meaning: "After this change, an outside client might not know the address of any monitor.",
+    meaning:
+      "After this change, a client outside the cluster might be unable to connect, because none of the monitor addresses that it knows would be in use.",
     remedy:
       "Run `microceph connect KIND NAME` again and paste its output on the client. If the client no longer exists, run `microceph connect remove NAME`.",
   },
@@ -490,9 +497,10 @@ export const errorCodes = {
   CEPH_RELEASES_DIFFER: {
     http: 409,
     exit: 4,
-    meaning: "This member's Ceph and the monitors' Ceph are more than two releases apart.",
+    meaning:
+      "The Ceph version on this member and the version that the monitors run are more than two major releases apart.",
     remedy:
-      "Upgrade the older members by two releases at a time with `microceph cluster upgrade run`, or install the cluster's release on this member.",
+      "Upgrade the members with the older Ceph, by at most two releases at a time, with `microceph cluster upgrade run`, or install the cluster's release on this member.",
   },
   MOVE_REFUSED: {
     http: 409,
@@ -527,7 +535,7 @@ export const errorCodes = {
     meaning:
       "The upgrade cannot continue: data is degraded, a monitor is out of quorum, an OSD restart would make data unavailable, another upgrade is running, or Ceph cannot upgrade from the running release to the installed one.",
     remedy:
-      "Fix the reported problem and run the command again; it resumes where it stopped. --force only skips the wait for data or daemons. Data without another replica is then unavailable while its OSD restarts.",
+      "Fix the reported problem and run the command again; it resumes where it stopped. With --force, the upgrade does not wait for degraded data or missing daemons to recover, so data without another replica is unavailable while its OSD restarts.",
   },
   DATA_LOSS_UNCONFIRMED: {
     http: 409,
@@ -545,7 +553,7 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "The last running manager or metadata server cannot be disabled. A monitor cannot be disabled unless another member can replace it.",
+      "The last running manager or metadata server cannot be disabled. A monitor cannot be disabled unless another member can run a replacement.",
     remedy:
       "Start a replacement first: `microceph enable mgr --target NODE` (or `mds`). For a monitor, add a member or bring an offline member back.",
   },

@@ -273,7 +273,7 @@ labSuite("two fresh hosts, and two clusters on one network", () => {
           const text = self.waitingFor ?? "";
           return (
             text.includes(other) &&
-            /from 3 fresh nodes/.test(text) &&
+            /when 3 fresh nodes/.test(text) &&
             /microceph cluster bootstrap/.test(text)
           );
         },

@@ -111,7 +111,7 @@ labSuite("a Ceph that somebody else made", () => {
 
   it("moves an OSD and a monitor in, and back with what they stored meanwhile", async () => {
     expect(await moveIn("n1")).toMatch(/move-in osd\.1.*snap stop --disable microceph\.mon/s);
-    await expect(moveIn("n1", "mon.n1")).rejects.toThrow("stop it first");
+    await expect(moveIn("n1", "mon.n1")).rejects.toThrow("stop the daemon first");
     // As after a refresh of the snap.
     await lab.run("n1", ["rm", `${root}/current/run/ceph-osd.1.asok`]);
     await moveIn("n1", "osd.1");

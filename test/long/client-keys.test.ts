@@ -126,7 +126,7 @@ labSuite("client keys", () => {
         "--disconnect-clients",
         "--dry-run",
       );
-      expect(plan.stdout).toContain("These clients are disconnected.");
+      expect(plan.stdout).toContain("The removal disconnects these clients.");
       expect(plan.stderr).not.toContain("CLIENT_CONNECTED");
       // The check also works through Ceph alone.
       await lab.kill("n2", "daemon");

@@ -120,7 +120,7 @@ labSuite("members that come and go", () => {
     // Also to one that was to have none, as nobody else is left.
     await seats(holder, rest);
     expect(await cluster.run(holder, "mesh", "explain", "seats")).toContain(
-      `monitors are disabled on ${unwanted}`,
+      `${unwanted} must run a monitor although an operator disabled it there`,
     );
     await cluster.run(holder, "enable", "mon", "--target", unwanted);
     expect(await written(holder)).toBe(text);
@@ -195,7 +195,7 @@ labSuite("members that come and go", () => {
     };
     await weigh("0.1");
     const plan = await cluster.run(holder, "cluster", "remove", leaver, "--dry-run");
-    expect(plan).toContain("remove its monitor, and start one on another host");
+    expect(plan).toContain("remove the member's monitor, and start a monitor on another host");
     expect(plan).toContain("3 members with 3 votes will survive the loss of one node");
     await cluster.run(rest.at(-1) ?? "", "cluster", "remove", leaver);
     await seats(holder, rest);

@@ -132,7 +132,7 @@ labSuite("OSDs that outlive their hosts", () => {
         const plan = await cluster.cli("n2", "cluster", "recover", "--monitors-from-osds", "--dry-run");
         note(plan);
         const failed = members.filter(({ presence }) => presence === "failed");
-        return failed.length === 3 && plan.stdout.includes("build one monitor from those maps");
+        return failed.length === 3 && plan.stdout.includes("build one monitor from the OSDs' cluster maps");
       },
       minutes(2),
     );

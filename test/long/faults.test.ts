@@ -245,7 +245,7 @@ labSuite("three hosts with one disk each, and faults", () => {
         note({ pending: member.pending, self: fresh.self });
         return (
           member.pending.some((one) => one.id === id) &&
-          /cluster .* has not claimed this node yet/.test(fresh.self.waitingFor ?? "")
+          /cluster .* has not invited this node to join yet/.test(fresh.self.waitingFor ?? "")
         );
       },
       minutes(2),

@@ -41,7 +41,7 @@ labSuite("a cluster whose monitors have lost their stores", () => {
       async (note) => {
         const plan = await rebuild("--dry-run");
         note(plan);
-        return plan.exitCode === 0 && plan.stdout.includes("build one monitor from those maps");
+        return plan.exitCode === 0 && plan.stdout.includes("build one monitor from the OSDs' cluster maps");
       },
       minutes(2),
     );

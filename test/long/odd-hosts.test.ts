@@ -124,7 +124,7 @@ labSuite("odd hosts", () => {
       .soft(await type("n1", "cat /var/lib/microceph/conf/ceph.conf"))
       .toContain(`public_network = ${lan}.0/24`);
     await soon(async () => JSON.stringify(await lab.get("n1", "/1.0/health"))).toMatch(
-      /n2 has more .* lists omit .* addresses/,
+      /n2 has too many .* omit .* addresses/,
     );
   });
 
@@ -190,7 +190,7 @@ labSuite("odd hosts", () => {
         [raid, "RAID array"],
         [zfs, "ZFS pool"],
         [`${mounted} --wipe`, "mounted"],
-        [former, "lost its first label: osd.41"],
+        [former, "label at the start of the disk is missing: osd.41"],
       ] as const;
       const list = await disks("n3");
       expect.soft(list.AvailableDisks).toEqual([]);

@@ -49,7 +49,7 @@ labSuite("a member that asks for more than it may", () => {
 
   it("gets no tunnel to the voter's etcd", async () => {
     expect(await send({ port: 7444, protocol: tunnelProtocol, service: "etcd-peer" })).toMatchObject([
-      { ok: false, reason: expect.stringContaining("the journal") },
+      { ok: false, reason: expect.stringContaining("does not know the connecting member as a voter") },
     ]);
   });
 
@@ -61,7 +61,10 @@ labSuite("a member that asks for more than it may", () => {
       return [meshRequest(methods.obey, order), meshRequest(methods.cancel, order)];
     });
     // For a number that it does not know, the voter asks the sender for the signed record.
-    const [notItsOwn, unknown] = [refusal("the sender did not decide it"), refusal(methods.journalPull)];
+    const [notItsOwn, unknown] = [
+      refusal("the sender is not the leader that made the decision"),
+      refusal(methods.journalPull),
+    ];
     expect(await send(...orders)).toMatchObject([notItsOwn, notItsOwn, unknown, unknown]);
   });
 
@@ -110,7 +113,9 @@ labSuite("a member that asks for more than it may", () => {
     await lab.kill("n1", "daemon");
     await lab.start("n1");
     await cluster.holder("n1");
-    expect(await send(request)).toMatchObject([{ body: { reply: refusal("expired relay session") } }]);
+    expect(await send(request)).toMatchObject([
+      { body: { reply: refusal("is outdated, and must be sent again") } },
+    ]);
     expect(await settings()).toMatch(/test\.relayed.*second/);
   });
 });

@@ -284,7 +284,7 @@ function stoppingError(): MicrocephError {
 
 function endError(call: Call, end: WaitEnd, begun: boolean): MicrocephError {
   const command = call.words.slice(0, 3).join(" ");
-  const outcome = begun ? "the command may or may not have taken effect" : "it was not started";
+  const outcome = begun ? "the command may or may not have taken effect" : "the command was not started";
   const data = { command, begun };
   if (end === "aborted") {
     return new MicrocephError("CANCELLED", `\`ceph ${command}\` was cancelled; ${outcome}`, { data });

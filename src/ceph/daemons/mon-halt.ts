@@ -12,7 +12,11 @@ export function haltFile(paths: CephPaths, handle: Handle): string {
 /** Throws NOT_READY if the monitor was halted. */
 export async function assertNotHalted(paths: CephPaths, handle: Handle): Promise<void> {
   if (!(await exists(haltFile(paths, handle)))) return;
-  throw new MicrocephError("NOT_READY", `the monitor ${handle} stays stopped, because it was rolled back`, {
-    hint: "Run `microceph cluster recover --rolled-back`.",
-  });
+  throw new MicrocephError(
+    "NOT_READY",
+    `the monitor ${handle} stays stopped, because its host was rolled back to a snapshot`,
+    {
+      hint: "Run `microceph cluster recover --rolled-back`.",
+    },
+  );
 }

@@ -377,7 +377,7 @@ export async function setMonAside(deps: DaemonDeps, handle: Handle): Promise<voi
     await syncDirectory(dirname(home));
     return;
   }
-  throw new MicrocephError("DISK_IN_USE", `there are too many old monitor stores next to ${home}`);
+  throw new MicrocephError("DISK_IN_USE", `cannot move ${home} aside: too many old monitor stores exist`);
 }
 
 /** Stores that were set aside: they have the keys of the cluster. */

@@ -84,7 +84,7 @@ export async function purgedHere(
     if (there.has(uuid))
       deps.log.error(
         { osd, uuid },
-        "the OSD is recorded as purged but is still in the OSD map, so it was not erased",
+        "the disk of a removed OSD was not erased, because Ceph still lists that OSD in its OSD map",
       );
   }
   return found.filter(({ uuid }) => !there.has(uuid));

@@ -55,7 +55,7 @@ async function unlockOsd(deps: DaemonDeps, target: EncryptedOsd): Promise<void> 
   if (keys === null) {
     throw new MicrocephError(
       "NOT_INITIALIZED",
-      `osd.${target.osd} is locked, and this node has no Ceph cluster configuration to fetch its key with`,
+      `osd.${target.osd} is locked: this node cannot fetch the OSD's encryption key, because it has no Ceph configuration yet`,
     );
   }
   await unlock(deps, keys, target);

@@ -96,7 +96,7 @@ export function osdsOn(
   if (recorded !== undefined) reasons.push(`is ${recorded.who} already`);
   for (const lower of beneath) {
     const owner = at(lower);
-    if (owner !== undefined) reasons.push(`lies on ${lower.path}, which is ${owner.who} already`);
+    if (owner !== undefined) reasons.push(`is stored on ${lower.path}, which is ${owner.who} already`);
   }
   const marked = (identity: StoreIdentity): LocatedOwner | undefined =>
     owners.find(

@@ -82,7 +82,7 @@ async function readDevice(device: BlockDevice, deps: DiskDeps): Promise<ReadDevi
   const found = await contentOf(path, bytes);
   // A disk whose first label was lost still holds its OSD (`ceph-bluestore-tool repair` writes the label anew).
   if (store.label !== null && store.isCopy && (found === undefined || /^data at/.test(found))) {
-    const content = `an OSD (BlueStore) that lost its first label: ${labelInWords(store.label)}`;
+    const content = `an OSD (BlueStore) whose label at the start of the disk is missing: ${labelInWords(store.label)}`;
     return { device, store, content };
   }
   // A program for each disk takes longer than a look that says that there is nothing to find.

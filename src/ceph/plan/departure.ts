@@ -34,11 +34,11 @@ export function planDepartures(facts: DepartureFacts): DeparturePlan {
       leaving === "dead" && alive
         ? "is online, so it cannot be removed with --dead"
         : !stays
-          ? "cannot be removed because no other member that stays is online"
+          ? "cannot be removed because none of the remaining members is online"
           : facts.etcd.includes(handle)
             ? "is still a voter"
             : facts.monitors === null
-              ? "may still have a monitor: Ceph's monitors do not answer"
+              ? "may still have a monitor, which cannot be checked because Ceph's monitors do not answer"
               : facts.monitors.includes(handle)
                 ? "still has a monitor"
                 : osds.length > 0

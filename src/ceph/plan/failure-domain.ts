@@ -91,7 +91,10 @@ export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): Crush
     const left = bucketsOf(facts.osds, current).size;
     const needed = placesToStay(ours.map(({ size }) => size));
     if (left < needed)
-      return down("osd", `the confirmed removal leaves OSDs on only ${counted(left, current)}`);
+      return down(
+        "osd",
+        `the disk removal that an operator confirmed leaves OSDs on only ${counted(left, current)}`,
+      );
   }
   /** Pools that stayed behind, and have places enough now. */
   const late = (): CrushPlan | null => {
@@ -104,7 +107,7 @@ export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): Crush
   };
   const wider = levels[levels.indexOf(current) + 1] ?? null;
   const to = spec.level === "auto" ? wider : spec.level;
-  if (to === null) return late() ?? stay("rack is the widest failure domain");
+  if (to === null) return late() ?? stay("the failure domain is already rack, which is the widest level");
   if (to === current) return late() ?? stay(`an operator set the failure domain to ${current}`);
   if (isNarrower(to, current)) {
     return spec.downgrade
@@ -119,9 +122,15 @@ export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): Crush
       late() ?? stay(`OSDs are running on ${counted(count, to)}, but at least ${fewestPlaces} are needed`)
     );
   const without = to === "rack" ? facts.osds.find(({ rack }) => rack === null) : undefined;
-  if (without) return late() ?? stay(`${without.host} has no zone, so its OSDs would receive no data`);
+  if (without)
+    return (
+      late() ??
+      stay(
+        `${without.host} has no zone, so its OSDs would receive no data if replicas were spread over racks`,
+      )
+    );
   if (facts.stableMs < limits.settleMs)
-    return stay(`the set of ${to}s with OSDs has just changed; waiting for it to settle`);
+    return stay(`the set of ${to}s with OSDs has just changed; waiting until it has stopped changing`);
   // All of ours, so that a pool which missed an earlier step is taken along.
   const pools = ours.filter((pool) => pool.rule !== ourRules[to] && pool.size <= count);
   return step(to, pools, `OSDs are running on ${counted(count, to)}`);

@@ -77,7 +77,7 @@ export function planGateways({ spec, hosts, placed }: GatewayFacts): GatewayPlan
   if (targets.length > 0) reasons.push(`the service is enabled on ${named(targets)}`);
   if (free > 0) {
     reasons.push(
-      `${counted(spec.count, "instance is", "instances are")} configured in total${spec.zone === undefined ? "" : `, in zone ${spec.zone}`}; chosen automatically: ${named([...kept, ...chosen]) || "none"}`,
+      `${counted(spec.count, "instance is", "instances are")} configured in total${spec.zone === undefined ? "" : `, in zone ${spec.zone}`}; members chosen automatically: ${named([...kept, ...chosen]) || "none"}`,
     );
   }
   const missing = free - kept.length - chosen.length;
@@ -86,7 +86,8 @@ export function planGateways({ spec, hosts, placed }: GatewayFacts): GatewayPlan
       `${counted(missing, "instance")} cannot be placed because no other eligible member is online`,
     );
   const lost = others.filter((host) => isPlaced(host) && host.lost);
-  for (const { handle } of lost) reasons.push(`${handle} has been offline for longer than the grace period`);
+  for (const { handle } of lost)
+    reasons.push(`${handle} has been offline for longer than the grace period (the setting grace.service)`);
 
   const settingsOf = (host: GatewayHost): string | undefined =>
     placed.find(({ handle }) => handle === host.handle)?.settings;

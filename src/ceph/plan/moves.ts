@@ -80,12 +80,12 @@ export function planRenumbering(facts: RenumberFacts): RenumberPlan {
   const names = moved.map(({ name }) => name).join(", ");
   if (isMajority(present.length - moved.length)) {
     return wait(
-      `the address of ${names} changed; enough other monitors are left to update the monitor map, but they do not answer yet`,
+      `the address of ${names} changed; waiting for the monitors whose addresses are unchanged to answer, because they can update the monitor map`,
     );
   }
   if (!isMajority(present.length)) {
     return wait(
-      `the address of ${names} changed; a majority of the monitor hosts must be online (online: ${present.length} of ${monitors.length})`,
+      `the address of ${names} changed; the monitors cannot switch to the new addresses until a majority of their hosts is online, and only ${present.length} of ${monitors.length} hosts are online`,
     );
   }
   if (facts.stableMs < settleMs)
@@ -96,7 +96,7 @@ export function planRenumbering(facts: RenumberFacts): RenumberPlan {
   const publicNetwork = sharedNetwork(facts, present);
   if (publicNetwork === undefined) {
     return wait(
-      `the address of ${names} changed; no subnet of this node is new and contains an address of every monitor host; restore the old network, or run: microceph cluster network set --public SUBNET --move`,
+      `the address of ${names} changed; the monitors cannot switch addresses automatically, because no new subnet was found that all their hosts share. Restore the old network, or name the new subnet: microceph cluster network set --public SUBNET --move`,
     );
   }
   const places = monitors.map(({ name }) => {
@@ -143,9 +143,12 @@ export function planRebuild(facts: RenumberFacts & { readonly lost: ReadonlySet<
   });
   if (gone.length === 0 || left.length * 2 > monitors.length) return { next: null, reasons: [] };
   const names = gone.map(({ name }) => name).join(", ");
-  if (left.length === 0) return wait(`the cluster lost ${names}, and no monitor host is left`);
+  if (left.length === 0)
+    return wait(
+      `the monitors cannot be recovered, because an operator declared ${names} lost and no other monitor host is online`,
+    );
   if (left.length + gone.length < monitors.length) {
-    return wait(`the cluster lost ${names}; waiting for the other monitor hosts to come online`);
+    return wait(`an operator declared ${names} lost; waiting for the other monitor hosts to come online`);
   }
   const publicNetwork = sharedNetwork(facts, left);
   if (publicNetwork === undefined)
@@ -156,5 +159,8 @@ export function planRebuild(facts: RenumberFacts & { readonly lost: ReadonlySet<
     ...{ name: handle, peer },
     address: facts.addressIn(addresses, publicNetwork),
   }));
-  return { next: { publicNetwork, places }, reasons: [`a recovery declared ${names} permanently lost`] };
+  return {
+    next: { publicNetwork, places },
+    reasons: [`an operator declared ${names} permanently lost during a recovery of the cluster`],
+  };
 }

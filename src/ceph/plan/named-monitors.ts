@@ -42,11 +42,11 @@ export function planNamedMonitors({
     const { peer, handle, alive } = member;
     const isWanted = spec.targets.includes(peer) && alive && monitorOn(member, monitors) === undefined;
     if (isWanted && quorum.length === monitors.length) {
-      return { kind: "monitor", peer, handle, reason: `mon is configured on ${handle}` };
+      return { kind: "monitor", peer, handle, reason: `an operator enabled the monitor on ${handle}` };
     }
     const left = quorum.filter((name) => name !== handle).length;
     if (spec.off.includes(peer) && ours.has(handle) && left * 2 > monitors.length - 1) {
-      return { kind: "monitor-out", peer, handle, reason: `mon is disabled on ${handle}` };
+      return { kind: "monitor-out", peer, handle, reason: `an operator disabled the monitor on ${handle}` };
     }
   }
   return null;

@@ -49,7 +49,10 @@ export function planRemoval(facts: RemovalFacts): {
     return { step: isDecided ? null : "forget", reason: `osd.${osd} is no longer in Ceph's maps` };
   }
   if (mode === "now" || mode === "replace-now") {
-    return { step: "purge", reason: `osd.${osd} is purged without checking for other replicas of its data` };
+    return {
+      step: "purge",
+      reason: `osd.${osd} is removed at once, without checking that other OSDs have replicas of its data`,
+    };
   }
   if (mode === "replace") {
     return isSpare === true
@@ -76,7 +79,7 @@ export function planRemoval(facts: RemovalFacts): {
   if (mode === "fewer-copies" && mayStop === true && hold === null) {
     return {
       step: "purge",
-      reason: `all data stays available without osd.${osd}, and running with fewer replicas was confirmed`,
+      reason: `all data stays available without osd.${osd}, and an operator accepted that some data has fewer replicas`,
     };
   }
   if (mayStop === false && !isUp) {

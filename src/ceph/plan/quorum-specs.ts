@@ -50,7 +50,7 @@ export function desiredQuorum(
     members: members.map(spec),
     reasons: [...spared].map(
       ({ handle }) =>
-        `monitors are disabled on ${handle}, but too few other members are available to run ${counted(target, "monitor")}`,
+        `${handle} must run a monitor although an operator disabled it there, because too few other members are available to run ${counted(target, "monitor")}`,
     ),
   };
 }

@@ -129,7 +129,7 @@ export function planQuorum(facts: QuorumFacts): QuorumPlan {
   if (monitors) return planned(monitors);
   const voter = voterTooMany(facts, facts.monitors ?? [], target, reasons);
   if (voter?.peer === facts.self) {
-    reasons.push("the leader must hand over its lease before it can stop being a voter");
+    reasons.push("the leader must hand the leadership to another voter before it can stop being a voter");
     return { ...planned(null), handOver: true };
   }
   if (!voter && facts.monitors && reasons.length === 0)
@@ -238,7 +238,7 @@ function comingVoters(incumbents: Members, free: Members, target: number, reason
   const chosen = spread(free, incumbents, needed);
   if (chosen.length === needed) return chosen;
   reasons.push(
-    `the cluster needs ${counted(needed, "more voter")}, but has ${counted(chosen.length, "online member")} to promote`,
+    `the cluster needs ${counted(needed, "more voter")}, but only ${counted(chosen.length, "online member")} can become a voter`,
   );
   return [];
 }
@@ -291,7 +291,7 @@ function growMonitors(
   const first = chosen[0];
   if (!first || chosen.length < needed) {
     reasons.push(
-      `the cluster needs ${counted(needed, "more monitor")}, but has ${counted(chosen.length, "online voter")} without a monitor`,
+      `the cluster needs ${counted(needed, "more monitor")}, but monitors run only on voters, and the cluster has ${counted(chosen.length, "online voter")} without a monitor`,
     );
     return null;
   }

@@ -84,7 +84,7 @@ export function refusedLeap({ daemons, installed, requiredRelease }: RollingFact
   for (const { type, id, host, running, ...own } of daemons) {
     const program = own.installed ?? installed.get(host) ?? running;
     if (knowsNewerKeys(running) && releaseOf(program) !== null && !knowsNewerKeys(program)) {
-      return `${type}.${id} runs ${shortVersion(running)}, but ${host} has ${shortVersion(program)} installed, which cannot read the newer keys. Install ${newerKeyVersions}.`;
+      return `${type}.${id} runs ${shortVersion(running)}, but ${host} has ${shortVersion(program)} installed, which cannot read keys of the newer type (aes256k). Install ${newerKeyVersions}.`;
     }
     const [from, to] = [releaseOf(running), releaseOf(program)];
     if (from === null || to === null) continue;
@@ -141,7 +141,7 @@ export function withoutNewerKeys({ daemons, installed }: RollingFacts): string[]
 export function keysHeldBack({ installed }: RollingFacts, behind: readonly string[]): string[] {
   if (behind.length === 0 || ![...installed.values()].some(knowsNewerKeys)) return [];
   return [
-    `No keys are changed to the newer type, because that would lock out ${behind.join(", ")}. Install ${newerKeyVersions} there, and run this command again.`,
+    `Ceph's keys are not changed to the newer type (aes256k), because the Ceph version on ${behind.join(", ")} cannot read that type. Install ${newerKeyVersions} there, and run this command again.`,
   ];
 }
 

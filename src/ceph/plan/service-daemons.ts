@@ -70,8 +70,8 @@ export function planDaemons(facts: DaemonFacts): DaemonStep[] {
     const wanted = Math.max(missing, free.filter(isTarget).length);
     for (const member of free.slice(0, wanted)) {
       const reason = isTarget(member)
-        ? `${type} is configured on ${member.handle}`
-        : `the cluster runs up to ${counted(facts.limit[type], `${type} daemon`)} and has ${have.length}${lost.length === 0 ? "" : ` (lost: ${lost.join(", ")})`}`;
+        ? `an operator enabled ${type} on ${member.handle}`
+        : `the cluster runs up to ${counted(facts.limit[type], `${type} daemon`)} and has ${have.length}${lost.length === 0 ? "" : `, including those on lost hosts (${lost.join(", ")})`}`;
       steps.push({ type, peer: member.peer, handle: member.handle, reason });
     }
   }
@@ -118,7 +118,7 @@ export function surplusDaemons(facts: DaemonFacts): Pick<DaemonStep, "type" | "h
       {
         type,
         handle,
-        reason: `enough ${type} daemons run on the hosts where ${type} was explicitly enabled`,
+        reason: `this automatically placed ${type} is no longer needed, because an operator enabled ${type} on enough other hosts`,
       },
     ];
   });

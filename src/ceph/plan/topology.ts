@@ -62,7 +62,7 @@ export function planTopology(facts: TopologyFacts, settleMs: number): TopologyPl
     if (host.parent === wanted) continue;
     if (host.parent !== ourRoot && !isOurRack(host.parent ?? "")) {
       reasons.push(
-        `${host.name} is not moved: its place in the CRUSH map (${host.parent ?? "no bucket"}) is not managed by MicroCeph Mesh`,
+        `${host.name} is not moved in the CRUSH map, because its current location (${host.parent ?? "no bucket"}) is not managed by MicroCeph Mesh`,
       );
       continue;
     }

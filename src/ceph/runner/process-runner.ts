@@ -144,7 +144,7 @@ export class ProcessRunner implements Runner {
         await folder
           .writeSpec({ ...present, account: spec.account })
           .catch((err: unknown) =>
-            this.#log.warn({ unit: folder.unit, err }, "could not store a unit's user"),
+            this.#log.warn({ unit: folder.unit, err }, "could not record which system user a daemon runs as"),
           );
       }
       if (present && specHash(present) === specHash(spec)) {
@@ -257,10 +257,13 @@ export class ProcessRunner implements Runner {
       await this.#oneAtATime(unit, async (folder) => {
         const spec = await folder.spec();
         if (!this.#wanted.has(unit) || !spec || (await isAlive(await folder.supervisor()))) return;
-        this.#log.warn({ unit }, "a unit's supervisor has exited; starting a new supervisor");
+        this.#log.warn(
+          { unit },
+          "the process that supervises a daemon has exited; starting that process again",
+        );
         await this.#start(folder, spec);
       }).catch((error: unknown) =>
-        this.#log.error({ unit, err: error }, "the supervisor of a unit could not be started"),
+        this.#log.error({ unit, err: error }, "could not start the process that supervises a daemon"),
       );
     }
   }
@@ -277,7 +280,7 @@ export class ProcessRunner implements Runner {
       });
       this.#watchers.set(unit, watcher);
     } catch (error) {
-      this.#log.warn({ unit, err: error }, "could not watch a unit's directory");
+      this.#log.warn({ unit, err: error }, "could not watch a daemon's status directory for changes");
     }
   }
 

@@ -51,7 +51,7 @@ async function foundFor(request: AdoptRequest, tools: NodeWork): Promise<MemberC
   tools.report(2, `querying the monitors at ${request.monHosts}`);
   const { fsid, monitors, monKey, ...seen } = await survey(request, tools);
   if (fsid !== request.fsid)
-    throw refusal(`the monitors belong to Ceph cluster ${fsid}, not to ${request.fsid}`);
+    throw refusal(`the monitors belong to Ceph cluster ${fsid}, but --fsid is ${request.fsid}`);
   const shared = monitors.flatMap(({ addresses }) =>
     addresses.flatMap(({ address }) => networkOf(daemon, hostOf(address)) ?? []),
   );

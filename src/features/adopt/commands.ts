@@ -7,13 +7,13 @@ import type { TakeOverPlan } from "./contract.ts";
 export const commands: CliCommand[] = [
   command(
     "cluster adopt",
-    "Create a cluster around an existing Ceph cluster, without changing that Ceph cluster",
+    "Start managing an existing Ceph cluster from this node, without changing that Ceph cluster",
   )
     .argument("<keyfile>", "file with the key or keyring of client.admin; - reads standard input")
     .requiredOption("--fsid <uuid>", "ID of the Ceph cluster, from `ceph fsid`")
     .requiredOption(
       "--mon-hosts <addresses>",
-      "comma-separated addresses of its monitors",
+      "comma-separated addresses of the Ceph cluster's monitors",
       (more: string, before?: string) => (before === undefined ? more : `${before},${more}`),
     )
     .option("--microceph-ip <address>", "an address of this node")
@@ -27,7 +27,7 @@ export const commands: CliCommand[] = [
 
   command(
     "cluster take-over",
-    "Take full control of an adopted Ceph cluster, after all its daemons have moved to members",
+    "Take full control of an adopted Ceph cluster, after `cluster move-in` has moved all its daemons",
   )
     .option("--dry-run", "show what would change and what blocks the take-over")
     .option("--yes", "confirm the take-over, which cannot be undone")

@@ -19,15 +19,22 @@ function asGuest<Input>(objection: (input: Input, call: Call) => Promise<string 
     if (!isGuest(call.daemon.cluster?.journal.entries() ?? [])) return;
     const why = await objection(input, call);
     if (why !== false)
-      throw new MicrocephError("CEPH_NOT_OURS", `this Ceph cluster is adopted but not taken over: ${why}`);
+      throw new MicrocephError(
+        "CEPH_NOT_OURS",
+        `MicroCeph Mesh has adopted this Ceph cluster, but does not fully control it until you run \`microceph cluster take-over\`: ${why}`,
+      );
   };
 }
 
-const later = (what: string) => asGuest<unknown>(() => `${what} requires the take-over`);
+const later = (what: string) => asGuest<unknown>(() => `${what} is not possible before the take-over`);
 
 const ownOsd = asGuest<{ readonly osdid: number }>(async ({ osdid }, { cluster, signal }) => {
   const osd = (await commandsOf(cluster).osdDump({ signal })).osds.find(({ id }) => id === osdid);
-  return osd !== undefined && !osdHosts(cluster).has(osd.uuid) && `no member runs osd.${osdid}`;
+  return (
+    osd !== undefined &&
+    !osdHosts(cluster).has(osd.uuid) &&
+    `osd.${osdid} is still managed by the software that deployed it`
+  );
 });
 
 /** Only the member can give back a manager or metadata server that has moved in: it has the daemon's directory. */
@@ -46,7 +53,7 @@ function movedIn({ journal, document }: KnowsMembers, peer: PeerId, handle: stri
 /** A removal takes all that bears the member's name, whoever made it. */
 const emptyMember = asGuest<{ readonly node: string; readonly revoke: boolean }>(
   async ({ node, revoke }, { cluster, signal }) => {
-    if (revoke) return "replacing its keys requires the take-over";
+    if (revoke) return "replacing Ceph's keys is not possible before the take-over";
     const { id, handle, alive } = resolveNode(node, namedMembers(cluster));
     const ceph = commandsOf(cluster);
     const [{ monitors }, { osds }] = await Promise.all([ceph.monMap({ signal }), ceph.osdTree({ signal })]);
@@ -75,13 +82,15 @@ async function isTaken(type: string, node: string, { cluster, signal }: Call): P
 }
 
 const noRestart = asGuest<{ readonly skip_restart: boolean }>(
-  ({ skip_restart }) => !skip_restart && "the cluster cannot restart its daemons; add --skip-restart",
+  ({ skip_restart }) =>
+    !skip_restart &&
+    "MicroCeph Mesh cannot restart Ceph's daemons before the take-over; add --skip-restart to change the option without a restart",
 );
 
 /** Requests that count on every daemon being the cluster's own. */
 export const guestGuards: Guards = {
   upgrade: later("an upgrade"),
-  rotateKeys: later("replacing its keys"),
+  rotateKeys: later("replacing Ceph's keys"),
   setNetworkEncryption: later("a change of the network encryption"),
   changeNetworks: later("a change of networks"),
   rebuildMonitors: later("rebuilding the monitors"),
@@ -92,7 +101,7 @@ export const guestGuards: Guards = {
   setPlacement: asGuest(
     ({ members }) =>
       Object.values(members ?? {}).some(({ control }) => control != null) &&
-      "the control role requires the take-over",
+      "a placement policy cannot assign the role `control` before the take-over",
   ),
   changeConfig: noRestart,
   resetConfig: noRestart,
@@ -106,13 +115,13 @@ export const guestGuards: Guards = {
   enableCounted: asGuest(async ({ daemon: type, targets }, call) => {
     for (const node of targets.length === 0 ? [call.cluster.self] : targets) {
       if (await isTaken(type, node, call))
-        return `it already has a ${type} with that member's name or address`;
+        return `Ceph already has a ${type} with that member's name or address`;
     }
     return false;
   }),
   reset: asGuest(async (_, { cluster }) =>
     (await storeFsid(cluster.deps.cephNode.deps, cluster.handle)) !== undefined
-      ? "a reset would delete one of its monitors"
+      ? "a reset would delete the Ceph monitor on this node"
       : movedIn(cluster, cluster.self, cluster.handle),
   ),
 };

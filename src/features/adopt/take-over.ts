@@ -83,9 +83,9 @@ export async function planTakeOver(
     "the cluster adjusts the CRUSH rules named microceph_auto_*, the CRUSH retry limit and, unless you set it, the default replica count",
     ...others.map(
       (name) =>
-        `the cluster does not run ${name}: replace that daemon before you remove the software that runs it`,
+        `MicroCeph Mesh does not manage ${name}: replace that daemon before you remove the software that runs it`,
     ),
-    "no daemon can move back to MicroCeph",
+    "daemons can no longer be moved back to the MicroCeph snap",
   ];
   return { obstacles, steps };
 }

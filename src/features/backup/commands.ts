@@ -85,7 +85,7 @@ function withBlankNamed(error: unknown, passphrase: string): unknown {
   const blank = blankOf(passphrase);
   const hint =
     blank === null
-      ? "Check the passphrase. If the file that was used for the backup had a space at the end of its line, that space is part of the passphrase."
+      ? "Check the passphrase. If the passphrase file had a trailing space when the backup was created, that space is part of the passphrase."
       : `Note that ${blank}. Remove the space and try again.`;
   return new MicrocephError(error.code, error.message, { data: error.data, hint });
 }
@@ -107,7 +107,7 @@ function restoredText({ name, at, handle, ceph }: RestoreReply): string {
     ...(ceph === null
       ? []
       : [
-          "Next, run this here and on every other node that has disks of the cluster (they join like new nodes):",
+          "Next, let the other nodes that have disks of the cluster join as new nodes. Run this command on each of them, and on this node:",
           "  microceph disk adopt --without-monitors",
           "Then run this once, on any member:",
           "  microceph cluster recover --monitors-from-osds",

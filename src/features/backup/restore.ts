@@ -32,7 +32,7 @@ export const restoreBackup: Handler<"restore"> = async ({ path, passphrase }, { 
   if (membership.lifecycle.state !== "fresh") {
     throw new MicrocephError(
       "ALREADY_INITIALIZED",
-      `a backup can be restored only on a fresh node, but the state of this node is ${membership.lifecycle.state}`,
+      `a backup can be restored only on a fresh node (a node without a cluster), but the state of this node is ${membership.lifecycle.state}`,
     );
   }
   const contents = await unpack(await unseal(await readBackup(path), passphrase));

@@ -28,7 +28,7 @@ function clientEntity(cluster: KnowsMembers & KnowsServices, client: string, old
   throw new MicrocephError(
     "USAGE",
     older
-      ? `${entity} is one of the cluster's own keys, and it must not have the older type. To map images or mount CephFS on a member, run \`microceph client kernel-key rbd\` or \`microceph client kernel-key cephfs\` there. Give any other machine its own key with \`microceph connect linux NAME\`.`
+      ? `${entity} is one of the cluster's own keys, so it must not have the older, weaker key type. To map images or mount CephFS on a member, run \`microceph client kernel-key rbd\` or \`microceph client kernel-key cephfs\` there. Give any other machine its own key with \`microceph connect linux NAME\`.`
       : `${entity} is one of the cluster's own keys. To replace those keys, run: microceph cluster rotate-keys`,
   );
 }

@@ -19,12 +19,12 @@ import { encryptionCommands } from "./encryption-commands.ts";
 
 const sectionOption = [
   "--section <who>",
-  "the section, such as osd, osd.3 or client.rgw (default: global)",
+  "configuration section that the option applies to, such as osd, osd.3 or client.rgw (default: global)",
 ] as const;
 const waitOption = ["--wait", "wait until the restarts have finished"] as const;
 const skipOption = [
   "--skip-restart",
-  "do not restart daemons. Those that read the option only at startup apply it at their next start",
+  "do not restart daemons; an option that is read only at startup then takes effect at each daemon's next start",
 ] as const;
 
 const hostOption = ["--target <node>", "apply to this member only (default: all members)"] as const;
@@ -75,7 +75,7 @@ export const commands: CliCommand[] = [
     .argument("<name>", "the client's name, such as client.laptop")
     .option(
       "--older",
-      "create an older (aes) key, which Linux before 7.0 and Ceph before 19.2.6 or 20.2.4 need",
+      "create a key of the older type (aes), for a client with Linux before 7.0, or with Ceph before 19.2.6 or 20.2.4",
     )
     .option(...disconnectOption)
     .run(async ({ client, print, tell }, name, { older = false, disconnectClients }) => {
@@ -85,13 +85,22 @@ export const commands: CliCommand[] = [
       await print(reply, keyringText);
     }),
 
-  command("client keep-older", "Keep a client's older key, and stop the health warning about it")
+  command(
+    "client keep-older",
+    "Let a client keep its key of the older, weaker type (aes), and mute the health warning about that key",
+  )
     .argument("<name>", "the client's name, such as client.laptop")
     .run(({ client, print }, name) =>
-      print(client.keepOlderKey({ client: name }), ({ entity }) => `${entity} keeps its older key.\n`),
+      print(
+        client.keepOlderKey({ client: name }),
+        ({ entity }) => `${entity} keeps its key of the older type (aes).\n`,
+      ),
     ),
 
-  command("client kernel-key", "Create a key that this member's kernel accepts, and print its id")
+  command(
+    "client kernel-key",
+    "Create a Ceph key for mapping images or mounting CephFS on this member, and print its id",
+  )
     .argument("<use>", "rbd to map images, or cephfs to mount file systems", kernelUse)
     .option("--remove", "remove the key instead")
     .option(...disconnectOption)
@@ -189,7 +198,7 @@ const idOf = (entity: string): string => entity.replace(/^client\./, "");
 function kernelKeyText({ entity, older }: KernelKeyReply, use: KernelUse): string {
   const option = use === "rbd" ? `rbd map --id ${idOf(entity)}` : `mount -t ceph -o name=${idOf(entity)}`;
   const reason = older
-    ? ` The key has the older type, which Linux before 7.0 needs. To remove it: microceph client kernel-key ${use} --remove`
+    ? ` The key has the older type (aes), because Linux before 7.0 accepts no other. To remove the key: microceph client kernel-key ${use} --remove`
     : "";
   return `This member's kernel now has the key ${entity}, for \`${option}\`.${reason}\n`;
 }

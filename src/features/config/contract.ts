@@ -195,26 +195,28 @@ export const configEndpoints = {
     reply: clientKeyReply,
   },
   keepOlderKey: {
-    summary: "Record that a client needs its older key, so that the key no longer causes a health warning",
+    summary:
+      "Record that a client needs its key of the older type (aes), so that the key no longer causes a health warning",
     params: clientParams,
     body: z.strictObject({}),
     reply: entityReply,
   },
   createKernelKey: {
     summary:
-      "Create a key that this member's kernel accepts, unless it exists, and store it in a keyring file",
+      "Create a Ceph key for this member's kernel clients (RBD or CephFS) if there is none, and store the key in a keyring file",
     params: kernelKeyParams,
     body: z.strictObject({}),
     reply: kernelKeyReply,
   },
   removeKernelKey: {
-    summary: "Remove a key of this member's kernel",
+    summary: "Remove the Ceph key that this member's kernel uses for RBD or CephFS",
     params: kernelKeyParams,
     body: z.strictObject({ disconnect_clients: disconnectClients }),
     reply: entityReply,
   },
   localClients: {
-    summary: "List the clients of this member's Ceph daemons, and the images and mounts in its kernel",
+    summary:
+      "List the clients that are connected to this member's Ceph daemons, and the images and file systems that this member has mapped or mounted",
     reply: localClients,
   },
 } as const satisfies Record<string, Endpoint>;

@@ -61,7 +61,7 @@ export const narrowCapabilities: Upkeep = (member) => {
     if (obstacle === null) return;
     log.warn(
       { entity, obstacle },
-      "a daemon keeps its access to all pools until its own pools have their application tag",
+      "cannot restrict a daemon's key to the daemon's own pools yet, because those pools have no application tag",
     );
   }
 

@@ -44,7 +44,7 @@ export const reconcileOlderKeys: Upkeep = (member) => {
   return [
     {
       follows: ["document"],
-      trouble: "could not mute or unmute Ceph's health warnings about older keys",
+      trouble: "could not mute or unmute Ceph's health warnings about keys of the older type (aes)",
       run,
     },
   ];

@@ -43,5 +43,5 @@ export const mendSettings: Upkeep = (member) => {
     if (await limitHunting(cephNode.commands, signal)) log.info("set mon_client_hunt_interval_max_multiple");
     triesLeft = 0;
   };
-  return [{ follows: [], trouble: "mon_client_hunt_interval_max_multiple could not be checked or set", run }];
+  return [{ follows: [], trouble: "could not set Ceph's option mon_client_hunt_interval_max_multiple", run }];
 };

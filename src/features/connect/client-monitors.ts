@@ -49,7 +49,7 @@ export function clientConditions(clients: readonly ClientRow[]): Condition[] {
     if (known >= Math.min(2, monitors)) return [];
     const problem =
       known === 0
-        ? `the client ${name} knows the address of no current monitor, so it cannot connect after its next restart`
+        ? `the client ${name} does not know the address of any current monitor, so it cannot connect after its next restart`
         : `the client ${name} knows the address of only 1 of the ${monitors} monitors, so it cannot connect if that monitor stops or moves`;
     return [
       warning(
@@ -87,7 +87,7 @@ function refuseStranding({ daemon: { cluster } }: Call, nodes: readonly string[]
   const names = stranded.map(({ name }) => name);
   throw new MicrocephError(
     "CLIENT_NEEDS_MONITOR",
-    `without ${vacating.map(({ name }) => name).join(", ")}, the monitors may all run at addresses that are unknown to ${names.join(", ")}`,
+    `without the monitor on ${vacating.map(({ name }) => name).join(", ")}, these clients might not know the address of any monitor: ${names.join(", ")}`,
     {
       data: { clients: names },
       hint: `Run ${stranded.map(commandFor).join(", ")} and paste the output on each client. If a client no longer exists, remove it with \`microceph connect remove NAME\`.`,

@@ -13,9 +13,12 @@ const fsOption = [
 ] as const;
 const folderOption = [
   "--folder <name>",
-  "confine the client to /volumes/NAME (default: KIND-CLIENT)",
+  "confine the client to the directory /volumes/NAME (default: the client's kind and name, such as proxmox-pve)",
 ] as const;
-const poolOption = ["--pool <name>", "existing RBD pool (default: a new pool named KIND-CLIENT)"] as const;
+const poolOption = [
+  "--pool <name>",
+  "existing RBD pool (default: a new pool named after the client's kind and name, such as proxmox-pve)",
+] as const;
 
 const shells: Readonly<Record<ClientKind, string>> = {
   linux: "a root shell on the client",
@@ -43,11 +46,11 @@ const connect =
   };
 
 export const commands: CliCommand[] = [
-  command("connect", "Give an outside client a key and the commands that set it up"),
+  command("connect", "Give a machine outside the cluster a key and a setup script"),
 
   kindCommand(
     "linux",
-    "Mount a file system and map an image on a Linux machine; with options, set up only the storage that they name",
+    "Mount a file system and map an image on a Linux machine; to set up only one of the two, give only its options",
   )
     .option(...fsOption)
     .option("--folder <name>", "confine the client to /volumes/NAME (default: the whole file system)")
@@ -63,7 +66,7 @@ export const commands: CliCommand[] = [
 
   kindCommand(
     "proxmox",
-    "Add RBD and CephFS storage to Proxmox VE; with options, add only the storage that they name",
+    "Add RBD and CephFS storage to Proxmox VE; to add only one of the two, give only --pool or only --fs",
   )
     .option(...poolOption)
     .option(...fsOption)
@@ -78,14 +81,17 @@ export const commands: CliCommand[] = [
 
   kindCommand(
     "kubernetes",
-    "Add ceph-csi storage classes for RBD and CephFS; with options, add only the storage that they name",
+    "Add ceph-csi storage classes for RBD and CephFS; to add only one of the two, give only --pool or only --fs",
   )
     .option(...poolOption)
     .option(...fsOption)
     .option(...folderOption)
     .run(connect("kubernetes")),
 
-  command("connect list", "List the clients, their storage, and how many monitors each can find")
+  command(
+    "connect list",
+    "List the clients, their storage, and how many of the current monitor addresses each client knows",
+  )
     .alias("ls")
     .list(({ client, print }) => print(client.connectedClients(), clientTable)),
 
@@ -115,16 +121,18 @@ function introduction(connection: Connection): string {
   return [
     ...notes,
     `${name} may use ${storageOf(connection).join(" and ")}.`,
-    ...(olderKey ? [] : ["Its key has the newer type, which needs Linux 7.0 and Ceph 19.2.6 or 20.2.4."]),
-    `Paste the following block into ${shells[kind]}. The block contains the client's secret key.`,
+    ...(olderKey
+      ? []
+      : ["The client's key has the newer type (aes256k), which needs Linux 7.0 and Ceph 19.2.6 or 20.2.4."]),
+    `Paste the following setup script into ${shells[kind]}. The script contains the client's secret key.`,
     "\n",
   ].join("\n");
 }
 
 function removalText({ name, removed }: Disconnection): string {
   return removed
-    ? `Revoked the key of ${name}. Its files and images are kept.\nTo undo the setup on the client, paste the following block there.\n\n`
-    : `Nothing was changed. Paste the following block on the client to undo its setup, then run: microceph connect remove ${name}\n\n`;
+    ? `Revoked the key of ${name}. Its files and images are kept.\nTo undo the setup on the client, paste the following script there.\n\n`
+    : `Nothing was changed. Paste the following script on the client to undo its setup, then run: microceph connect remove ${name}\n\n`;
 }
 
 function storageOf({ fs, folder, pool, image }: ClientRow): string[] {

@@ -59,7 +59,7 @@ export const connectClient: Handler<"connectClient"> = async (request, { cluster
   if (request.newer_key && older) {
     throw new MicrocephError(
       "USAGE",
-      `${name} already has a key of the older type, and connect never replaces a key`,
+      `${name} already has a key of the older type (aes), and \`microceph connect\` never replaces an existing key`,
       { hint: `Run \`microceph client rekey ${entity}\` first, or omit \`--newer-key\`.` },
     );
   }

@@ -92,7 +92,8 @@ export const connectEndpoints = {
     reply: z.array(clientRow),
   },
   connectClient: {
-    summary: "Give an outside client storage, a key and a setup script; repeating it returns the same key",
+    summary:
+      "Create storage, a key and a setup script for a client outside the cluster; a repeated request returns the same key",
     body: connectRequest,
     reply: connection,
   },

@@ -140,7 +140,7 @@ function checkImage(
   } else if (info.features.includes("journaling")) {
     throw new MicrocephError(
       "USAGE",
-      `Linux cannot map the image ${spec} because it has a journal; mirror it with --type snapshot, or choose another image`,
+      `Linux cannot map the image ${spec} because the image has RBD journaling enabled; switch its mirroring to --type snapshot, or choose another image`,
     );
   }
 }

@@ -44,7 +44,7 @@ export function planStorage(
   const hintFor = (create: string): string =>
     record === undefined
       ? `Check the name, or run \`microceph ${create}\` first.`
-      : `It was removed after ${record.name} was connected. To start again with empty storage, run \`microceph connect remove ${record.name}\` first.`;
+      : `The client ${record.name} was set up with a file system that has since been removed. To set the client up with new, empty storage, run \`microceph connect remove ${record.name}\`, then run this command again.`;
   if (named.fs != null && !existing.fileSystems.includes(named.fs)) {
     throw new MicrocephError("NOT_FOUND", `the file system ${named.fs} does not exist`, {
       hint: hintFor(`fs create ${named.fs}`),
@@ -55,7 +55,7 @@ export function planStorage(
       hint:
         record === undefined
           ? hintFor(`pool create ${named.pool}`)
-          : `If you renamed it, restore its name with \`ceph osd pool rename NEW-NAME ${named.pool}\`. If you removed it, run \`microceph connect remove ${record.name}\` to start again with empty storage.`,
+          : `If you renamed the pool, restore its name with \`ceph osd pool rename NEW-NAME ${named.pool}\`. If you removed the pool, run \`microceph connect remove ${record.name}\` to start again with empty storage.`,
     });
   }
   const { fs, folder, mount, pool, image } = record ?? chooseStorage(request, existing);
@@ -92,7 +92,7 @@ export function checkImageOwner(
     });
   }
   return [
-    `Warning: ${owner.name} also uses the image ${pool}/${image}. Never mount it on both machines at once.`,
+    `Warning: ${owner.name} also uses the image ${pool}/${image}. Never mount the image on both machines at once.`,
   ];
 }
 

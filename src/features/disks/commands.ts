@@ -62,7 +62,7 @@ export const commands: CliCommand[] = [
 
   command(
     "disk list",
-    "List the OSDs, the available disks, and the reason why each other disk is unavailable",
+    "List the OSDs, the available disks, and the unavailable disks with the reason for each",
   )
     .option("--json", "same as --format json")
     .option("--host-only", "list only the disks of this node")

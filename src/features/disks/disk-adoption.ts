@@ -42,7 +42,7 @@ export const adoptDisksJob = defineJob({
     if (withoutMonitors && cluster.cephView.answers) {
       throw new MicrocephError(
         "RECOVERY_REFUSED",
-        "the monitors are reachable: run the command without --without-monitors",
+        "the monitors are reachable, so omit the option --without-monitors",
       );
     }
     // Also without monitors: the OSDs need ceph.conf, and keys of the cluster's kind.

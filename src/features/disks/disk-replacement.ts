@@ -131,7 +131,7 @@ export function startReplacement({ daemon, start }: Call, asked: DiskReplacement
     if (disk === asked.disk) return shown(job);
     throw new MicrocephError(
       "DISK_IN_USE",
-      `osd.${osd} is already moving to ${disk}: see \`microceph jobs show ${job.id}\``,
+      `osd.${osd} is already being replaced with the disk ${disk}: see \`microceph jobs show ${job.id}\``,
     );
   }
   return start(replaceDiskJob, asked);

@@ -63,7 +63,9 @@ function checkMatch(request: DiskRequest, paths: readonly string[]): void {
     refuse("--osd-match/--wal-match/--db-match cannot be used with --all-available");
   }
   if (matches && (request.waldev || request.dbdev)) {
-    refuse("--wal-device and --db-device are not supported with DSL matching");
+    refuse(
+      "--wal-device and --db-device are not supported with DSL matching (--osd-match); use --wal-match and --db-match instead",
+    );
   }
   needs(request.walencrypt, wal || request.waldev, "--wal-encrypt", "--wal-match or --wal-device");
   needs(request.walwipe, wal || request.waldev, "--wal-wipe", "--wal-match or --wal-device");

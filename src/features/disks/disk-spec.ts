@@ -29,7 +29,9 @@ export function parseDiskSpec(spec: string): DiskSpec {
   const [, size = "", number = "1"] = /^loop *,([^,]*)(?:, *([0-9]+) *)?$/.exec(spec) ?? [];
   const bytes = byteSize(size, "m");
   if (bytes === undefined)
-    refuse(`"${spec.slice(0, 80)}" is not loop,SIZE,COUNT with SIZE like 4G and COUNT like 3`);
+    refuse(
+      `"${spec.slice(0, 80)}" is not of the form loop,SIZE,COUNT; for example, loop,4G,3 creates three loop files of 4 GiB`,
+    );
   const sizeBytes = Math.floor(bytes / 2 ** 20) * 2 ** 20;
   const count = Number(number);
   if (!(sizeBytes >= smallestLoopBytes && sizeBytes <= largestLoopBytes)) {

@@ -41,7 +41,7 @@ export class DrainGuard {
     if ("failure" in prediction) {
       return {
         kind: "unknown",
-        reason: `it is not known yet whether its data fits elsewhere: ${prediction.failure}`,
+        reason: `it is not known yet whether the OSD's data fits on the other OSDs: ${prediction.failure}`,
       };
     }
     return drainHold(prediction.snapshot, prediction.after, drain);

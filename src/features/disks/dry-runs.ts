@@ -23,7 +23,9 @@ export const planDiskRemoval: Handler<"planDiskRemoval"> = async (request, { clu
   if (!destroyed && !request.bypass_safety_checks) {
     const { mode, downgrades, forecast, refusal } = await planSpare(cluster, leaverOf(osd), consent, call);
     const warnings = [
-      ...(downgrades ? ["the failure domain would become osd, so replicas could share a host"] : []),
+      ...(downgrades
+        ? ["the failure domain would become osd, so replicas of the same data could be stored on one host"]
+        : []),
       ...(mode === "fewer-copies" ? ["some data would have fewer replicas than configured"] : []),
     ];
     return { osd, outlook: outlookOf(forecast), warnings, refused: shownRefusal(refusal) };

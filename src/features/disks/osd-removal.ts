@@ -213,7 +213,11 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
       return deps.withdraw(entry, `the removal of osd.${osd} was cancelled`, signal);
     }
     if (inMap(await ceph().osdDump(call), osd, uuid) === undefined) {
-      return deps.withdraw(entry, `the OSD that was to be removed is no longer osd.${osd}`, signal);
+      return deps.withdraw(
+        entry,
+        `the removal is obsolete, because osd.${osd} no longer exists or its number now belongs to another OSD`,
+        signal,
+      );
     }
     await ceph().run(["osd", "crush", "reweight", `osd.${osd}`, "0"], call);
     return done(`the data of osd.${osd} is moving to other OSDs`);
@@ -293,7 +297,8 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
     const mode = deps.specs()[uuid]?.mode;
     if (mode === undefined) return `the removal of osd.${osd} was cancelled`;
     // A decision executes only the kind of removal that it was made for.
-    if (keepsId(mode) !== keepId) return `another kind of removal was requested for osd.${osd}`;
+    if (keepsId(mode) !== keepId)
+      return `the request for osd.${osd} was changed from a removal to a replacement, or the reverse`;
     if (mode === "now" || mode === "replace-now") return null;
     if (mode === "replace") {
       const spare = await isSpare(ceph(), entry, call);

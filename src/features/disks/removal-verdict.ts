@@ -139,7 +139,7 @@ function shrinkCephsOwnPools({ osds, pools, crush }: PlacementSnapshot, going: r
 function otherClassNote({ osds }: Forecast, pools: readonly PoolForecast[]): string {
   const deviceClass = pools.find((pool) => pool.deviceClass !== null)?.deviceClass;
   if (deviceClass == null || osds.every((osd) => osd.deviceClass === deviceClass)) return "";
-  return `. To let a disk of another class stand in, run \`microceph disk set-class osd.N --class ${deviceClass}\` first`;
+  return `. To use a disk of another class in its place, run \`microceph disk set-class osd.N --class ${deviceClass}\` first`;
 }
 
 function countsOf([pool]: readonly PoolForecast[]): { copies: number; left: number } {
@@ -158,7 +158,7 @@ function unconfirmed(
     " With --confirm-failure-domain-downgrade, replicas may share a host, whose failure can then stop I/O or lose data.";
   return new MicrocephError(
     "DOWNGRADE_UNCONFIRMED",
-    `without ${name}, only ${counted(left, level)} would have OSDs, but replicas are spread over ${level}s (--prohibit-crush-scaledown keeps the rule, with fewer replicas)${instead}${note}`,
+    `without ${name}, only ${counted(left, level)} would have OSDs, but replicas are spread over ${level}s (to keep this failure domain and accept fewer replicas, add --prohibit-crush-scaledown)${instead}${note}`,
     {
       data: { osds: [...osds], level },
       hint: `The safe way is to add a disk first, so that enough ${level}s still have a disk, or to use \`microceph disk replace\`.${level === "rack" ? "" : risk}`,

@@ -76,7 +76,7 @@ export const removeCommands = [
     .option("--bypass-safety-checks", "replace the disk immediately; data that has no other replica is lost")
     .option(
       "--confirm-no-redundancy",
-      "accept that pools with two replicas or one parity shard have no redundancy until the new disk is filled",
+      "accept that some pools have no redundancy until Ceph has copied the data to the new disk; this affects pools with two replicas or one parity shard",
     )
     .option(...dryRunOption)
     .option("--target <node>", "node that has the new disk (default: the OSD's node)")

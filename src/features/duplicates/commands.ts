@@ -1,11 +1,16 @@
 import { type CliCommand, command } from "../../cli/command.ts";
 
 export const commands: CliCommand[] = [
-  command("cluster unblock", "Let this machine replace the member that it is a clone of")
+  command(
+    "cluster unblock",
+    "Let this machine, which is blocked as a clone of a member, take the place of the original machine",
+  )
     .option("--yes-i-really-mean-it", "confirm that the other machine is powered off and will not return")
     .run(({ client, print }, { yesIReallyMeanIt }) =>
       print(client.unblock({ confirm: yesIReallyMeanIt }), ({ unblocked }) =>
-        unblocked ? "This machine is starting as the member.\n" : "This machine is not blocked.\n",
+        unblocked
+          ? "This machine is unblocked, and is starting in place of the original machine.\n"
+          : "This machine is not blocked.\n",
       ),
     ),
 ];

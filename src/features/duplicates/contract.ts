@@ -4,7 +4,8 @@ import { flag } from "../../api/contract/shape.ts";
 
 export const duplicateEndpoints = {
   unblock: {
-    summary: "Let a machine that was blocked as a duplicate of a member run as that member",
+    summary:
+      "Let this machine, which is blocked as a clone of a member, take the place of the original machine",
     body: z.strictObject({ confirm: flag("the other machine is powered off and will not return") }),
     reply: z.object({ unblocked: z.boolean().describe("false if this machine was not blocked") }),
   },

@@ -36,7 +36,7 @@ const unblock: Handler<"unblock"> = async ({ confirm }, { daemon }) => {
   if (other !== undefined) {
     throw new MicrocephError(
       "DUPLICATE_NODE",
-      `the machine at ${other.address} was running as this member a moment ago`,
+      `the machine at ${other.address} has the same identity as this machine, and was still running a moment ago`,
       { hint: "Power that machine off, wait 30 seconds, and run the command again." },
     );
   }

@@ -123,7 +123,7 @@ function confirmationText({ next }: FailureDomainReport): string {
 
 function movedText({ bytes, copies }: ZoneReply["moved"]): string {
   if (copies === 0) return "No data moves.";
-  return `About ${bytesText(bytes, " ")} in ${counted(copies, "copy", "copies")} of placement groups move.`;
+  return `About ${bytesText(bytes, " ")} would move (${counted(copies, "placement group replica")}).`;
 }
 
 function zoneTable(zones: readonly Zone[]): Table {

@@ -26,7 +26,7 @@ export function requireConsent(
   if (!consent) {
     throw new MicrocephError(
       "CONSENT_NEEDED",
-      `About ${moved.bytes} bytes in ${moved.copies} copies of placement groups would move`,
+      `About ${moved.bytes} bytes would move to other disks (${moved.copies} placement group replicas)`,
       { data: { bytes: moved.bytes, copies: moved.copies } },
     );
   }

@@ -50,7 +50,7 @@ export type ZoneReply = Pick<Zone, "name" | "zone"> & {
 
 export const failureDomainEndpoints = {
   planFailureDomain: {
-    summary: "Report the failure domain, and how much data the next or the given failure domain would move",
+    summary: "Report the failure domain, and how much data a planned or requested change of it would move",
     body: failureDomainPlanRequest,
   },
   setFailureDomain: {

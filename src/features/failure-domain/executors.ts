@@ -32,7 +32,9 @@ export function crushExecutors(deps: CrushExecutorDeps): Record<string, Executor
     if (outdated !== null) return { state: "abandoned", reason: outdated, cancelAcknowledged: true };
     if (keepsDefault) {
       const moved = await moveClassPools(followers ?? [], to, signal);
-      return done(`pools that changed to the failure domain ${to}: ${moved.length}`, { pools: moved });
+      return done(`number of pools whose failure domain was changed to ${to}: ${moved.length}`, {
+        pools: moved,
+      });
     }
     const call = withinLease(callMs, signal);
     const rule = await ceph().createReplicatedRule(ourRules[to], to, call);
@@ -136,7 +138,11 @@ export function crushExecutors(deps: CrushExecutorDeps): Record<string, Executor
       } catch (error) {
         // Something was put into it since: Ceph itself guards that.
         if (!isRefusal(error, "ENOTEMPTY")) throw error;
-        return { state: "abandoned", reason: `${bucket} is no longer empty`, cancelAcknowledged: false };
+        return {
+          state: "abandoned",
+          reason: `the CRUSH bucket ${bucket} is no longer empty`,
+          cancelAcknowledged: false,
+        };
       }
     }
     return done(`removed the empty CRUSH bucket ${bucket}`);
@@ -152,7 +158,7 @@ export function crushExecutors(deps: CrushExecutorDeps): Record<string, Executor
     for (const { bucket, rack } of places) {
       const parent = tree.buckets.find(({ name, type }) => name === bucket && type === "host")?.parent;
       if (parent === undefined || (parent !== ourRoot && !isOurRack(parent ?? ""))) {
-        left.push(`${bucket} was moved to ${parent ?? "no bucket"} in the meantime`);
+        left.push(`${bucket} was moved to ${parent ?? "no bucket"} in the CRUSH map in the meantime`);
         continue;
       }
       if (rack !== null) {

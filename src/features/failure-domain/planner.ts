@@ -205,7 +205,13 @@ export function crushPlanner(
     if (tries === cephsTries) return [];
     const now = await deps.ceph()?.chooseTries(call);
     if (now === undefined || now >= tries) return [];
-    return [crushProposal(kinds.chooseTries, { tries }, "the failure domains differ greatly in size")];
+    return [
+      crushProposal(
+        kinds.chooseTries,
+        { tries },
+        "the hosts or racks differ greatly in size, so CRUSH needs more attempts to place each copy",
+      ),
+    ];
   };
 
   return async (signal) => {

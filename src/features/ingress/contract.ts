@@ -35,11 +35,11 @@ export const ingressEndpoints = {
   },
   enableIngress: {
     summary:
-      "Enable a virtual IP in front of the gateways; the job ends when it is active, with a PlacedReport",
+      "Enable a virtual IP in front of the gateways, and wait until the address is active. Job result: PlacedReport",
     body: enableIngressRequest,
   },
   disableIngress: {
-    summary: "Stop the ingress on these members; the job ends when it has stopped, with a PlacedReport",
+    summary: "Stop the ingress on these members, and wait until it has stopped. Job result: PlacedReport",
     body: disableServiceRequest,
   },
 } as const satisfies Record<string, Endpoint>;

@@ -37,11 +37,7 @@ export const commands: CliCommand[] = [
 /** Throws NOT_FOUND, USAGE. */
 async function jobNamed({ client }: Session, id: string): Promise<Job> {
   // An unset variable of a script must not cancel the only job.
-  if (id === "")
-    throw new MicrocephError(
-      "USAGE",
-      "an empty ID is too short to identify a job: see `microceph jobs list`",
-    );
+  if (id === "") throw new MicrocephError("USAGE", "the job ID is empty: see `microceph jobs list`");
   const [job, another] = (await client.jobs()).filter((one) => one.id.startsWith(id));
   return another === undefined && job !== undefined ? job : client.job({ id });
 }

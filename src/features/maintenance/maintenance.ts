@@ -145,7 +145,7 @@ function maintenanceOf(member: NamedMember, { cluster, daemon, signal }: MemberW
         `Check if there are at least a majority of mon services, 1 mds service, and 1 mgr service in the cluster besides those in node '${name}'.`,
         othersServe,
       ),
-      change(`Record that node '${name}' is in maintenance.`, async () => {
+      change(`Mark node '${name}' as being in maintenance mode.`, async () => {
         const before = maintainedOf(cluster.document, handle);
         const flags = set_noout ? await hostFlags() : [];
         // One that somebody set before stays when maintenance ends.
@@ -186,7 +186,9 @@ function maintenanceOf(member: NamedMember, { cluster, daemon, signal }: MemberW
       steps.push(change(`Start osd service in node '${name}'.`, () => control("start", stopped)));
     }
     if (memory === null || memory.noout) steps.push(...nooutSteps("unset"));
-    steps.push(change(`Record that node '${name}' has left maintenance.`, async () => remember(null)));
+    steps.push(
+      change(`Mark node '${name}' as no longer being in maintenance mode.`, async () => remember(null)),
+    );
     return steps;
   }
 

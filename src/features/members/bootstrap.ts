@@ -29,7 +29,7 @@ export function checkBootstrap(
   if (deferCeph && (monIp ?? publicNetwork ?? clusterNetwork ?? v2Only)) {
     throw new MicrocephError(
       "USAGE",
-      "with --defer-ceph, give Ceph's network options to `microceph cluster bootstrap-ceph`",
+      "Ceph's network options cannot be combined with --defer-ceph; pass them later to `microceph cluster bootstrap-ceph`",
     );
   }
   checkHost(daemon, request, isThere);

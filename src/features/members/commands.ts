@@ -47,7 +47,7 @@ export const commands: CliCommand[] = [
     .with(shortFormat)
     .list(({ client, print }) => print(client.members(), clusterTable)),
 
-  command("cluster rename", "Rename a member; Ceph keeps the old name")
+  command("cluster rename", "Rename a member; its daemons and its host entry in Ceph keep the old name")
     .argument("<node>", nodeHelp)
     .argument("<name>", "new name: letters, digits, '.', '_' and '-'")
     .run(({ client, print }, node, name) =>

@@ -135,7 +135,7 @@ export const clusterEndpoints = {
     body: bootstrapRequest,
   },
   members: {
-    summary: "The members, as MicroCeph lists them",
+    summary: "The members, in the format of Canonical's MicroCeph",
     reply: z.array(clusterMember),
   },
   issueToken: {
@@ -178,7 +178,7 @@ export const clusterEndpoints = {
   },
   migrate: {
     summary:
-      "Move one member's vote, monitor, manager and metadata server to another; the job's result is a MigrationReply",
+      "Move the voter, monitor, manager and metadata server roles from one member to another. Job result: MigrationReply",
     body: migrationRequest,
   },
 } as const satisfies Record<string, Endpoint>;

@@ -35,7 +35,7 @@ class Guide {
       );
     }
     if (state === "fresh") await this.#enter(status);
-    else this.#say(`This node is already ${state === "member" ? "a member" : "claimed"}.`);
+    else this.#say(`This node is already ${state === "member" ? "a member" : "joining a cluster"}.`);
     await this.#untilMember();
     await this.#tokens();
     await this.#advise();

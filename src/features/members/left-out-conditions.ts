@@ -11,7 +11,7 @@ export function leftOutConditions(
     return [
       warning(
         "FACTS_LEFT_OUT",
-        `${name} has more items than it can publish to other members, so lists omit ${counts.join(", ")}`,
+        `${name} has too many disks, addresses or other items to report them all, so lists on other members omit ${counts.join(", ")}`,
       ),
     ];
   });

@@ -89,7 +89,7 @@ export async function planRemoval(
   } catch (error) {
     if (dead && isMicrocephError(error)) return plan;
     if (!isUnanswered(error)) throw error;
-    const later = "check that its disks can be removed safely, as soon as Ceph responds";
+    const later = "check that the member's disks can be removed safely, as soon as Ceph responds";
     return { ...plan, steps: [later, ...steps] };
   }
 }
@@ -131,17 +131,18 @@ function outline(
   const steps = [
     !cluster.quorum.report().ok &&
       "wait until a majority of the voters is back; if they are permanently lost, run `microceph cluster recover`",
-    services.includes("mon") && "remove its monitor, and start one on another host if needed",
-    cluster.voters().includes(id) && "remove it from the voters, and promote another member if needed",
+    services.includes("mon") && "remove the member's monitor, and start a monitor on another host if needed",
+    cluster.voters().includes(id) &&
+      "remove the member from the voters, and promote another member if needed",
     osds.length > 0 &&
       (dead
-        ? `recreate the data of ${disks} on other disks, as far as the failure domain allows; its disks are not erased`
-        : `move the data of ${disks} to other disks, then erase its disks`),
+        ? `recreate the data of ${disks} on other disks, as far as the failure domain allows; the member's disks are not erased`
+        : `move the data of ${disks} to other disks, then erase the member's disks`),
     ...["mgr", "mds"]
       .filter((type) => services.includes(type))
-      .map((type) => `replace its ${type} with one on another host`),
+      .map((type) => `replace the member's ${type} with one on another host`),
     ...gatewaySteps(cluster, id),
-    "delete its keys and its CRUSH map entry, and permanently ban its identity from the cluster",
+    "delete the member's keys and CRUSH map entry, and permanently ban its node ID from the cluster",
     ...(request.revoke
       ? [
           "replace the Ceph admin and monitor keys; all monitors restart together, which pauses Ceph for a few seconds",
@@ -164,10 +165,10 @@ function gatewaySteps(cluster: KnowsMembers & KnowsServices, peer: PeerId): stri
     const spec = specOf(cluster, kind);
     if (spec === null || !hostsOf(cluster, kind).includes(peer)) return [];
     const named = spec.targets.filter((one) => one !== peer).length;
-    if (spec.count > named) return `move its ${kind.title} to another member, if one is available`;
-    if (named > 0) return `remove its ${kind.title} without a replacement`;
+    if (spec.count > named) return `move the member's ${kind.title} to another member, if one is available`;
+    if (named > 0) return `remove the member's ${kind.title} without a replacement`;
     if (!spec.targets.includes(peer)) return [];
-    return `the last ${kind.title} is removed with it; to keep the service, first run \`microceph enable ${kind.type} --target\` with another member`;
+    return `the last ${kind.title} is removed with the member; to keep the service, first run \`microceph enable ${kind.type} --target\` with another member`;
   });
 }
 
@@ -192,7 +193,7 @@ export const removeMemberJob = defineJob({
       let mode: "drain" | "fewer-copies" = dead ? "fewer-copies" : "drain";
       let warning: string | undefined;
       if (osds.length > 0 && (!dead || request.confirmDowngrade)) {
-        tools.report(1, "checking that its disks can be removed safely");
+        tools.report(1, "checking that the member's disks can be removed safely");
         const call = { deadlineMs: callTimeoutMs, signal: tools.signal };
         const leavers = { osds, name, how: lowerHint };
         if (dead) ({ mode, warning } = await giveWayToLost(cluster, leavers, request, call));
@@ -331,7 +332,7 @@ async function progressOf(
   const facts = cluster.document.view().nodes[peer];
   const osds = (facts?.osds ?? []).map(({ osd }) => `osd.${osd}`);
   if (facts?.services.includes("mon")) return [20, "moving its monitor"];
-  if (cluster.voters().includes(peer)) return [40, "moving its voter role"];
+  if (cluster.voters().includes(peer)) return [40, "moving the member's voter role"];
   const { removals } = cluster.document.view();
   const draining = (facts?.osds ?? [])
     .filter(({ uuid }) => removals[uuid] !== undefined)
@@ -341,7 +342,7 @@ async function progressOf(
     if (isStalled) return [60, text];
   }
   if (osds.length > 0) return [60, `moving the data of ${osds.join(", ")} to other disks`];
-  return [90, "removing it from the member list"];
+  return [90, "removing the node from the member list"];
 }
 
 /** Describes how many failures the cluster survives after the removal. */

@@ -45,7 +45,7 @@ export function checkMigration(cluster: KnowsMembers, asked: Shape<typeof migrat
     }
     const state = presenceOf(cluster, id);
     if (state !== "alive") {
-      const hint = `${name} is ${state}: its roles move after the grace period, or when you run \`cluster remove --dead\``;
+      const hint = `${name} is ${state}: its roles move after the grace period, or when you run \`microceph cluster remove NODE --dead\``;
       throw new MicrocephError("MEMBER_DEAD", hint, { data: { node: name } });
     }
   }
@@ -53,7 +53,7 @@ export function checkMigration(cluster: KnowsMembers, asked: Shape<typeof migrat
   if (moved.length === 0) {
     throw new MicrocephError(
       "NOTHING_TO_MOVE",
-      `${from.name} has no voter, monitor, manager or metadata server role that ${to.name} does not already have`,
+      `${from.name} has no role to move: ${to.name} already has each of its roles (voter, monitor, manager, metadata server)`,
     );
   }
   if (moved.includes("voter") || moved.includes("mon")) requireElectable(cluster, [to]);
@@ -69,7 +69,7 @@ function refuseAgainstRequest(cluster: ReadsDocument, part: Part, from: NamedMem
   const [node, verb, contrary] = isOff ? [to.name, "disable", "enable"] : [from.name, "enable", "disable"];
   throw new MicrocephError(
     "WISH_CONFLICT",
-    `\`${verb} ${daemon}\` was run for ${node}: undo that first with \`microceph ${contrary} ${daemon} --target ${node}\``,
+    `the ${daemon} cannot move, because an operator ${verb}d it on ${node}: undo that first with \`microceph ${contrary} ${daemon} --target ${node}\``,
     { data: { node, daemon } },
   );
 }

@@ -36,5 +36,5 @@ function fewMonitors(
     dead === undefined
       ? "for details, run: microceph explain mon"
       : `if ${dead.name} is permanently lost, run: microceph cluster remove ${shellWord(dead.name)} --dead`;
-  return `${inQuorum} of ${wanted} monitors are in quorum${names}, ${spare > 0 ? spare : "none"} may fail; ${help}`;
+  return `${inQuorum} of ${wanted} monitors are in quorum${names}, and Ceph tolerates ${spare > 0 ? `the failure of ${spare} more` : "no further failure"}; ${help}`;
 }

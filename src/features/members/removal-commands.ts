@@ -30,7 +30,10 @@ export const removalCommands = [
   command("cluster remove", "Move a member's data and roles to other members, then remove it")
     .argument("<node>", nodeHelp)
     .option("--dead", "the member has failed permanently; remove it without its cooperation")
-    .option("-f, --force", "same as --dead if the member has failed")
+    .option(
+      "-f, --force",
+      "remove the member even if it has failed; for a failed member, this is the same as --dead",
+    )
     .option(
       "--revoke",
       "the member may be compromised: also replace the keys of client.admin and of all daemons",

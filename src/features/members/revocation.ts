@@ -40,7 +40,7 @@ export async function withRevokedClients(
   const use = describeUse(clients, "client.admin");
   if (use === null) return plan;
   const refused = mayDisconnect ? null : await refusalOf(async () => checkUnused(clients, "client.admin"));
-  return { ...plan, steps: [...plan.steps, `${use} These clients are disconnected.`], refused };
+  return { ...plan, steps: [...plan.steps, `${use} The removal disconnects these clients.`], refused };
 }
 
 export interface RevokedMember {

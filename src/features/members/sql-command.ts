@@ -55,9 +55,13 @@ async function answer(query: string, client: ApiClient): Promise<SqlAnswer> {
       rows: statement.all() as unknown as SqlValue[][],
     };
   } catch (cause) {
-    throw new MicrocephError("USAGE", `${messageOf(cause)}: microceph cluster sql .schema shows the tables`, {
-      cause,
-    });
+    throw new MicrocephError(
+      "USAGE",
+      `${messageOf(cause)}; to see the tables, run: microceph cluster sql .schema`,
+      {
+        cause,
+      },
+    );
   } finally {
     database.close();
   }

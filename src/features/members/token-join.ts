@@ -148,7 +148,7 @@ async function shown(token: TokenContent, lobbies: readonly StaticPeer[], tools:
       refusedSince = null;
       tools.report(
         10,
-        `waiting for a member that can accept the token to respond at ${lobbies.map(({ address }) => address).join(", ")}`,
+        `waiting for an answer from a member that can accept the token; trying ${lobbies.map(({ address }) => address).join(", ")}`,
       );
     }
     await daemon.events.next(signal, 1_000);

@@ -14,7 +14,7 @@ export function admissionPeriodPlanner({
     document.setAdmission("auto", until);
     deps.log.warn(
       { until },
-      "the period of automatic admission was set by a clock that ran ahead, so it was shortened",
+      "shortened the period in which new nodes are admitted automatically, because its end was set by a clock that was ahead",
     );
     return [];
   };

@@ -21,7 +21,7 @@ export const commands: CliCommand[] = [
     ),
 
   command("mesh approve", "Admit nodes that are waiting for approval")
-    .argument("[node...]", "node names, or PeerId prefixes of at least six characters")
+    .argument("[node...]", "node names, or at least the first six characters of each node's ID (PeerId)")
     .option("--all", "approve all nodes that are pending now")
     .run(async ({ client, print, tell }, nodes, options) => {
       const all = options.all ?? false;
@@ -51,7 +51,7 @@ export const commands: CliCommand[] = [
     print(client.staticPeers(), peerLines),
   ),
 
-  command("mesh deny", "Reject a pending node until you approve it")
+  command("mesh deny", "Refuse a node that is waiting to join; `mesh approve` can still admit it later")
     .argument("<node>", nodeHelp)
     .run(({ client, print }, node) =>
       print(client.deny({ node }), (list) => named(list, "Denied", "Nothing was denied.")),
@@ -65,7 +65,7 @@ export const commands: CliCommand[] = [
     ])
     .option(
       "--for <duration>",
-      "how long auto lasts, such as 90s, 30m, 12h or 7d (default: 24h)",
+      "how long the mode auto lasts before it changes to approve, such as 90s, 30m, 12h or 7d (default: 24h)",
       parseDuration,
     )
     .option("--forever", "keep auto admission on indefinitely")
@@ -100,20 +100,21 @@ export const commands: CliCommand[] = [
     .argument("<key>", "name of the setting")
     .run(({ client, print }, key) => print(client.resetSetting({ key }), () => "")),
 
-  command("mesh fingerprint", "Show the fingerprint words to compare before you approve this node").run(
-    ({ client, print }) => print(client.fingerprint(), fingerprintText),
-  ),
+  command(
+    "mesh fingerprint",
+    "Show this node's fingerprint words; before you approve the node, check that a member shows the same words",
+  ).run(({ client, print }) => print(client.fingerprint(), fingerprintText)),
 
-  command("mesh join", "Open the join window of this node, so that a cluster can admit it")
+  command("mesh join", "Allow a cluster to admit this node, by opening the node's join window")
     .argument("[cluster]", "ID or unique name of the only cluster that may admit this node")
     .run(async ({ client, print }, cluster) => {
       const self = await client.join({ cluster });
-      await print(self, (clean) => selfText(clean, `A cluster can now claim ${clean.name}.`));
+      await print(self, (clean) => selfText(clean, `A cluster can now admit ${clean.name}.`));
     }),
 
   command(
     "mesh release",
-    "Release this node from a cluster that claimed it but did not finish admitting it",
+    "Abandon an unfinished join, so that this node is free to join or create another cluster",
   ).run(({ client, print }) =>
     print(client.release(), (clean) => selfText(clean, `${clean.name} is ${clean.state}.`)),
   ),

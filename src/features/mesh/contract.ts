@@ -46,7 +46,8 @@ const staticPeerRequest = z.strictObject({
 
 export const meshEndpoints = {
   mesh: {
-    summary: "Cluster, this node, lease, members, pending nodes and conflicts",
+    summary:
+      "The state of the cluster and of this node, with the leader, the members, the pending nodes and any conflicts",
     reply: meshStatus,
   },
   staticPeers: {
@@ -69,7 +70,8 @@ export const meshEndpoints = {
     reply: namedNodes,
   },
   deny: {
-    summary: "Reject a pending node; a denial wins over a concurrent approval",
+    summary:
+      "Reject a pending node; if another member approves the node at the same time, the rejection applies",
     body: z.strictObject({ node: nodeReference }),
     reply: namedNodes,
   },
@@ -87,7 +89,7 @@ export const meshEndpoints = {
     reply: fingerprintReport,
   },
   join: {
-    summary: "Open this node's join window, optionally for one cluster only",
+    summary: "Allow any cluster, or one named cluster, to admit this node (open its join window)",
     body: joinRequest,
     reply: selfStatus,
   },

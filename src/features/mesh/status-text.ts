@@ -99,7 +99,7 @@ function selfText(mesh: MeshStatus, paint: Paint): string {
     case "fresh":
       return `${name} is fresh: it belongs to no cluster`;
     case "claimed":
-      return `${name} is claimed: it accepted a cluster's claim and waits to be admitted`;
+      return `${name} is claimed: it has agreed to join a cluster and is waiting to be admitted`;
     case "member":
       return `${name} is a member${self.handle === null || self.handle === self.name ? "" : `, known to Ceph as ${self.handle}`}`;
     case "removed":
@@ -109,9 +109,9 @@ function selfText(mesh: MeshStatus, paint: Paint): string {
 
 function windowText(mesh: MeshStatus): string {
   const { open, until } = mesh.self.window;
-  if (!open) return "closed: no cluster may claim this node; `microceph mesh join` opens the window";
+  if (!open) return "closed: no cluster may admit this node; `microceph mesh join` opens the window";
   const rest = until === null ? undefined : left(until, mesh.asOf);
-  return `open: a cluster may claim this node${rest ? ` for another ${rest}` : ""}`;
+  return `open: a cluster may admit this node${rest ? ` for another ${rest}` : ""}`;
 }
 
 /** How many voters may still fail; two are no better than one, and that is said. */
@@ -199,7 +199,7 @@ function nextStep(mesh: MeshStatus, node: PendingNode, paint: Paint): string {
   if (mode === "auto") return "nothing to do: the node is admitted automatically";
   const command = `microceph mesh approve ${referenceOf(mesh, node)}`;
   if (mode === "closed")
-    return `admission is closed: ${paint("bold", "microceph mesh admission approve")}, then ${command}`;
+    return `admission is closed: run ${paint("bold", "microceph mesh admission approve")}, then ${command}`;
   return `${paint("bold", command)}, if \`microceph mesh fingerprint\` on ${node.name} shows the same words`;
 }
 

@@ -5,7 +5,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 export const commands: CliCommand[] = [
   command(
     "cluster move-in",
-    "Move a daemon of an adopted MicroCeph snap to this member, keeping its data in place",
+    "Move a Ceph daemon from the MicroCeph snap on this host to MicroCeph Mesh, keeping its data in place",
   )
     .argument("[daemon]", "daemon to move, such as osd.1 or mon.n1; omit it to show the plan")
     .preset(
@@ -33,7 +33,7 @@ export const commands: CliCommand[] = [
       await printResult<{ daemon: string; next: string | null }>(client.moveIn(request), (done) =>
         done.next === null
           ? `${done.daemon} now runs on this member.\n`
-          : `Moved ${done.daemon} back to MicroCeph. Start it now: ${done.next}\n`,
+          : `Moved ${done.daemon} back to the MicroCeph snap. Start it now: ${done.next}\n`,
       );
     }),
 ];

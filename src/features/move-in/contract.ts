@@ -28,7 +28,8 @@ export type PlannedMove = Shape<typeof plannedMove>;
 
 export const moveInEndpoints = {
   planMoveIn: {
-    summary: "MicroCeph's daemons on this host, and which of them can move in",
+    summary:
+      "The daemons of the MicroCeph snap on this host, and which of them can be moved to MicroCeph Mesh",
     body: source,
     reply: z.array(plannedMove),
   },

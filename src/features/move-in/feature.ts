@@ -10,9 +10,9 @@ function requireMember(_: unknown, { daemon }: Call): void {
   if (daemon.cluster !== null) return;
   throw new MicrocephError(
     "NOT_INITIALIZED",
-    "Daemon not yet initialized: to move in, do not bootstrap; run `microceph cluster adopt` on one host",
+    "Daemon not yet initialized: to migrate from the MicroCeph snap, first run `microceph cluster adopt` on one host, and do not run `cluster bootstrap`",
     {
-      hint: "After `microceph cluster adopt`, the other hosts join that cluster, and you can move their daemons in.",
+      hint: "After `microceph cluster adopt`, the other hosts join the new cluster, and you can run `microceph cluster move-in` on each host.",
     },
   );
 }

@@ -164,7 +164,7 @@ export async function returnOsd(homes: Homes): Promise<void> {
 export async function storeObstacle({ theirs, ours }: Homes): Promise<string | null> {
   const names = await readdir(theirs);
   if (names.some((name) => name.startsWith("unencrypted")))
-    return "it is encrypted: drain and purge it with `ceph osd`, then add its disk again";
+    return "the OSD is encrypted, so it cannot be moved: drain and purge it with `ceph osd`, then add its disk again";
   const loop = await lstat(join(theirs, backingFile)).catch(() => null);
   for (const name of ["block", ...names.filter((one) => one.startsWith("block."))]) {
     const store = await stat(join(theirs, name)).catch(() => null);
@@ -172,7 +172,7 @@ export async function storeObstacle({ theirs, ours }: Homes): Promise<string | n
     if (loop === null || store?.ino !== loop.ino || store.dev !== loop.dev)
       return `${name} points neither to a device nor to the OSD's own loop file`;
     if (loop.dev !== (await stat(dirname(ours))).dev)
-      return `its loop file is on another file system than ${dirname(ours)}`;
+      return `the OSD's loop file is on another file system than ${dirname(ours)}`;
   }
   return null;
 }

@@ -42,7 +42,7 @@ export const moveJob = defineJob({
       const known = movers.map(({ name }) => name).join(", ") || "none";
       throw new MicrocephError(
         "NOT_FOUND",
-        `MicroCeph has no ${request.daemon} on this host; it has ${known}`,
+        `the MicroCeph snap has no ${request.daemon} on this host; its daemons are: ${known}`,
       );
     }
     const { type, name } = mover;

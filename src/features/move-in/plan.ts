@@ -100,14 +100,15 @@ export async function obstacleOf(
   const installed = cluster.deps.versions.ceph.split(".")[0];
   const other = (await releasesOf(cluster, mover, call)).find((release) => release !== installed);
   if (other !== undefined)
-    return `MicroCeph runs Ceph ${other}, but this node has ${installed}: install the same release first`;
+    return `the MicroCeph snap runs Ceph ${other}, but MicroCeph Mesh on this node has ${installed}: install the same release first`;
   if (type === "osd") return osdObstacle(cluster, mover, call);
   if (id !== cluster.handle)
     return `the daemon's name differs from this member's name in Ceph, ${cluster.handle}, so the daemon must be replaced: ${type === "mon" ? "once other hosts have monitors, stop this monitor, remove it with `ceph mon remove`, and" : "stop it and"} run \`microceph enable ${type}\``;
-  const stop = `stop it first: snap stop --disable microceph.${type}`;
+  const stop = `stop the daemon first: snap stop --disable microceph.${type}`;
   if (type === "mon") {
     const endpoint = monitorEndpoint(cluster);
-    if (endpoint === undefined || !cluster.mayHaveMonitor) return "it was removed from the monitor map";
+    if (endpoint === undefined || !cluster.mayHaveMonitor)
+      return "the monitor was removed from the monitor map";
     if (!cluster.deps.cephNode.deps.hasAddress(hostOf(endpoint))) return `${endpoint} is not on this host`;
     const isNeeded = (cluster.deps.cephNode.access?.monitors.length ?? 0) < 3;
     if (await answersAt(endpoint))
@@ -134,7 +135,7 @@ async function osdObstacle(
 ): Promise<string | null> {
   const { theirs, ours, owner } = mover;
   if (owner === "interrupted" && !(await exists(join(theirs, fencedMarker))))
-    return "MicroCeph has not finished creating it";
+    return "the MicroCeph snap has not finished creating the OSD";
   const unfit = await storeObstacle(mover);
   if (unfit !== null) return unfit;
   if ((await exists(ours)) && !(await shareStore(mover))) return `${ours} contains other data`;
@@ -146,11 +147,11 @@ async function osdObstacle(
   ]);
   const isIt = ({ id }: { readonly id: number }): boolean => String(id) === mover.id;
   if (label === null || label.osdUuid !== dump.osds.find(isIt)?.uuid)
-    return "its disk does not hold the OSD that has this ID in Ceph";
+    return "the data on the disk does not belong to the OSD that Ceph knows under this ID";
   const host = tree.osds.find(isIt)?.host;
   return host === cluster.handle
     ? null
-    : `CRUSH lists it under host ${host}, not ${cluster.handle}, so its data would move. If both names mean this host, run: ceph osd crush rename-bucket ${host} ${cluster.handle}`;
+    : `the CRUSH map lists the OSD under host ${host}, not ${cluster.handle}, so its data would move. If both names mean this host, run: ceph osd crush rename-bucket ${host} ${cluster.handle}`;
 }
 
 export async function planMoves(
@@ -165,7 +166,7 @@ export async function planMoves(
       owner: one.owner,
       obstacle: await obstacleOf(cluster, one, { signal, deadlineMs: planMs }).catch((error: unknown) => {
         if (!isUnanswered(error)) throw error;
-        return "the Ceph monitors do not respond: move in or start the monitors that are stopped";
+        return "the Ceph monitors do not respond: start the stopped monitors, or move them with `microceph cluster move-in`";
       }),
     })),
   );

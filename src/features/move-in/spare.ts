@@ -8,7 +8,7 @@ import { refusal } from "./folders.ts";
 import { type Mover, requireGuest } from "./plan.ts";
 
 const needed = (why: string): MicrocephError =>
-  refusal(`${why}; --bypass-safety-checks moves it anyway, and clients are blocked meanwhile`);
+  refusal(`${why}; --bypass-safety-checks moves the daemon anyway, and clients are blocked meanwhile`);
 
 /**
  * Wait until no other daemon moves on any member, and Ceph serves all data without this one. Only a move that stops a
@@ -30,7 +30,7 @@ async function requireQuorumWithout({ id, name }: Mover, { cluster, signal }: Me
       .map(({ addresses: [first] }) => first !== undefined && answersAt(first.address)),
   );
   if (others.filter(Boolean).length * 2 <= monMap.monitors.length)
-    throw needed(`there is no quorum without ${name}`);
+    throw needed(`the monitors have no quorum without ${name}`);
 }
 
 async function untilServedWithout({ id, name }: Mover, tools: MemberWork): Promise<void> {

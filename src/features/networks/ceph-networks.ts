@@ -68,8 +68,8 @@ export function checkNetworksChange(
     if (before !== null && after !== before && (after === null || !change.move)) {
       const where =
         after === null
-          ? "would have no address in the new subnets: list its current subnet first, or give the host an address in a new subnet"
-          : `would use ${after} instead: list its current subnet first, or add --move to move Ceph to the new addresses. A move interrupts all storage for about a minute, and clients outside the cluster need the new monitor addresses`;
+          ? "would have no address in the new subnets: put the host's current subnet first in --public, or give the host an address in a new subnet"
+          : `would use ${after} instead: put the host's current subnet first in --public, or add --move to move Ceph to the new addresses. A move interrupts all storage for about a minute, and clients outside the cluster need the new monitor addresses`;
       throw new MicrocephError(
         "SETTING_REFUSED",
         `${name} uses ${before} in the public network and ${where}`,
@@ -89,7 +89,7 @@ export function checkNetworksChange(
   else if (change.publicNetwork !== undefined && areMonitorsStranded(cluster)) {
     throw new MicrocephError(
       "SETTING_REFUSED",
-      `the monitors have lost their addresses and have no quorum: add --move to move them to ${publicNetwork}`,
+      `the monitors have no quorum, because their hosts' addresses have changed: add --move to move them to ${publicNetwork}`,
     );
   }
   return { publicNetwork, clusterNetwork };

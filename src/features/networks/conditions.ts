@@ -57,7 +57,7 @@ function linkOutages(cluster: ReadsDocument, { id, name }: Member): Condition[] 
       outage === "no-carrier"
         ? ["has no carrier", "the cable and the switch"]
         : ["has lost its address", "the DHCP server and the host's network configuration"];
-    const text = `${link} of ${name} ${fault}, and Ceph waits for its address ${address}; check ${check}. If ${link} is no longer used, run on ${name}: ip link set ${link} down`;
+    const text = `${link} of ${name} ${fault}, so Ceph cannot use the address ${address}; check ${check}. If ${link} is no longer used, run on ${name}: ip link set ${link} down`;
     return [{ ...warning("NETWORK_LINK_DOWN", text), subject: { node: name } }];
   });
 }

@@ -60,11 +60,11 @@ export const nfsEndpoints = {
     reply: placedReport,
   },
   enableNfs: {
-    summary: "Enable NFS gateways; the job ends when they serve, with a PlacedReport",
+    summary: "Enable NFS gateways, and wait until they accept clients. Job result: PlacedReport",
     body: enableNfsRequest,
   },
   disableNfs: {
-    summary: "Stop NFS gateways on these members; the job ends when they have stopped, with a PlacedReport",
+    summary: "Stop NFS gateways on these members, and wait until they have stopped. Job result: PlacedReport",
     body: disableNfsRequest,
   },
   exports: {

@@ -57,7 +57,11 @@ export function ganeshaConfig(
   const identity: NfsIdentity = { cluster: settings.cluster, rank: own.rank };
   const user = nfsUser(identity);
   if (!/^[A-Za-z0-9._-]+$/.test(user) || !/^\/[A-Za-z0-9._/-]+$/.test(own.conf)) {
-    throw new MicrocephError("USAGE", "not a name or file for an NFS gateway", { data: { user, ...own } });
+    throw new MicrocephError(
+      "USAGE",
+      "the user name or the configuration path of the NFS gateway contains characters that are not allowed",
+      { data: { user, ...own } },
+    );
   }
   const { port: listenPort, bind, minVersion } = settings;
   const seen = new Set<number>();

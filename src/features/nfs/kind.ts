@@ -49,7 +49,8 @@ export const nfsKind: ServiceKind<NfsSpec, NfsConfig, LocalNfsGateway> = {
   summary: ({ port }) => ({ port }),
   group: ({ cluster }) => cluster,
   async prepare({ rank }, ceph, call) {
-    if (rank === null) return { abandon: "it has no rank" };
+    if (rank === null)
+      return { abandon: "the NFS gateway was not assigned a rank (its number in the NFS cluster)" };
     await ensureNfsPool(ceph, call);
     return {};
   },

@@ -66,7 +66,10 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
   async deploy({ key, config, cluster, by, confirm, signal }: Deployment<NfsConfig>): Promise<void> {
     const rank = config.rank ?? null;
     if (rank === null)
-      throw new MicrocephError("STALE_DECISION", "the decision gives the NFS gateway no rank");
+      throw new MicrocephError(
+        "STALE_DECISION",
+        "the NFS gateway was not assigned a rank (its number in the NFS cluster)",
+      );
     const settings = nfsSettings.parse(config);
     const exports = shownExports(cluster);
     await this.#here.inOrder(async () => {
@@ -186,7 +189,10 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
   async #untilServed(evicted: "own" | "all", wait: WaitOptions): Promise<void> {
     const stored = await keptNfs(this.#node, this.#node.handle);
     if (stored === null || (await runsNfs(this.#node, this.#node.handle))) return;
-    this.#node.log.info({ rank: stored.rank }, "the NFS gateway starts once its file systems are served");
+    this.#node.log.info(
+      { rank: stored.rank },
+      "the NFS gateway will start when its file systems have an active metadata server",
+    );
     const exported = async (): Promise<ReadonlySet<string>> => {
       const current = await keptNfs(this.#node, this.#node.handle);
       return current?.rank === stored.rank ? exportedBy(current) : new Set();

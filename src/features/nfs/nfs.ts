@@ -141,7 +141,7 @@ function refuseOthers(existing: readonly string[], requestedId: string, where: s
   if (other === undefined) return;
   throw new MicrocephError(
     "NAME_TAKEN",
-    `the NFS cluster is named ${other}, and there can be only one${where}`,
+    `the NFS cluster ${other} already exists, and there can be only one NFS cluster${where}`,
     { hint: `Use --cluster-id ${other} to refer to the existing NFS cluster.`, data: { cluster: other } },
   );
 }
@@ -235,13 +235,13 @@ export function exportConditions(state: Pick<ClusterState, "services" | "virtual
   const reasons = [
     ...hiddenExports(served).map(({ pseudo, behind }) => ({
       pseudo,
-      why: `it has the same export ID as ${behind}, which was created at the same time; remove it and create it again with \`microceph nfs export\``,
+      why: `the export has the same ID as ${behind}, because both were created at the same time; remove the export and create it again with \`microceph nfs export\``,
     })),
     ...exportsOf(state.services)
       .filter(({ pseudo }) => !served.some((one) => one.pseudo === pseudo))
       .map(({ pseudo }) => ({
         pseudo,
-        why: "it is restricted to certain clients, but gateways cannot identify clients behind the virtual IP; create it again for all clients (microceph nfs export), or remove NFS from the ingress (microceph enable ingress --service)",
+        why: "the export is restricted to certain clients, but gateways cannot identify clients behind the virtual IP; create it again for all clients (microceph nfs export), or remove NFS from the ingress (microceph enable ingress --service)",
       })),
   ];
   return reasons.map(({ pseudo, why }) =>

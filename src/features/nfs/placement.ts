@@ -91,7 +91,7 @@ function failoverWarnings({ targets }: PlacementSpec, { members, deployed }: Rou
   return named.length === 0
     ? []
     : [
-        `the gateway on ${named.join(", ")} is pinned with --target: if its host fails, its clients wait until the host returns`,
+        `the gateway on ${named.join(", ")} does not fail over, because it was enabled with --target: if its host fails, its clients wait until the host returns`,
       ];
 }
 

@@ -30,7 +30,7 @@ export function planControl(
   if (able.length === 0) {
     throw new MicrocephError(
       "PLACEMENT_REFUSED",
-      `keep-one invariant: no living member would keep a ${service}`,
+      `keep-one invariant: at least one online member must run a ${service}, but this policy leaves none`,
     );
   }
   const monitorCount = quorumSize(members.length);

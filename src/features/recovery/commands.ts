@@ -17,7 +17,7 @@ interface RecoverOptions {
 export const commands: CliCommand[] = [
   command(
     "cluster reset",
-    "Reset this node to a fresh node with a new identity, unless a cluster still depends on it",
+    "Erase this node's cluster state and give the node a new identity; refused while a cluster depends on the node",
   )
     .option("--keep-disks", "forget this node's OSDs, but leave the data on their disks untouched")
     .run(async (session, options) => {
@@ -25,7 +25,7 @@ export const commands: CliCommand[] = [
       const self = await freshSelf(session, id);
       await session.print(self, ({ name, window }) =>
         window.open
-          ? `${name} is now a fresh node.\n`
+          ? `${name} is now a fresh node, which belongs to no cluster.\n`
           : `${name} is now a fresh node. To let a cluster admit it, run \`microceph mesh join\` on this node.\n`,
       );
     }),

@@ -127,7 +127,7 @@ export const recoveryEndpoints = {
   },
   checkDiskKeys: {
     summary:
-      "Check that the monitors' keys open this node's encrypted OSDs, and restore a key that they have lost",
+      "Check that the encryption keys on the monitors unlock this node's OSDs, and restore any key that the monitors have lost",
     reply: diskKeysReply,
   },
 } as const satisfies Record<string, Endpoint>;

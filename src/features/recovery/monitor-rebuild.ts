@@ -111,7 +111,7 @@ export function monitorRebuildPlanner(
       ...{ builder: self, handle, wish: request.id },
       hosts: asked.map((host) => ({ peer: host.peer, handle: host.handle as RebuildBody["handle"] })),
     };
-    const reason = `all monitors are lost; the OSDs of ${asked.map((host) => host.handle).join(", ")} have the maps`;
+    const reason = `all monitors are lost, so a monitor is rebuilt from the cluster maps on the OSDs of ${asked.map((host) => host.handle).join(", ")}`;
     return [{ kind: kinds.rebuild, body: body as unknown as Json, agent: self, reason, lane: lanes.rebuild }];
   };
 }

@@ -29,14 +29,14 @@ function refusal(cluster: KnowsMembers & Pick<MemberContext, "cephView" | "quoru
     return "a majority of the voters is unreachable; recover the voters first: microceph cluster recover --dry-run";
   }
   if (publishedWitnesses(cluster) !== null) {
-    return "the monitor was stopped because it was rolled back; to keep its users and keys, run: microceph cluster recover --rolled-back";
+    return "the monitor was stopped because its host was rolled back to a snapshot; to recover without losing Ceph's users and keys, run: microceph cluster recover --rolled-back";
   }
   const { answers, looks, health } = cluster.cephView;
   if (looks === 0)
     return "the monitors have not been checked since this daemon started; try again in a moment";
   if (!answers) return null;
   if (Object.values(cluster.document.view().nodes).some(({ rollback }) => rollback?.osdMaps)) {
-    return "the monitors are responding, but were rolled back; run: microceph cluster recover --rolled-back";
+    return "the monitors are responding, but their hosts were rolled back to a snapshot; run: microceph cluster recover --rolled-back";
   }
   return `the monitors are responding (${health?.monitors.inQuorum ?? 0} in quorum), so no rebuild is needed`;
 }
@@ -56,8 +56,8 @@ export const planMonitorRebuild: Handler<"planMonitorRebuild"> = (_, { cluster }
     })),
     lost: lost.map((peer) => names.get(peer) ?? peer),
     steps: [
-      "stop each reachable OSD briefly, read the cluster maps and its key, and start it again; its data is not modified",
-      "build one monitor from those maps, with a new key so that no former monitor can rejoin",
+      "stop each reachable OSD briefly, read the cluster maps and the OSD's key from it, and start it again; the OSD's data is not modified",
+      "build one monitor from the OSDs' cluster maps, with a new key so that no former monitor can rejoin",
       "move the stores of former monitors aside without deleting them, and recreate the other monitors from the rebuilt monitor",
       "register the managers, metadata servers, gateways and OSDs again, and recover the file systems from their pools",
       "NOT recovered: keys of other users (`ceph auth`), settings (`ceph config`), dashboard users and modules, and the encryption keys of disks whose host or microcephd has restarted since the monitors were lost. If this node was restored from a backup, all of these are recovered from that backup",
@@ -119,7 +119,9 @@ export const rebuildJob = defineJob({
       const isGone = entry === undefined && rebuildRequestOf(document.view().settings)?.id !== wish;
       goneSince = isGone ? (goneSince ?? performance.now()) : null;
       if (goneSince !== null && performance.now() - goneSince > lagMs) {
-        const why = rebuildRefusal(osdHosts(cluster), []) ?? "another rebuild was requested";
+        const why =
+          rebuildRefusal(osdHosts(cluster), []) ??
+          "this rebuild of the monitors was replaced by a newer request";
         throw new MicrocephError("RECOVERY_REFUSED", why);
       }
       tools.report(

@@ -144,7 +144,7 @@ export class OsdWatch {
     const { daemons } = this.#deps;
     const isNumberTaken = osds.some((other) => other.osd === osd);
     const advice = isNumberTaken
-      ? `its number now belongs to another OSD, or is reserved for one; to release its disk, delete ${daemons.paths.dataDir("osd", osd)}`
+      ? `its OSD number has been given to another OSD; to release the old disk, delete ${daemons.paths.dataDir("osd", osd)}`
       : `to erase its disk, run: microceph disk remove ${osd}`;
     await this.#report(osd, `${unmapped}; ${advice}`);
     if ((await daemons.runner.status(unitName("osd", osd)))?.state === "waiting") await stopOsd(daemons, osd);

@@ -74,7 +74,8 @@ async function survey(cluster: MemberContext, signal: AbortSignal): Promise<Surv
     if (!cluster.voter.votes) {
       return `this node is not a voter, so it has no state to recover from; run the command on ${names || "a voter"}`;
     }
-    if (ahead !== undefined) return `${ahead.name} has newer decisions than this node; run the command there`;
+    if (ahead !== undefined)
+      return `${ahead.name} has a more recent copy of the cluster's state than this node; run the command on ${ahead.name}`;
     return null;
   })();
   const generations = members.map(({ last }) => last?.generation ?? 0);
@@ -99,13 +100,13 @@ export const planRecovery: Handler<"planRecovery"> = async (_, { cluster, daemon
       monitor: monitors.has(handle ?? "") || (nodes[id]?.services.includes("mon") ?? false),
     })),
     steps: [
-      `this node becomes the only voter (generation ${generation}); decisions that only ${names || "the lost voters"} stored are lost`,
+      `this node becomes the only voter (generation ${generation}); any cluster changes that were recorded only on ${names || "the lost voters"} are lost`,
       ...(lostMonitors.length > 0 && lostMonitors.length * 2 >= monitors.size
         ? [
             `the monitors ${lostMonitors.map(({ handle }) => handle).join(", ")} are removed from the monitor map`,
           ]
         : []),
-      "a lost member that returns is neither a voter nor a monitor until the cluster assigns those roles again",
+      "if a lost member comes back, it runs without its voter and monitor roles until the cluster assigns those roles again",
     ],
   };
 };

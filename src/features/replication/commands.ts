@@ -41,14 +41,17 @@ export const commands: CliCommand[] = [
     .argument("<token>", "the token that `cluster export` printed at the remote site")
     .requiredOption(
       "--local-name <name>",
-      "the remote site's name for this site, as given to `cluster export` there",
+      "name of this site, as you passed it to `cluster export` at the remote site",
     )
     .run(async ({ client, print }, name, token, options) => {
       const row = await client.importRemote({ name, token, local_name: options.localName });
       await print(row, () => `Imported the site ${name}, which is reachable.\n`);
     }),
 
-  command("remote list", "List the sites that were imported here or that received a token of this site")
+  command(
+    "remote list",
+    "List the remote sites: those that you imported, and those for which you created a token",
+  )
     .alias("ls")
     .option(...jsonOption)
     .list(async ({ client, print, printLine }, { json }) => {
@@ -126,7 +129,10 @@ export const commands: CliCommand[] = [
       await print(client.configureReplication(request), (one) => poolTable([one]));
     }),
 
-  imageCommand("resync rbd", "Copy images again from the remote site, after a split brain")
+  imageCommand(
+    "resync rbd",
+    "Replace this site's images with new copies from the remote site, after both sites have changed them (split brain)",
+  )
     .argument("<resource>", "POOL or POOL/IMAGE")
     .option(confirmOption, "confirm that changes written only at this site are lost")
     .run(async ({ client, print }, resource, { yesIReallyMeanIt: confirmed }) => {

@@ -141,11 +141,11 @@ export const replicationEndpoints = {
   },
   enableMirror: {
     summary:
-      "Enable daemons that copy images of other sites; the job ends when they run, with a PlacedReport",
+      "Enable rbd-mirror, which copies images from other sites, and wait until it runs. Job result: PlacedReport",
     body: placementRequest,
   },
   disableMirror: {
-    summary: "Stop rbd-mirror on these members; the job ends when they have stopped, with a PlacedReport",
+    summary: "Stop rbd-mirror on these members, and wait until it has stopped. Job result: PlacedReport",
     body: disableServiceRequest,
   },
   fileMirrors: {
@@ -154,11 +154,11 @@ export const replicationEndpoints = {
   },
   enableFileMirror: {
     summary:
-      "Enable daemons that copy directories to other sites; the job ends when they run, with a PlacedReport",
+      "Enable cephfs-mirror, which copies directories to other sites, and wait until it runs. Job result: PlacedReport",
     body: placementRequest,
   },
   disableFileMirror: {
-    summary: "Stop cephfs-mirror on these members; the job ends when they have stopped, with a PlacedReport",
+    summary: "Stop cephfs-mirror on these members, and wait until it has stopped. Job result: PlacedReport",
     body: disableServiceRequest,
   },
   exportCluster: {
@@ -173,7 +173,7 @@ export const replicationEndpoints = {
     reply: z.array(remoteRow),
   },
   importRemote: {
-    summary: "Add a remote site, using the token that it created",
+    summary: "Add a remote site, using a token that was created at that site",
     params: remoteParams,
     body: z.strictObject({
       token: z.string().min(1).max(8192),

@@ -26,7 +26,10 @@ export const fileCommands = [
     "replication disable cephfs",
     "Stop mirroring a directory, or a whole file system if no directory is given; the remote copies are kept",
   )
-    .option("--force", "disable the file system even if some of its directories are still mirrored")
+    .option(
+      "--force",
+      "stop mirroring the whole file system, including all directories that are still mirrored",
+    )
     .run(({ client, print }, { dirPath, subvolumegroup, ...options }) => {
       const request = { ...options, dir_path: dirPath, subvolume_group: subvolumegroup };
       const what = dirPath ?? options.subvolume;

@@ -99,7 +99,7 @@ export const importRemote: Handler<"importRemote"> = async (
   if (remote.importer !== local_name) {
     throw new MicrocephError(
       "USAGE",
-      `the token was created for a site named ${remote.importer}, not ${local_name}`,
+      `the token was created for a site named ${remote.importer}, but --local-name is ${local_name}`,
     );
   }
   if (name === local_name)

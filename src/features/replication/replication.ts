@@ -226,7 +226,10 @@ export const configureReplication: Handler<"configureReplication"> = async (aske
   const rbd = here(asker);
   const { mirroring } = await rbd.image(specOf(asked));
   if (mirroring?.state !== "enabled" || mirroring.mode !== "snapshot") {
-    throw new MicrocephError("USAGE", `${specOf(asked)} is not mirrored by snapshots`);
+    throw new MicrocephError(
+      "USAGE",
+      `${specOf(asked)} is not mirrored in snapshot mode, so it cannot have a snapshot schedule`,
+    );
   }
   await setSchedule(rbd, asked);
   return replicationOf(asker, asked.pool);
@@ -290,7 +293,10 @@ export const resyncReplication: Handler<"resyncReplication"> = async ({ pool, im
     (one) => !one.is_primary && (image === undefined || one.image === image),
   );
   if (images.length === 0) {
-    throw new MicrocephError("NOT_FOUND", `${image ?? pool} has no non-primary image to resynchronize`);
+    throw new MicrocephError(
+      "NOT_FOUND",
+      `nothing in ${image === undefined ? pool : `${pool}/${image}`} can be resynchronized: only a mirrored image whose primary copy is at the other site can be copied again`,
+    );
   }
   const specs = images.map(specOf);
   if (!confirmed) {

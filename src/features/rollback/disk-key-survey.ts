@@ -50,7 +50,7 @@ async function problemsOf(
 }
 
 function uncheckedText(osds: string, host: string): string {
-  return `The keys of ${osds} on ${host} could not be checked. If an OSD there was encrypted or got a new key since the snapshot, replace it before ${host} restarts`;
+  return `The keys of ${osds} on ${host} could not be checked. If you encrypted one of these OSDs or rotated its key after the snapshot was taken, replace that OSD before ${host} restarts`;
 }
 
 /** Throws DISK_KEY_LOST if there is a problem. */

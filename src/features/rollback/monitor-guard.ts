@@ -108,7 +108,10 @@ export class MonitorGuard extends Poller implements Resident {
     await this.#unlessRecovering(cluster, async () => {
       await writeFileAtomic(haltFile(cephNode.deps.paths, cluster.handle), JSON.stringify(found));
       const { monitorEpoch, witnesses } = found;
-      this.#node.log.error({ monitorEpoch, witnesses }, "the monitor was rolled back, so it is stopped");
+      this.#node.log.error(
+        { monitorEpoch, witnesses },
+        "stopping the monitor, because its host was rolled back to a snapshot",
+      );
       await keepHalted(cluster, found);
     });
     return true;
@@ -177,5 +180,5 @@ async function resume({ deps, document, handle }: Member): Promise<void> {
   const address = cephNode.monAddress();
   if (address !== null) await startMon(cephNode.deps, { handle, address });
   document.setSetting(haltSetting, null);
-  log.warn("the halted monitor is running again");
+  log.warn("the monitor that was stopped after a rollback is running again");
 }

@@ -128,7 +128,7 @@ async function readOutdatedMonitor({ cluster, signal }: MemberWork): Promise<Cep
   if (epoch < (newestMaps(rollbackMembers(cluster))?.osdEpoch ?? 0)) return records;
   throw new MicrocephError(
     "RECOVERY_REFUSED",
-    "the monitor is no longer behind the OSDs, so it was not rebuilt",
+    "the monitor was not rebuilt, because its cluster maps are no longer older than the maps on the OSDs",
   );
 }
 
@@ -149,10 +149,16 @@ async function completeJournal(
     const { history, dropped } = survey;
     if (history === null) return;
     if (!cluster.journal.adopt(history.records)) {
-      throw new MicrocephError("STATE_CORRUPT", "another member's copy of the journal failed verification");
+      throw new MicrocephError(
+        "STATE_CORRUPT",
+        "the record of cluster decisions that another member sent could not be verified",
+      );
     }
     if (dropped.length > 0)
-      cluster.deps.log.warn({ dropped }, "dropped decisions that were made after the rollback");
+      cluster.deps.log.warn(
+        { dropped },
+        "discarded the cluster changes (decisions) that this node made after it was rolled back",
+      );
     // The records may name members that this node did not know, so the survey is repeated.
   }
 }

@@ -43,7 +43,7 @@ function soleHost(members: readonly RollbackMember[]): RollbackMember | undefine
 /** The remedy in a cluster that `cluster recover --rolled-back` cannot repair. */
 function undoRollback(members: readonly RollbackMember[]): string {
   const hosts = members.flatMap(({ name, voter, monitor }) => (voter || monitor ? name : []));
-  return `power off the monitors' hosts (${hosts.join(", ")}), and restore each of them to the state that it had just before the rollback`;
+  return `power off the monitors' hosts (${hosts.join(", ")}), and restore each host to its newest state, from before the snapshot was restored`;
 }
 
 /** `isHalted` is true if the only monitor has been stopped because of the rollback. */
@@ -59,7 +59,7 @@ export function rollbackConditions(members: readonly RollbackMember[], isHalted:
     return [fault("MONITOR_ROLLED_BACK", `${cause}${advice} ${remedy}`)];
   }
   if (host === undefined || !members.some(({ missesDecisions }) => missesDecisions)) return [];
-  const text = `the only voter, ${host.name}, lacks decisions that another member has recorded, so it was probably rolled back to a snapshot; to let the cluster make changes again, ${remedy}`;
+  const text = `the only voter, ${host.name}, is missing recent cluster changes that another member has recorded, so it was probably rolled back to a snapshot; to let the cluster make changes again, ${remedy}`;
   return [fault("VOTER_ROLLED_BACK", text)];
 }
 
@@ -67,7 +67,7 @@ export function rollbackPlan(members: readonly RollbackMember[], journal: Journa
   const maps = newestMaps(members);
   const { unreachable, dropped } = journal;
   const droppedSteps = [
-    `drop the ${counted(dropped.length, "decision")} that this node made on its own after the rollback (${dropped.slice(0, 5).join("; ")}); the cluster repeats those that its configuration needs`,
+    `drop the ${counted(dropped.length, "decision")} that this node made on its own after the rollback (${dropped.slice(0, 5).join("; ")}); the cluster makes these decisions again if they are still needed`,
   ];
   const rebuildSteps = [
     "save the monitor's users, settings and disk encryption keys, and move its store aside",
@@ -82,11 +82,11 @@ export function rollbackPlan(members: readonly RollbackMember[], journal: Journa
     rebuildsMonitor: maps !== undefined,
     lost: unreachable,
     steps: [
-      "copy the decisions that the other members recorded since the snapshot",
+      "copy the cluster changes (decisions) that were made since the snapshot from the other members",
       ...(dropped.length === 0 ? [] : droppedSteps),
       ...(maps === undefined ? [] : rebuildSteps),
       ...unreachable.map(
-        (name) => `NOT recovered: decisions and data that only ${name} has, which is unreachable`,
+        (name) => `NOT recovered: cluster changes and data that exist only on the unreachable member ${name}`,
       ),
     ],
   };
@@ -101,7 +101,7 @@ function refusal(members: readonly RollbackMember[], { conflict }: JournalFindin
   }
   const host = soleHost(members);
   if (host === undefined) {
-    return `this command repairs only a cluster in which one host is the only voter and runs the only monitor. In this cluster, undo the rollback instead: ${undoRollback(members)}`;
+    return `--rolled-back works only if the cluster has a single voter and a single monitor, both on the same host. To repair this cluster, ${undoRollback(members)}`;
   }
   if (!host.isSelf) return `the recovery must run on the monitor's host; run the command on ${host.name}`;
   return conflict ? conflictingMembers : null;

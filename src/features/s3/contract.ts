@@ -85,11 +85,11 @@ export const s3Endpoints = {
     }),
   },
   enableGateway: {
-    summary: "Enable S3 gateways; the job ends when they serve, with a PlacedReport",
+    summary: "Enable S3 gateways, and wait until they accept clients. Job result: PlacedReport",
     body: enableGatewayRequest,
   },
   disableGateway: {
-    summary: "Stop S3 gateways on these members; the job ends when they have stopped, with a PlacedReport",
+    summary: "Stop S3 gateways on these members, and wait until they have stopped. Job result: PlacedReport",
     body: disableServiceRequest,
   },
   setGatewayCertificate: {

@@ -14,7 +14,7 @@ export function s3UserText({ name, keys, swift_keys, endpoints }: S3User): strin
     `User:        ${name}`,
     `Access key:  ${key.access_key}`,
     `Secret key:  ${key.secret_key}`,
-    `Endpoints:   ${endpoints.join(" ") || "none yet: microceph enable rgw"}`,
+    `Endpoints:   ${endpoints.join(" ") || "none yet; to start a gateway, run: microceph enable rgw"}`,
     ...(endpoints.some((one) => one.startsWith("https:"))
       ? [
           "TLS:         if the certificate does not list this address, use one of the certificate's host names instead",

@@ -35,12 +35,12 @@ function disableCore(daemon: CoreDaemon, instead: string): CliCommand {
 
 export const commands: CliCommand[] = [
   command("enable", "Enable services, and choose where they run"),
-  enableCore("mon", ", replacing an automatically placed one"),
+  enableCore("mon", "; it replaces a monitor that the cluster placed automatically"),
   enableCore("mgr", "; up to three are placed automatically"),
   enableCore("mds", "; up to three are placed automatically"),
 
   command("disable", "Disable services"),
-  disableCore("mon", ", after another member has started one"),
+  disableCore("mon", "; another member starts a replacement first"),
   disableCore("mgr", "; another member takes over if one is available"),
   disableCore("mds", "; another member takes over if one is available"),
 ];

@@ -14,18 +14,20 @@ const countedReport = placedReport.extend({
 
 export const serviceEndpoints = {
   counted: {
-    summary: "Where monitors, managers or metadata servers run, and the members that they are pinned to",
+    summary:
+      "Where monitors, managers or metadata servers run, and the members on which an operator enabled them",
     params: countedParams,
     reply: countedReport,
   },
   enableCounted: {
     summary:
-      "Pin a monitor, manager or metadata server to these members; the rest are placed automatically. The job ends when they run, with a PlacedReport",
+      "Run a monitor, manager or metadata server on these members, and wait until it runs. The cluster places any further daemons automatically. Job result: PlacedReport",
     params: countedParams,
     body: countedRequest,
   },
   disableCounted: {
-    summary: "Disable the daemon on those members; the job ends when they are removed, with a PlacedReport",
+    summary:
+      "Disable the monitor, manager or metadata server on these members, and wait until it is removed. Job result: PlacedReport",
     params: countedParams,
     body: countedRequest,
   },

@@ -43,7 +43,10 @@ export const shutdownEndpoints = {
     body: shutdownRequest,
   },
   cancelShutdown: { summary: "Start the daemons that a shutdown has stopped, on all running members" },
-  shutdownStage: { summary: "How far this member has come in a shutdown", reply: shutdownStage },
+  shutdownStage: {
+    summary: "The stage that this member has reached in a shutdown of the cluster",
+    reply: shutdownStage,
+  },
   shutdownStep: {
     summary:
       "Perform one step of a shutdown on this member. Members and the package's systemd unit call this",

@@ -84,7 +84,10 @@ export class MemberShutdown implements Resident {
     await this.#return
       .reconcile(cluster, this.#closed.signal)
       .catch((error: unknown) =>
-        log.warn({ error: messageOf(error) }, "could not end the cluster's shutdown"),
+        log.warn(
+          { error: messageOf(error) },
+          "could not return the cluster to normal operation after its shutdown",
+        ),
       );
   }
 
@@ -177,7 +180,10 @@ export class MemberShutdown implements Resident {
       if (behind.length === 0) return;
       if (this.#node.steadyNow() > end) {
         const members = behind.map(({ name }) => name);
-        this.#node.log.warn({ members, stage }, "the shutdown continues without these members");
+        this.#node.log.warn(
+          { members, stage },
+          "some members did not finish a stage of the shutdown in time; continuing without them",
+        );
         return;
       }
       await delay(250, undefined, { signal });

@@ -15,7 +15,7 @@ export const commands: CliCommand[] = [
     .option(...keyOption)
     .option(
       "--target <node>",
-      "member that the link points to; a given certificate is installed on that member",
+      "member whose address the link uses; with --ssl-certificate, also the member that gets the certificate",
     )
     .run(async ({ client, print }, options) => {
       const request = { port: options.port, ...(await pairOf(options)) };

@@ -36,7 +36,7 @@ export const commands: CliCommand[] = [
 
   command(
     "cluster upgrade check",
-    "Check that all data is healthy and available, so that this node can be updated. Exits with 4 if not",
+    "Check that all data is healthy and available, so that this node can be updated. Otherwise the exit status is 4",
   ).run(async ({ client, print }) => {
     const obstacles = refreshObstacles(await client.status());
     if (obstacles.length > 0) throw new MicrocephError("UPGRADE_BLOCKED", obstacles.join("; "));
@@ -48,7 +48,7 @@ export const commands: CliCommand[] = [
     .option("--force", "continue even if data is degraded or becomes unavailable")
     .option(
       "--yes",
-      "also replace the older keys of clients, except keys that you chose to keep or that are in use. Each client then needs its new key",
+      "also replace client keys of the older type (aes), unless they are in use or you ran `client keep-older`. You must then give each client its new key",
     )
     .option(...disconnectOption)
     .option("--dry-run", "run the checks and show the restarts, without restarting anything")
@@ -115,7 +115,7 @@ function planText({ steps, nodes, release, older_keys = 0, older_clients, warnin
   const keys =
     older_keys === 0
       ? ""
-      : `Then ${older_keys} of the cluster's own keys are replaced with keys of the newer type (CVE-2025-30156). Each daemon restarts for that.\n`;
+      : `Then ${older_keys} of the cluster's own keys are replaced with keys of the newer type (CVE-2025-30156). Each daemon restarts when its key is replaced.\n`;
   return `${lines.join("\n")}\n${table}${then}${keys}${clientsText(older_clients)}${warningLines(warnings)}`;
 }
 
@@ -123,7 +123,7 @@ function planText({ steps, nodes, release, older_keys = 0, older_clients, warnin
 function clientsText(clients: readonly string[] = []): string {
   if (clients.length === 0) return "";
   return [
-    `These clients have keys of the older type: ${clients.join(", ")}.`,
+    `These clients have keys of the older type (aes): ${clients.join(", ")}.`,
     "  If a client runs Linux before 7.0 or an older Ceph, keep its key: microceph client keep-older NAME",
     "  Otherwise replace its key: microceph client rekey NAME",
     "",

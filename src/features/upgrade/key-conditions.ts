@@ -44,7 +44,7 @@ function describeProblem(
   }
   const others = active.filter((code) => !olderClientChecks.includes(code));
   if (others.length === 1 && others[0] === "AUTH_INSECURE_ROTATING_SERVICE_KEY_TYPE") {
-    return `Some of Ceph's tickets are still encrypted with keys of ${weakType}. They expire by themselves within a few hours.`;
+    return `Ceph still encrypts some authentication tickets with keys of ${weakType}. These keys expire by themselves within a few hours.`;
   }
   const isAcceptedForNobody =
     chosen.length === 0 && active.some((code) => !mutes.some((one) => one.code === code));

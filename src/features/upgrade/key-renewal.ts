@@ -65,7 +65,7 @@ export async function renewKeys(
       if (renewed.includes(entity)) {
         throw new MicrocephError(
           "UPGRADE_BLOCKED",
-          `The key of ${entity} was replaced, but the new key has the older type again. Install the newest MicroCeph on every member.`,
+          `The key of ${entity} was replaced, but the new key has the older type (aes) again. Install the newest MicroCeph on every member.`,
         );
       }
       renewed.push(entity);
@@ -93,7 +93,7 @@ export async function renewKeys(
         await renewEntity(ceph, step.entity, call);
         break;
       case "tickets":
-        tools.report(percent, "replacing the ticket keys");
+        tools.report(percent, "replacing the keys that encrypt Ceph's authentication tickets");
         await ceph.run(["auth", "wipe-rotating-service-keys"], call);
         await ticketsRenewed(tools);
         break;
@@ -106,7 +106,7 @@ export async function renewKeys(
       case "stop":
         if (step.away.length > 0) {
           warnings.push(
-            `The keys of ${step.away.join(", ")} were not replaced, because their hosts are unreachable. Ceph accepts older keys until you run this command again with all members online.`,
+            `The keys of ${step.away.join(", ")} were not replaced, because their hosts are unreachable. Ceph accepts keys of the older type (aes) until you run this command again with all members online.`,
           );
         }
         if (renewed.length > 0) await rolling.calm(99, "finishing");
@@ -131,7 +131,7 @@ async function nextSafeStep(
   if (isHarmless) return { step: first, notes: [] };
   // The wait comes first, so that clients have reconnected after the restarts and the list is fresh.
   if (first.act === "own") await calm("replacing the keys of client.admin and mon.");
-  if (first.act === "tickets") await calm("replacing the ticket keys");
+  if (first.act === "tickets") await calm("replacing the keys that encrypt Ceph's authentication tickets");
   const clients = await connectedClients(cluster, signal);
   if (mayDisconnect) {
     const entity = first.act === "entity" ? first.entity : "client.admin";
@@ -155,7 +155,7 @@ async function nextSafeStep(
   if (first.act !== "tickets")
     return { step, notes: inUse.flatMap((entity) => keptKeyWarning(clients, entity)) };
   const who = ticketHolders.length > 0 ? shortList(ticketHolders, 10) : "a client";
-  const note = `The older ticket keys were kept, because replacing them could stall ${who}. They expire within a few hours. Then run \`microceph cluster upgrade run\` again.`;
+  const note = `The keys that encrypt Ceph's authentication tickets were not replaced, because that could make ${who} hang. These keys expire by themselves. Wait a few hours, then run \`microceph cluster upgrade run\` again.`;
   return { step, notes: [note] };
 }
 
@@ -166,7 +166,9 @@ function keptKeyWarning(clients: ConnectedClients, entity: string): string[] {
     entity === "client.admin"
       ? "Give each client its own key (`microceph connect linux NAME`, or `microceph client kernel-key rbd` on a member) and upgrade again"
       : `Keep the key with \`microceph client keep-older ${entity}\``;
-  return [`${use} The upgrade therefore keeps its older key. ${remedy}, or add --disconnect-clients.`];
+  return [
+    `${use} The upgrade therefore does not replace this key, which has the older type (aes). ${remedy}, or add --disconnect-clients.`,
+  ];
 }
 
 /** The monitors update their health checks only every few seconds. */
@@ -178,7 +180,7 @@ async function ticketsRenewed({ daemon, ceph, signal }: CephWork): Promise<void>
     if (performance.now() > end) {
       throw new MicrocephError(
         "DEADLINE_EXCEEDED",
-        "Ceph still encrypts tickets with keys of the older type. Run `microceph cluster upgrade run` again.",
+        "Ceph still encrypts authentication tickets with keys of the older type (aes). Run `microceph cluster upgrade run` again.",
       );
     }
     await daemon.events.next(signal, 1_000);

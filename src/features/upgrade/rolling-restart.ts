@@ -98,7 +98,9 @@ export function rollingOf(tools: MemberWork, force: boolean, warnings: string[],
     return [
       ...(out.length > 0 && !missingMonitors ? [`the monitor of ${out.join(", ")} is out of quorum`] : []),
       ...(status.mgr.available ? [] : ["no manager is active"]),
-      ...(takingOver.length > 0 ? [`the metadata server of ${takingOver.join(", ")} is taking over`] : []),
+      ...(takingOver.length > 0
+        ? [`the metadata server of ${takingOver.join(", ")} is still taking over a file system`]
+        : []),
       ...(ready < pgs.total
         ? [`${pgs.total - ready} of ${pgs.total} placement groups are not ${required}`]
         : []),

@@ -17,7 +17,10 @@ export const commands: CliCommand[] = [
       ),
     ),
 
-  command("history", "List the cluster's decisions, with their time, reason and leader")
+  command(
+    "history",
+    "List the changes that the cluster has decided on, with the time, the reason and the leader that decided",
+  )
     .argument(
       "[name]",
       "show only decisions about this member, daemon or service, such as n1, osd.3, mon.n1 or rgw",

@@ -182,7 +182,7 @@ export function reasonsOfPool(
   const spread = ({ name, failureDomain, deviceClass }: CrushRule): string => {
     const only = deviceClass === undefined ? "" : `, and uses only ${deviceClass} disks`;
     if (ruleShape(name)?.pairs !== undefined)
-      return `the CRUSH rule ${name} places two parts on each host, on different disks${only}`;
+      return `the CRUSH rule ${name} places two erasure-coded shards on each host, on different disks${only}`;
     if (name === twoHostRule)
       return `the CRUSH rule ${name} places two copies on each host, on different disks${only}`;
     return failureDomain === null
@@ -190,7 +190,7 @@ export function reasonsOfPool(
       : `the CRUSH rule ${name} places each copy on a different ${failureDomain}${only}`;
   };
   if (pool !== undefined) {
-    const parts = pool.erasure ? "parts" : "copies";
+    const parts = pool.erasure ? "shards" : "copies";
     return [
       `${pool.name} keeps ${pool.size} ${parts} and accepts writes while at least ${pool.minSize} are available`,
       ...(rule === undefined ? [] : [spread(rule)]),
@@ -198,7 +198,7 @@ export function reasonsOfPool(
   }
   if (rule === undefined) return null;
   const users = pools.filter(({ crushRule }) => crushRule === rule.id).map(({ name }) => name);
-  return [spread(rule), users.length === 0 ? "no pool uses it" : `used by ${users.join(", ")}`];
+  return [spread(rule), users.length === 0 ? "no pool uses this rule" : `used by ${users.join(", ")}`];
 }
 
 async function plannedReasons(

@@ -174,7 +174,7 @@ export class Relay {
       return this.#refuse("its signature is invalid");
     }
     if (memoryOf(nonce) === null && this.#deps.namesMemory(author)) {
-      return this.#refuse("it was sent before its sender was upgraded");
+      return this.#refuse("it has an old format that its sender no longer uses");
     }
     const taken = this.#memory.take(nonce);
     if (taken === "known") return this.#refuse("it is a duplicate");
@@ -235,7 +235,7 @@ export class Relay {
 }
 
 function forgotten(relayMemory: string): Json {
-  const message = "the relayed request belongs to an expired relay session of this member";
+  const message = "a request that was relayed through another member is outdated, and must be sent again";
   return { v: 1, error: { code: "NOT_READY", message, data: { relayMemory } } };
 }
 

@@ -97,7 +97,7 @@ export class Tunnels {
       const { service } = openSchema.parse(await readHeader(duplex));
       const open = this.#services.get(service);
       if (open === undefined || this.#stopped) {
-        await refuse(duplex, "this service is not offered here");
+        await refuse(duplex, "this node does not offer the requested service");
         return undefined;
       }
       let end: Duplex;

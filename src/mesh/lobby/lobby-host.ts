@@ -223,11 +223,17 @@ export class LobbyHost {
       const reply = await this.#deps.handler(from, request);
       if (frameBytes(reply) <= maxFrameBytes) return reply;
       this.#count("replies.too-large");
-      this.#deps.log.error({ peer: from.peer }, "A lobby reply is too large to be sent");
+      this.#deps.log.error(
+        { peer: from.peer },
+        "A reply on the port for joining nodes (the lobby) is too large to be sent",
+      );
       return { error: "too-large" };
     } catch (error) {
       this.#count("replies.internal");
-      this.#deps.log.warn({ peer: from.peer, error: messageOf(error) }, "A lobby request failed");
+      this.#deps.log.warn(
+        { peer: from.peer, error: messageOf(error) },
+        "A request on the port for joining nodes (the lobby) failed",
+      );
       return { error: "internal" };
     }
   }

@@ -80,7 +80,7 @@ function planReservation(
   if (held || facts.outcomes.get(entry)?.outcome === "accepted") {
     const isOutdated = node?.report.state === "fresh";
     draft.steps.push({ do: "close", entry, peer, handle, ...(isOutdated && { admitVia: node.via }) });
-    if (node) show(draft, facts, node, "claimed", "has accepted the claim");
+    if (node) show(draft, facts, node, "claimed", "has accepted the cluster's invitation to join");
     return;
   }
   if (node === undefined) return;
@@ -94,19 +94,21 @@ function whyAbandoned(
   { entry, peer, openedAt }: Reservation,
   node: SeenNode | undefined,
 ): string | undefined {
-  if (facts.journal.tombstones.has(peer)) return "this identity was removed from the cluster";
+  if (facts.journal.tombstones.has(peer)) return "a node with this ID was removed from the cluster earlier";
   if (facts.verdicts.get(peer)?.verdict === "deny") return "an operator denied the node";
   const outcome = facts.outcomes.get(entry);
-  if (outcome?.outcome === "refused") return `the node refused the claim: ${refusalText(outcome.code)}`;
+  if (outcome?.outcome === "refused") return `the node refused to join: ${refusalText(outcome.code)}`;
   if (outcome?.outcome === "accepted") return undefined;
   if (node === undefined) {
     return facts.now - openedAt >= unseenMs ? "no member has seen the node for 10 minutes" : undefined;
   }
   // What a node was seen as may be older than the reservation: only what can no longer change counts here,
   // for the rest the node's own answer to the claim.
-  if (node.report.state === "removed") return "it was removed from a cluster and must be reset";
+  if (node.report.state === "removed") return "the node was removed from a cluster and must be reset";
   const { proven } = node.report;
-  return proven !== null && proven.id !== facts.cluster.id ? "it is a member of another cluster" : undefined;
+  return proven !== null && proven.id !== facts.cluster.id
+    ? "the node is a member of another cluster"
+    : undefined;
 }
 
 function planMember(
@@ -128,7 +130,7 @@ function planMember(
   if (report.state === "member" && report.proven === null) return;
   draft.conflicts.push({
     kind: "lost-membership",
-    detail: `the journal lists ${nameOf(node)} as a member of this cluster (${member.handle}), but the node reports the state "${report.state}"`,
+    detail: `this cluster has recorded ${nameOf(node)} as its member ${member.handle}, but the node itself reports the state "${report.state}"`,
   });
 }
 
@@ -169,13 +171,14 @@ function whyNot(draft: Draft, facts: AdmissionFacts, node: SeenNode, ours: boole
   if (!ours) {
     if (!report.windowOpen)
       return "its join window is closed: run `microceph mesh join` on that node to open it";
-    if (report.joining !== null && report.joining !== cluster.id) return "its operator chose another cluster";
+    if (report.joining !== null && report.joining !== cluster.id)
+      return "another cluster was chosen on the node with `microceph mesh join`";
     if (!isFreeForUs(node, facts)) {
       draft.conflicts.push({
         kind: "two-clusters",
         detail: `${nameOf(node)} sees more than one cluster; run \`microceph mesh join CLUSTER\` on that node to choose one`,
       });
-      return "it sees more than one cluster: run `microceph mesh join CLUSTER` on that node to choose one";
+      return "the node sees more than one cluster: run `microceph mesh join CLUSTER` on that node to choose one";
     }
   }
   if (!isAllowed(facts, peer)) {
@@ -189,7 +192,7 @@ function whyNot(draft: Draft, facts: AdmissionFacts, node: SeenNode, ours: boole
     steadyNow - refusal.at < refusalRestMs &&
     !isRefusalOver(node, facts, refusal)
   ) {
-    return `it refused the claim: ${refusalText(refusal.code)}`;
+    return `the node refused to join: ${refusalText(refusal.code)}`;
   }
   if (draft.free <= 0) return "other nodes are being admitted first";
   return undefined;

@@ -139,7 +139,7 @@ function shortfall(attempt: Attempt, facts: AttemptFacts): string {
     ({ standing }) => standing === "accepted" || standing === "confirmed",
   );
   const { support, total } = weigh(attempt, holding, facts);
-  return `only ${support} of ${total} fresh nodes agreed within 30 s (at least ${facts.expect} must agree, and they must be a majority)`;
+  return `only ${support} of ${total} nodes agreed to create a cluster within 30 s (at least ${facts.expect} must agree, and they must be a majority)`;
 }
 
 function due(

@@ -49,11 +49,11 @@ export function decideClaim(facts: ClaimFacts, claim: HeldClaim): ClaimDecision 
     case "member":
       return clusterOf(lifecycle) === claim.cluster && claim.by === "member"
         ? { answer: "repeat" }
-        : refuse("not-fresh", "it is a member of a cluster");
+        : refuse("not-fresh", "the node is already a member of a cluster");
     case "founded":
-      return refuse("not-fresh", "it has created a cluster");
+      return refuse("not-fresh", "the node has created its own cluster");
     case "removed":
-      return refuse("not-fresh", "it was removed from a cluster");
+      return refuse("not-fresh", "the node was removed from a cluster");
   }
 }
 
@@ -68,45 +68,53 @@ function decideWhileClaimed(held: HeldClaim, claim: HeldClaim): ClaimDecision {
     if (held.by === "founder" || isLater(claim, held)) return { answer: "hold", claim };
     return { answer: "repeat" };
   }
-  return refuse("not-fresh", "it has accepted another claim");
+  return refuse("not-fresh", "the node has already agreed to join another cluster");
 }
 
 function decideWhileFounding(facts: ClaimFacts, own: ClusterId, claim: HeldClaim): ClaimDecision {
   if (claim.by === "member") return decideWhileFresh(facts, claim);
-  if (claim.cluster === own) return refuse("not-fresh", "it is creating that cluster itself");
+  if (claim.cluster === own) return refuse("not-fresh", "the node is creating that cluster itself");
   // Two provisional founders: the higher PeerId yields, by the same write that accepts the claim.
   return claim.founder < facts.self
     ? decideWhileFresh(facts, claim)
-    : refuse("not-fresh", "it is creating a cluster and has the lower PeerId");
+    : refuse(
+        "not-fresh",
+        "the node is creating its own cluster, and takes precedence because its ID is lower",
+      );
 }
 
 function decideWhileFresh(facts: ClaimFacts, claim: HeldClaim): ClaimDecision {
-  if (!facts.windowOpen) return refuse("window-closed", "its join window is closed");
+  if (!facts.windowOpen) return refuse("window-closed", "the node's join window is closed");
   if (facts.joining !== null) {
     return facts.joining === claim.cluster
       ? { answer: "hold", claim }
-      : refuse("not-this-cluster", "its operator chose another cluster");
+      : refuse("not-this-cluster", "another cluster was chosen on the node with `microceph mesh join`");
   }
   const others = facts.clusters.filter((cluster) => cluster !== claim.cluster);
   if (claim.by === "member") {
     if (others.length > 0) {
-      return refuse("two-clusters", "it sees more than one cluster, and no operator has chosen one");
+      return refuse("two-clusters", "the node sees more than one cluster, and no operator has chosen one");
     }
     // There may be a second cluster that it has not heard of yet: the quickest to claim it is not to win.
     const left = (facts.lookingSince ?? facts.startedAt) + protocolTimes.lookAroundMs - facts.now;
     if (left <= 0 && facts.untried === 0) return { answer: "hold", claim };
     const retryInMs = Math.min(left, protocolTimes.lookAroundMs);
-    return { ...refuse("listening", "it is still discovering other nodes"), ...(left > 0 && { retryInMs }) };
+    return {
+      ...refuse("listening", "the node is still discovering other nodes"),
+      ...(left > 0 && { retryInMs }),
+    };
   }
-  if (facts.clusters.length > 0) return refuse("other-cluster", "it sees an existing cluster");
+  if (facts.clusters.length > 0)
+    return refuse("other-cluster", "the node has discovered an existing cluster");
   // Its view is the ground of the majority, so it listens before it lends its weight.
-  if (facts.now - facts.startedAt < facts.quietMs) return refuse("listening", "it has only just started");
+  if (facts.now - facts.startedAt < facts.quietMs)
+    return refuse("listening", "the node has only just started");
   const other = facts.foundings.find(
     ({ firm, founder, cluster }) =>
       cluster !== claim.cluster && (firm || (founder !== null && founder < claim.founder)),
   );
   if (other !== undefined) {
-    return refuse("other-founding", "it sees another new cluster that takes precedence");
+    return refuse("other-founding", "the node has discovered another new cluster, which takes precedence");
   }
   return { answer: "hold", claim };
 }

@@ -65,14 +65,16 @@ export class ClaimedRole implements Role {
     const cluster = `cluster ${claim.name} (${claim.cluster})`;
     const silent = Math.round((this.#context.clock.now() - this.#heardAt) / 1000);
     const answer = this.#lastAnswer === null ? "" : `; last answer: ${this.#lastAnswer}`;
-    if (claim.by === "member") return `claimed by ${cluster}: waiting to be admitted${answer}`;
+    if (claim.by === "member")
+      return `this node has agreed to join ${cluster} and is waiting to be admitted${answer}`;
     const founder = this.#context.neighbour(claim.founder)?.greeting.name ?? "?";
     const who = `${founder} (…${claim.founder.slice(-6)})`;
-    const silence = silent > 5 ? `, silent for ${silent} s` : "";
-    if (!claim.confirmed) return `claimed by ${who}${silence}, which is creating ${cluster}`;
+    const silence = silent > 5 ? ` (no answer for ${silent} s)` : "";
+    if (!claim.confirmed)
+      return `this node has agreed to join ${cluster}, which ${who} is creating${silence}`;
     return (
-      `committed to ${cluster}, created by ${who}${silence}: waiting for that node to admit this node${answer}; ` +
-      "if that node is permanently lost, run `microceph mesh release` here"
+      `this node has committed to ${cluster} and is waiting to be admitted by its founder ${who}${silence}${answer}; ` +
+      "if the founder is permanently lost, run `microceph mesh release` here"
     );
   }
 
@@ -115,7 +117,8 @@ export class ClaimedRole implements Role {
     if (state.state !== "claimed" || state.claim !== asked) return;
     if (asked.by === "member" || peer === asked.founder) this.heard();
     this.#lastAnswer = reply.status;
-    if (reply.status === "unknown") this.#release("the cluster has no record of having claimed this node");
+    if (reply.status === "unknown")
+      this.#release("the cluster has no record of having invited this node to join");
     if (reply.status !== "admitted") return;
     const { self } = this.#context;
     const certificate = verifyCertificate(reply.certificate, { cluster: asked.cluster, peer: self });

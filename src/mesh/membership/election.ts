@@ -43,7 +43,7 @@ export function electFounder(facts: ElectionFacts): Election {
   const { self, now, expect } = facts;
   if (facts.joining !== null) {
     return wait(
-      `cluster ${facts.joining}, chosen with \`microceph mesh join\`, has not claimed this node yet`,
+      `cluster ${facts.joining}, chosen with \`microceph mesh join\`, has not invited this node to join yet`,
     );
   }
   if (!facts.windowOpen)
@@ -57,11 +57,11 @@ export function electFounder(facts: ElectionFacts): Election {
   }
   if (cluster?.members.length === 0)
     return wait(
-      `cluster ${cluster.name} (${cluster.id}) has not claimed this node yet, and the certificates of its members have expired; they are renewed when a majority of its voters is running; if the voters are running, check the clocks`,
+      `cluster ${cluster.name} (${cluster.id}) cannot admit this node, because the certificates of its members have expired. Start a majority of its voters, which renews the certificates. If the voters are already running, check the clocks`,
     );
   if (cluster !== undefined)
     return wait(
-      `cluster ${cluster.name} (${cluster.id}) has not claimed this node yet; if the cluster requires approval, run \`microceph mesh approve\` on one of its members`,
+      `cluster ${cluster.name} (${cluster.id}) has not invited this node to join yet; if the cluster requires approval, run \`microceph mesh approve\` on one of its members`,
     );
   const peers = facts.neighbours.filter((one) => isSeen(one, now) && isEligible(one));
   const names = peers.map(nameOf).join(", ");
@@ -76,7 +76,7 @@ export function electFounder(facts: ElectionFacts): Election {
     const sees =
       peers.length === 0 ? "no other fresh node" : `${counted(peers.length, "other fresh node")} (${names})`;
     return wait(
-      `this node sees ${sees}; a cluster forms automatically from ${expect} fresh nodes: start more nodes, ` +
+      `this node sees ${sees}; a cluster forms automatically when ${expect} fresh nodes (nodes without a cluster) see each other: start more nodes, ` +
         "or run `microceph cluster bootstrap` here",
     );
   }
@@ -85,7 +85,7 @@ export function electFounder(facts: ElectionFacts): Election {
     const places = peers.map((one) => `${nameOf(one)} in ${placesOf(one.greeting.networks)}`).join(", ");
     const own = placesOf(ownNetworks(facts.interfaces));
     return wait(
-      `no subnet contains ${expect} fresh nodes (this node is in ${own}; seen: ${places}); check their addresses and prefixes, or specify a network that contains them all: \`microceph cluster bootstrap --public-network CIDR\``,
+      `a new cluster needs ${expect} nodes in one subnet, but no subnet contains that many (this node is in ${own}; seen: ${places}); check their addresses and prefixes, or specify a network that contains them all: \`microceph cluster bootstrap --public-network CIDR\``,
     );
   }
   const group = peers.filter(({ peer }) => choice.nodes.includes(peer));

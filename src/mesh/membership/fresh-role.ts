@@ -44,7 +44,7 @@ export class FreshRole implements Role {
     // The key is on disk before the first claim: a founder that crashes continues or knows what to deny.
     this.#context.become(
       { state: "founding", key: generateClusterKey(), name: settings.clusterName },
-      `this node has the lowest PeerId of the ${names + 1} fresh nodes on ${election.network}`,
+      `this node creates the cluster, because it has the lowest ID (PeerId) of the ${names + 1} fresh nodes on ${election.network}`,
     );
     return null;
   }

@@ -180,7 +180,7 @@ export class LobbyDoor {
           ));
       if (spared) return refused("no-claim");
     }
-    this.#context.become({ state: "fresh" }, "the node that had claimed this node withdrew its claim");
+    this.#context.become({ state: "fresh" }, "the cluster withdrew its invitation to join");
     return done();
   }
 

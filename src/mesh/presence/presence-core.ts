@@ -145,7 +145,7 @@ export class PresenceCore {
     member.lastSeen = now;
     const rumour: Rumour = { kind: "left", peer, incarnation, witnesses: [] };
     if (supersedes(rumour, member.told)) this.#tell(member, rumour);
-    return this.#enter(peer, member, "left", now, "it announced its shutdown");
+    return this.#enter(peer, member, "left", now, "the member announced its shutdown");
   }
 
   /** This node is about to end: it no longer refutes that it left. */
@@ -235,7 +235,7 @@ export class PresenceCore {
     const calls: WitnessCall[] = [];
     for (const [peer, member] of this.#watched) {
       if (member.state !== "alive" || !this.#judges(peer, member) || !this.#isSilent(member)) continue;
-      changes.push(...this.#enter(peer, member, "suspect", now, "it does not answer"));
+      changes.push(...this.#enter(peer, member, "suspect", now, "the member does not answer"));
     }
     for (const peer of [...this.#mayRefute]) {
       const member = this.#members.get(peer);
@@ -324,7 +324,7 @@ export class PresenceCore {
   #acquit(peer: PeerId, member: PresenceMember, now: number): PresenceChange[] {
     if (!member.isReachedFor(this.#timings.reachedMs)) return [];
     member.told = { kind: "suspect", peer, incarnation: member.incarnation, witnesses: [] };
-    return this.#enter(peer, member, "suspect", now, "another member can reach it");
+    return this.#enter(peer, member, "suspect", now, "the member is still reachable from another member");
   }
 
   #call(about: PeerId, member: PresenceMember, possible: readonly PeerId[]): WitnessCall[] {
@@ -350,10 +350,10 @@ export class PresenceCore {
   #believe(peer: PeerId, member: PresenceMember, told: Rumour, now: number): PresenceChange[] {
     const mayRefute = told.kind === "failed" && this.#clock.now - member.accusedAt < this.#timings.refuteMs;
     if (!mayRefute || member.state === "failed") {
-      return this.#enter(peer, member, told.kind, now, "other members report this state");
+      return this.#enter(peer, member, told.kind, now, "reported by other members");
     }
     this.#mayRefute.add(peer);
-    return this.#enter(peer, member, "suspect", now, "other members report that it failed");
+    return this.#enter(peer, member, "suspect", now, "other members report that the member has failed");
   }
 
   #heardOfJudged(peer: PeerId, member: PresenceMember, told: Rumour, now: number): PresenceChange[] {
@@ -361,7 +361,7 @@ export class PresenceCore {
       case "alive":
         return this.#alive(peer, member, now);
       case "left":
-        return this.#enter(peer, member, "left", now, "it announced its shutdown");
+        return this.#enter(peer, member, "left", now, "the member announced its shutdown");
       case "suspect":
       case "failed":
         // Its own silence decides, at the next tick: who hears it right now knows better.

@@ -28,7 +28,7 @@ export function verdictOn(peer: PeerId, member: PresenceMember, facts: VerdictFa
     if (told.kind === "failed" || told.kind === "left") {
       return {
         to: told.kind,
-        reason: "other members report this state, and it does not answer",
+        reason: "reported by other members, and the member does not answer this node either",
         rumour: told,
       };
     }
@@ -42,7 +42,7 @@ export function verdictOn(peer: PeerId, member: PresenceMember, facts: VerdictFa
   if (alone && silence < aloneMs) return undefined;
   const reason =
     accusers.length === 0
-      ? "it does not answer, and no other member is available to probe it"
-      : `it is also unreachable from ${counted(accusers.length, "other member")}`;
+      ? "the member does not answer, and no other member is available to probe it"
+      : `the member is also unreachable from ${counted(accusers.length, "other member")}`;
   return { to: "failed", reason, rumour: { kind: "failed", peer, incarnation, witnesses: accusers } };
 }

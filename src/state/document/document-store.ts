@@ -126,7 +126,10 @@ export class DocumentStore {
     const problems = [...resolveView(this.#read(), this.#deps.now()).problems];
     const changes = this.#document().changeCount();
     if (changes > manyChanges)
-      problems.push({ path: "", text: `the document has ${changes} changes and should be compacted` });
+      problems.push({
+        path: "",
+        text: `the cluster's shared configuration (the document) has a history of ${changes} changes and should be compacted`,
+      });
     return problems;
   }
 
@@ -310,7 +313,10 @@ export class DocumentStore {
       try {
         listener({ local });
       } catch (error) {
-        this.#deps.log.error({ error: messageOf(error) }, "a document change listener failed");
+        this.#deps.log.error(
+          { error: messageOf(error) },
+          "could not process a change of the cluster's shared configuration",
+        );
       }
     }
   }
@@ -337,7 +343,8 @@ export class DocumentStore {
   }
 
   #document(): DurableDocument {
-    if (this.#raw === undefined) throw new MicrocephError("INTERNAL", "the document is not open");
+    if (this.#raw === undefined)
+      throw new MicrocephError("INTERNAL", "the cluster's shared configuration is not loaded");
     return this.#raw;
   }
 

@@ -156,7 +156,7 @@ export class DurableDocument {
               // E.g. two different changes under one number of one actor.
               this.#log.warn(
                 { error: messageOf(error) },
-                "could not merge document changes from another node",
+                "could not merge another node's changes into the cluster's shared configuration",
               );
               refused = true;
               throw error;
@@ -206,7 +206,7 @@ export class DurableDocument {
     const reason = damage[0] ?? `epoch ${stored.epoch}, this is ${this.epoch}`;
     this.#log.warn(
       { reason, pieces: damage.length },
-      "the stored cluster document is damaged; fetching it from the other members",
+      "this node's copy of the cluster's shared configuration is damaged; fetching the configuration from the other members",
     );
     this.#storage.copyAside(reason, new Date(this.#now()).toISOString());
     this.#refetching = true;
@@ -225,7 +225,7 @@ export class DurableDocument {
       // The change itself is stored already; it is only not compact yet.
       this.#log.warn(
         { error: messageOf(error) },
-        "could not save a snapshot of the cluster document; retrying after the next change",
+        "could not save a snapshot of the cluster's shared configuration; retrying after the next change",
       );
     }
   }

@@ -11,10 +11,15 @@ export function putDocument(store: LocalStore, cluster: ClusterId, saved: Uint8A
   try {
     doc = Automerge.load(saved);
   } catch (error) {
-    throw new MicrocephError("BACKUP_REFUSED", "the document in the backup cannot be read", { cause: error });
+    throw new MicrocephError("BACKUP_REFUSED", "the cluster configuration in the backup cannot be read", {
+      cause: error,
+    });
   }
   if (!Automerge.hasHeads(doc, [initialHead])) {
-    throw new MicrocephError("BACKUP_REFUSED", "the document in the backup has an incompatible format");
+    throw new MicrocephError(
+      "BACKUP_REFUSED",
+      "the cluster configuration in the backup has an incompatible format",
+    );
   }
   new DocumentStorage(store, cluster).replace({
     ...{ epoch: firstEpoch, refetching: false },

@@ -39,7 +39,7 @@ export function decodeFacts(text: string, cluster: ClusterId, peer: PeerId, veri
     if (value === null || typeof value !== "object" || Array.isArray(value))
       return { ok: false, text: "no object" };
     if (value.cluster !== cluster || value.peer !== peer)
-      return { ok: false, text: "signed for another place" };
+      return { ok: false, text: "signed for another cluster or another node" };
     const facts = nodeFacts.safeParse(value.facts);
     return facts.success ? { ok: true, facts: facts.data } : { ok: false, text: firstIssue(facts.error) };
   } catch (error) {

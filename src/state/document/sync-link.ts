@@ -87,7 +87,7 @@ export class SyncLink {
     }
     throw new MicrocephError(
       "DEADLINE_EXCEEDED",
-      "the members' copies of the document still differ after a sync",
+      "two members' copies of the cluster's shared configuration still differ after they were synchronised",
     );
   }
 
@@ -105,7 +105,10 @@ export class SyncLink {
       if (reply.kind === "sync" && part === parts.length - 1) return reply;
       if (reply.kind !== "part") throw unexpected(reply);
     }
-    throw new MicrocephError("INTERNAL", "a sync message without an answer");
+    throw new MicrocephError(
+      "INTERNAL",
+      "another member did not answer a request to synchronise the cluster's shared configuration",
+    );
   }
 
   async #rest(session: string, answer: SyncAnswer, signal: AbortSignal): Promise<string[]> {
@@ -131,7 +134,7 @@ export class SyncLink {
 function unexpected(reply: SyncReply): MicrocephError {
   return new MicrocephError(
     "INTERNAL",
-    "another member sent the wrong kind of reply during a document sync",
+    "another member sent the wrong kind of reply while the cluster's shared configuration was being synchronised",
     {
       data: { kind: reply.kind },
     },

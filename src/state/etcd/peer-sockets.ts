@@ -73,7 +73,7 @@ export class PeerSockets {
       if (!this.#deps.isVoter(from)) {
         throw new MicrocephError(
           "USAGE",
-          "this node's copy of the journal does not list the member as a voter",
+          "the etcd connection was refused, because this node does not know the connecting member as a voter",
         );
       }
       const socket = new RaftSocket().connect(path);

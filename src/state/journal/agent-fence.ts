@@ -71,9 +71,13 @@ export class AgentFence {
       const memory = this.#memory(entry);
       if (memory?.state === "done" && !reverted) return false;
       if (memory && compareNumbers(number, memory) < 0) {
-        throw new MicrocephError("STALE_DECISION", `decision ${entry} was reissued with a later number`, {
-          data: { entry },
-        });
+        throw new MicrocephError(
+          "STALE_DECISION",
+          `the request to execute decision ${entry} is outdated, because the leader has sent a newer request for it`,
+          {
+            data: { entry },
+          },
+        );
       }
       if (memory?.state !== "cancelled") this.#remember(entry, number, "cancelled", null);
       return true;

@@ -85,7 +85,7 @@ export class Decider<Key = unknown> {
       if (planned.epoch !== undefined && planned.epoch !== this.#lease().epoch) {
         throw new MicrocephError(
           "LEASE_LOST",
-          `the decision was planned under an earlier leader lease (epoch ${planned.epoch})`,
+          `the decision was discarded, because a new leader was elected after it was planned (in lease epoch ${planned.epoch})`,
         );
       }
       const { kind, body, agent, reason } = draft;
@@ -105,7 +105,12 @@ export class Decider<Key = unknown> {
   /** Give one open entry a new number: its agent has obeyed a later one. */
   restamp(id: EntryId): Promise<Entry> {
     return this.#change(id, (entry) =>
-      change(entry, "restamp", null, "the responsible node has already accepted a later decision number"),
+      change(
+        entry,
+        "restamp",
+        null,
+        "renumbered, because the node that executes this decision has already accepted a newer decision",
+      ),
     );
   }
 
@@ -127,7 +132,7 @@ export class Decider<Key = unknown> {
         if (mustBeAcknowledged(entry) && !cancelAcknowledged && !agentGone) {
           throw new MicrocephError(
             "CANCEL_NOT_ACKNOWLEDGED",
-            `decision ${id} was sent to the responsible node, which has not acknowledged the cancellation`,
+            `decision ${id} cannot be cancelled yet, because the node that executes it has not acknowledged the cancellation`,
             {
               data: { entry: id, agent: entry.agent },
             },
@@ -207,7 +212,10 @@ export class Decider<Key = unknown> {
   ): Promise<Entry> {
     const lease = this.#lease();
     if (this.#readyEpoch !== lease.epoch) {
-      throw new MicrocephError("NOT_READY", "the new leader has not taken over the open decisions yet");
+      throw new MicrocephError(
+        "NOT_READY",
+        "the new leader cannot make changes until it has taken over the unfinished decisions of the previous leader",
+      );
     }
     for (let round = 0; round < rounds; round += 1) {
       const view = await this.#writer.read(lease, id);
@@ -220,7 +228,10 @@ export class Decider<Key = unknown> {
       const written = await this.#writer.write(lease, view, planned);
       if (written !== "overtaken") return written;
     }
-    throw new MicrocephError("NO_QUORUM", "the journal changed during every attempt to append to it");
+    throw new MicrocephError(
+      "NO_QUORUM",
+      "the decision could not be recorded, because another write to the cluster's journal came first on every attempt",
+    );
   }
 
   async #openedBefore(late: JournalRecord, draft: Draft): Promise<Entry> {
@@ -231,7 +242,7 @@ export class Decider<Key = unknown> {
     }
     throw new MicrocephError(
       "STALE_DECISION",
-      `decision ${late.entry} was recorded after a timeout, so the plan must be recomputed`,
+      `the leader must plan this change again, because an earlier write that had timed out (decision ${late.entry}) has succeeded after all`,
       {
         data: { entry: late.entry },
       },

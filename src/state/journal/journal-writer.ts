@@ -163,7 +163,7 @@ export class JournalWriter {
       if (event === "open") {
         throw new MicrocephError(
           "STALE_DECISION",
-          "the plan was based on an outdated copy of the journal and must be recomputed",
+          "the leader must plan this change again, because it had not yet seen the cluster's latest decisions",
         );
       }
     }
@@ -190,7 +190,7 @@ export class JournalWriter {
     if (!isRolledBack) return;
     throw new MicrocephError(
       "STATE_CORRUPT",
-      "etcd lacks decisions that are in this node's copy of the journal",
+      "etcd has lost recent cluster decisions that this node has already recorded",
       {
         hint: "If this host was rolled back to a snapshot, run `microceph cluster recover --rolled-back`.",
       },
@@ -267,9 +267,13 @@ export function holds(lease: Lease): Compare[] {
 
 export function requireLease(kv: Kv | undefined, lease: Lease): void {
   if (kv?.createRevision === lease.epoch) return;
-  throw new MicrocephError("LEASE_LOST", `the leader lease of epoch ${lease.epoch} is no longer held`, {
-    data: { epoch: lease.epoch },
-  });
+  throw new MicrocephError(
+    "LEASE_LOST",
+    `this node is no longer the leader: its lease (epoch ${lease.epoch}) has ended`,
+    {
+      data: { epoch: lease.epoch },
+    },
+  );
 }
 
 function isThis(record: JournalRecord, text: string): boolean {

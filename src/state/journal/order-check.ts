@@ -33,17 +33,19 @@ export function checkOrder(order: GivenOrder, { self, from, entry, record }: Ord
   if (record === undefined || record.generation < number.generation) {
     throw new MicrocephError(
       "NOT_READY",
-      `this node's copy of the journal does not have decision ${order.entry} yet`,
+      `this node cannot execute decision ${order.entry} yet, because it has not received the record of that decision`,
     );
   }
   if (record.generation > number.generation) throw overtaken(order);
   const gaveNumber = record.event === "open" || record.event === "restamp";
   const isNamed = sameNumber(numberOf(record), number) && record.entry === order.entry;
   const isItsOwn = gaveNumber && isNamed && record.by === from;
-  if (!isItsOwn || entry === undefined) throw refused(order, "the sender did not decide it");
-  if (entry.agent !== null && entry.agent !== self) throw refused(order, "it is for another member");
+  if (!isItsOwn || entry === undefined)
+    throw refused(order, "the sender is not the leader that made the decision");
+  if (entry.agent !== null && entry.agent !== self)
+    throw refused(order, "the decision is assigned to another member");
   if (entry.kind !== order.kind || canonicalJson(entry.body) !== canonicalJson(order.body)) {
-    throw refused(order, "it differs from the recorded decision");
+    throw refused(order, "the task differs from the recorded decision");
   }
   if (entry.state !== "open" || !sameNumber(entry.number, number)) throw overtaken(order);
 }

@@ -57,10 +57,7 @@ export class Secrets {
     // Somebody's, or our own first try: either way the one that counts.
     if (secretKv) return JSON.parse(secretKv.value) as Json;
     requireLease(leaseKv, lease);
-    throw new MicrocephError(
-      "INTERNAL",
-      `the secret ${name} could not be stored in etcd, and does not exist there`,
-    );
+    throw new MicrocephError("INTERNAL", `the secret ${name} could not be stored in etcd`);
   }
 }
 

@@ -216,7 +216,10 @@ export class LeaseKeeper {
       () => ended.abort(),
       (error: unknown) => {
         // Without the watch the next renewal tells.
-        this.#deps.log.warn({ error: messageOf(error) }, "watch of the leader lease failed");
+        this.#deps.log.warn(
+          { error: messageOf(error) },
+          "could not watch the leader lease in etcd for changes",
+        );
       },
     );
     await this.#renewUntilLost(lease, either);

@@ -376,7 +376,7 @@ export const crashOperations: Readonly<Record<string, CrashOperation>> = {
             ...(["n1", "cluster", "recover", "--monitors-from-osds", "--dry-run"] as const),
           );
           note(plan);
-          return plan.exitCode === 0 && plan.stdout.includes("build one monitor from those maps");
+          return plan.exitCode === 0 && plan.stdout.includes("build one monitor from the OSDs' cluster maps");
         },
         minutes(2),
       );

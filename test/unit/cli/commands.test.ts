@@ -106,7 +106,7 @@ describe("why, what next, what happened", () => {
     await api.client.addDisks({ path: "/dev/vdb" });
     const { stdout } = await run(api, "jobs list -f csv");
     expect(stdout).toMatch(/^job-1,disk\.add,/);
-    expect((await run(api, ["jobs", "cancel", ""])).stderr).toContain("too short");
+    expect((await run(api, ["jobs", "cancel", ""])).stderr).toContain("the job ID is empty");
     expect((await run(api, "jobs show job")).stdout).toMatch(/^Job {8}job-1\nKind {7}disk\.add\n/);
   });
 });
@@ -154,7 +154,7 @@ describe("mesh", () => {
     const { code, stderr } = await run(api, "mesh deny n");
     expect(code).toBe(2);
     expect(stderr).toBe(
-      `Error: "n" fits n1 and n2 [AMBIGUOUS_NODE]\n  n1 ${ids.n1}\n  n2 ${ids.n2}\nHint: Use one of the listed PeerIds, or a longer prefix.\n`,
+      `Error: "n" fits n1 and n2 [AMBIGUOUS_NODE]\n  n1 ${ids.n1}\n  n2 ${ids.n2}\nHint: Use one of the node IDs (PeerIds) that the message lists, or a longer prefix.\n`,
     );
   });
 
@@ -185,7 +185,7 @@ describe("mesh", () => {
     );
     expect((await run(api, "mesh join other")).code).toBe(0);
     expect(api.operations.inputOf("join")).toEqual({ cluster: "other" });
-    expect((await run(api, "mesh join")).stdout).toBe("A cluster can now claim n1.\n");
+    expect((await run(api, "mesh join")).stdout).toBe("A cluster can now admit n1.\n");
     expect((await run(api, "mesh release")).stdout).toBe("n1 is member.\n");
   });
 
@@ -298,7 +298,9 @@ describe("cluster failure-domain and zone", () => {
     expect(code).toBe(0);
     expect(stdout).toMatch(/^Failure domain {2}osd$/m);
     expect(stdout).toContain("osd to host: 3 hosts have OSDs");
-    expect(stdout).toContain("About 64.00 GiB in 12 copies of placement groups move. This requires --yes.");
+    expect(stdout).toContain(
+      "About 64.00 GiB would move (12 placement group replicas). This requires --yes.",
+    );
     expect(api.operations.inputOf("planFailureDomain")).toEqual({ level: "host" });
   });
 
@@ -973,7 +975,9 @@ describe("services", () => {
     expect(second.stdout).toContain("Access key:  AK2\n");
     expect(second.stdout).toContain("Other keys:\n  AK  SK\n");
     api.operations.s3UserReply = { ...s3UserReply, endpoints: [] };
-    expect((await run(api, "s3 user key alice")).stdout).toContain("none yet: microceph enable rgw");
+    expect((await run(api, "s3 user key alice")).stdout).toContain(
+      "none yet; to start a gateway, run: microceph enable rgw",
+    );
     api.operations.s3UserReply = { ...s3UserReply, keys: [] };
     expect((await run(api, "s3 user key alice")).stdout).toContain("--new");
   });
@@ -1081,7 +1085,7 @@ describe("an upgrade", () => {
   test("shuts clients with older keys out only when told to, and names them before", async () => {
     await using api = await runServer();
     expect((await run(api, "cluster upgrade plan")).stdout).toContain(
-      "Each daemon restarts for that.\nThese clients have keys of the older type: client.laptop.\n",
+      "Each daemon restarts when its key is replaced.\nThese clients have keys of the older type (aes): client.laptop.\n",
     );
     await run(api, "cluster upgrade run --yes");
     expect(api.operations.inputOf("upgrade")).toEqual({

@@ -171,14 +171,18 @@ describe("mesh status says what to do", () => {
   test.each([
     ["auto", true, "nothing to do"],
     ["approve", true, "microceph mesh approve n4, if `microceph mesh fingerprint` on n4"],
-    ["closed", true, "admission is closed: microceph mesh admission approve, then microceph mesh approve n4"],
+    [
+      "closed",
+      true,
+      "admission is closed: run microceph mesh admission approve, then microceph mesh approve n4",
+    ],
     ["approve", false, "its join window is closed: run microceph mesh join on n4"],
   ] as const)("under %s, window open %s", (mode, open, says) => {
     expect(meshStatusText(withAdmission(mode, open), plain)).toContain(says);
   });
 
   test.each([
-    ["claimed", "accepted a cluster's claim and waits to be admitted"],
+    ["claimed", "has agreed to join a cluster and is waiting to be admitted"],
     ["removed", "was removed from its cluster"],
   ] as const)("to a node that is %s", (state, says) => {
     expect(meshStatusText({ ...fresh, self: { ...fresh.self, state } }, plain)).toContain(says);

@@ -37,7 +37,7 @@ function createPool(client: Client, pool: StoragePool): string {
   return `if ${exists(pool)}; then
   echo "The storage pool ${name} exists."
 elif ${command} cluster list >/dev/null 2>&1; then
-  echo "Paste this block on every member of the Incus cluster. Then run, on any member:"
+  echo "Paste this script on every member of the Incus cluster. Then run, on any member:"
   echo "  incus storage create ${name} ${driver} source=${source} --target MEMBER   # once for each member"
   echo "  incus storage create ${name} ${driver} ${access}"
 else

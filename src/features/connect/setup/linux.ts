@@ -123,14 +123,14 @@ ${phase("start")}`;
     const service = serviceOf(client);
     const unmount = `${nameUnit(client)}
 if ours "${units}/$unit.mount"; then
-  systemctl stop "$unit.mount" || fail "${mount} is busy. Close its files, then paste this block again."
+  systemctl stop "$unit.mount" || fail "${mount} is busy. Close its files, then paste this script again."
   systemctl disable --quiet --now "$unit.mount" "$unit.automount"
   remove "${units}/$unit.automount" "${units}/$unit.mount"
 fi`;
     // Stopping the unit reports no error when the device is busy, so the image is unmapped first.
     const unmap = `if ours ${units}/${service}; then
   if ${isMapped(client)}; then
-    rbd ${toolOptions(client)} device unmap ${deviceOf(client)} || fail "Unmount ${deviceOf(client)}, then paste this block again."
+    rbd ${toolOptions(client)} device unmap ${deviceOf(client)} || fail "Unmount ${deviceOf(client)}, then paste this script again."
   fi
   systemctl disable --quiet --now ${service}
   systemctl reset-failed ${service} 2>/dev/null || true

@@ -10,9 +10,9 @@ const setups: Readonly<Record<ClientKind, ClientSetup>> = { linux, libvirt, prox
 
 /** Shell functions, each listed before those that it calls. A script gets only the functions that it uses. */
 const functions: Readonly<Record<string, string>> = {
-  as_root: `as_root() { [ "$(id -u)" = 0 ] || fail "Paste this block into a root shell (sudo -i)."; }`,
+  as_root: `as_root() { [ "$(id -u)" = 0 ] || fail "Paste this script into a root shell (sudo -i)."; }`,
   packages: `packages() {
-  have apt-get || fail "Install the equivalents of these Debian packages, then paste this block again: $*"
+  have apt-get || fail "Install the equivalents of these Debian packages, then paste this script again: $*"
   apt-get update -qq || true
   DEBIAN_FRONTEND=noninteractive apt-get install -qq --no-install-recommends "$@"
 }`,

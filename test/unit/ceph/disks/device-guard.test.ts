@@ -184,7 +184,7 @@ describe.skipIf(!hasLoopDevices)("before a device is written to", () => {
       ["a member of a RAID array", () => [768 * mib - 8192, raidSuperblock(768 * mib - 8192)] as const],
       ["a member of a ZFS pool", () => [0, zfsLabel()] as const],
       [
-        `an OSD (BlueStore) that lost its first label: the OSD with the uuid ${uuid}`,
+        `an OSD (BlueStore) whose label at the start of the disk is missing: the OSD with the uuid ${uuid}`,
         () => [1024 * mib, bluestoreLabel(uuid)] as const,
       ],
     ])("is unavailable in the list and for who adds it: %s", async (what, content) => {

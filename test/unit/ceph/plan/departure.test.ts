@@ -52,7 +52,7 @@ describe("members that leave", () => {
     const { ready, reasons } = planDepartures(facts({}, { members }));
     expect([ready, reasons]).toEqual([
       [],
-      ["n1 cannot be removed because no other member that stays is online"],
+      ["n1 cannot be removed because none of the remaining members is online"],
     ]);
   });
 });

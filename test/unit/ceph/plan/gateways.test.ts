@@ -62,7 +62,7 @@ describe("gateways", () => {
       ...{
         place: ["n2"],
         reasons: expect.stringContaining(
-          "2 instances are configured in total, in zone b; chosen automatically: n2",
+          "2 instances are configured in total, in zone b; members chosen automatically: n2",
         ),
       },
     });

@@ -84,14 +84,14 @@ describe("all monitors at new addresses", () => {
 
   it.each<[string, Host[], { stableMs?: number; networks?: string[] }, RegExp]>([
     ["addresses have not settled", all, { stableMs: 9_999 }, /has just changed/],
-    ["no majority of the hosts is there", all.slice(0, 1), {}, /online: 1 of 3/],
+    ["no majority of the hosts is there", all.slice(0, 1), {}, /only 1 of 3 hosts are online/],
     [
       "the others are a majority where they were",
       [all[0] as Host, host("b", "10.0.0.2"), host("c", "10.0.0.3")],
       {},
-      /enough other monitors/,
+      /whose addresses are unchanged/,
     ],
-    ["they share no network", all, { networks: ["10.0.0."] }, /no subnet of this node/],
+    ["they share no network", all, { networks: ["10.0.0."] }, /no new subnet was found/],
     [
       "two say the same address",
       [host("a", "10.9.0.1"), host("b", "10.9.0.1"), host("c", "10.9.0.3")],
@@ -146,7 +146,7 @@ describe("a map of those who are left", () => {
       "no monitor's host is left",
       alone.map(({ handle }) => host(handle, "10.0.0.1", false)),
       new Set([...lost, "peer-a" as PeerId]),
-      /no monitor host is left/,
+      /no other monitor host is online/,
     ],
     [
       "those left share no subnet with this node",

@@ -39,7 +39,7 @@ function desired({
   });
   const sign = (seats: QuorumSpec | null, n: number): string[] =>
     seats === null ? [] : [`${seats === "away" ? "-" : "+"}${n}`];
-  const spared = plan.reasons.map((reason) => /on (n\d)/.exec(reason)?.[1] ?? reason);
+  const spared = plan.reasons.map((reason) => /^(n\d) must run/.exec(reason)?.[1] ?? reason);
   return [...plan.members.flatMap(({ seats }, index) => sign(seats, index + 1)), ...spared].join(" ");
 }
 

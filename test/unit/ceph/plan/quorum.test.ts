@@ -58,7 +58,7 @@ describe("planSeats", () => {
   it("starts to grow only when both new seats can be filled", () => {
     const one = planQuorum(facts({ members: members(3, (n) => ({ alive: n !== 3 })) }));
     expect(one.next).toBeNull();
-    expect(one.reasons.join()).toContain("needs 2 more voters, but has 1 online member");
+    expect(one.reasons.join()).toContain("needs 2 more voters, but only 1 online member");
     expect(planQuorum(facts({ members: members(3) })).next).toMatchObject({ kind: "voter", peer: peer(2) });
   });
 

@@ -149,7 +149,9 @@ describe("keys of the newer kind", () => {
     const daemons = [daemon("mon", "n1"), daemon("osd", "1", { host: "n2" })];
     const now = facts({ daemons, installed: new Map([["n1", version("20.2.4", "tentacle")]]) });
     const behind = withoutNewerKeys(afterRolling(now));
-    expect(keysHeldBack(now, behind)).toEqual([expect.stringContaining("would lock out osd.1. Install")]);
+    expect(keysHeldBack(now, behind)).toEqual([
+      expect.stringContaining("on osd.1 cannot read that type. Install"),
+    ]);
     expect(keysHeldBack(now, [])).toEqual([]);
     // Nobody has asked for them.
     expect(keysHeldBack(facts(), withoutNewerKeys(facts()))).toEqual([]);
@@ -166,7 +168,7 @@ describe("keys of the newer kind", () => {
         }),
       );
     expect(to("20.2.3")).toContain(
-      "cannot read the newer keys. Install Ceph 19.2.6 or a later 19.x, or 20.2.4 or later",
+      "cannot read keys of the newer type (aes256k). Install Ceph 19.2.6 or a later 19.x, or 20.2.4 or later",
     );
     expect(to("20.2.4")).toBeNull();
   });

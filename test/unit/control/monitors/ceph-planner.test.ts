@@ -368,7 +368,9 @@ describe("seats", () => {
     nodes = 3;
     services = { mon: { targets: [], off: [peer(1)] } };
     expect(await plan("seats")).toEqual([]);
-    expect(reasons.get("seats")?.join()).toContain("monitors are disabled on n1, but too few other members");
+    expect(reasons.get("seats")?.join()).toContain(
+      "n1 must run a monitor although an operator disabled it there, because too few other members",
+    );
     services = { mon: { targets: "all", off: 7 } };
     expect(await plan("seats")).toEqual([]);
   });
@@ -456,7 +458,7 @@ describe("monitors whose hosts have moved", () => {
     silent = true;
     expect(await later(100_000)).toEqual([]);
     expect(reasons.get("seats")?.join()).toContain(
-      "the address of n2 changed; enough other monitors are left",
+      "the address of n2 changed; waiting for the monitors whose addresses are unchanged",
     );
   });
 
@@ -467,7 +469,7 @@ describe("monitors whose hosts have moved", () => {
     silent = true;
     expect(await later(100_000)).toEqual([]);
     expect(reasons.get("seats")?.join()).toContain(
-      "the address of n0 changed; enough other monitors are left",
+      "the address of n0 changed; waiting for the monitors whose addresses are unchanged",
     );
   });
 
@@ -623,7 +625,9 @@ describe("NFS gateways", () => {
       ingress: { vip: "10.0.0.9", prefix: 24, port: 80, targets: [], count: 2, nfsPort: 2049 },
     };
     await shown();
-    expect(reasons.get("nfs")).toEqual(["2 instances are configured in total; chosen automatically: n0, n1"]);
+    expect(reasons.get("nfs")).toEqual([
+      "2 instances are configured in total; members chosen automatically: n0, n1",
+    ]);
     dead = ["n1", "n2"];
     expect(await shown()).toEqual([]);
     expect(reasons.get("nfs")?.at(-1)).toMatch(/^no spare member is available/);
@@ -631,7 +635,7 @@ describe("NFS gateways", () => {
     services = { ...services, nfs: { ...told, targets: [peer(1)], count: 2 } };
     await shown();
     expect(reasons.get("nfs")?.at(-1)).toBe(
-      "the gateway on n1 is pinned with --target: if its host fails, its clients wait until the host returns",
+      "the gateway on n1 does not fail over, because it was enabled with --target: if its host fails, its clients wait until the host returns",
     );
   });
 });

@@ -83,6 +83,6 @@ describe("the warning about a client's monitors", () => {
     expect(warnings([1, 4], [1, 2, 3])).toEqual([
       expect.stringMatching(/only 1 of the 3 monitors.*`microceph connect linux laptop`/),
     ]);
-    expect(warnings([4], [1])).toEqual([expect.stringContaining("no current monitor")]);
+    expect(warnings([4], [1])).toEqual([expect.stringContaining("the address of any current monitor")]);
   });
 });

@@ -183,9 +183,9 @@ describe("a confirmed downgrade for a dead member, whose OSD Ceph shows as empty
 });
 
 it.each([
-  [1, 0, "the last S3 gateway is removed with it"],
-  [2, 0, "remove its S3 gateway without a replacement"],
-  [1, 2, "move its S3 gateway to another member"],
+  [1, 0, "the last S3 gateway is removed with the member"],
+  [2, 0, "remove the member's S3 gateway without a replacement"],
+  [1, 2, "move the member's S3 gateway to another member"],
 ])("with %i gateways by name and a count of %i, the plan says: %s", async (named, count, step) => {
   const ids = ["a", "b", "c"].map((letter) => `12D3KooW${letter.repeat(44)}`);
   const { journal, document } = daemon.cluster as MemberContext;

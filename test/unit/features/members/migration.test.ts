@@ -74,9 +74,9 @@ describe("a migration", () => {
   const migrate = (): void => checkMigration(runtimeOf(daemon), { source: "n1", destination: "n4" });
 
   it.each([
-    ["mon", { targets: [], off: [last] }, "disable mon.*for n4"],
-    ["mgr", { targets: [], off: [last] }, "disable mgr.*for n4"],
-    ["mon", { targets: [first], off: [] }, "enable mon.*for n1"],
+    ["mon", { targets: [], off: [last] }, "disabled it on n4.*enable mon --target n4"],
+    ["mgr", { targets: [], off: [last] }, "disabled it on n4.*enable mgr --target n4"],
+    ["mon", { targets: [first], off: [] }, "enabled it on n1.*disable mon --target n1"],
   ])("is refused where %s was said otherwise: %j", (daemon, wish, told) => {
     services = { [daemon]: wish };
     expect(migrate).toThrowError(

@@ -47,7 +47,7 @@ describe("conditions of seats", () => {
     expect(quorumConditions(status, monitorStartMs)).toEqual([
       {
         ...{ code: "MONITORS_FEW", severity: "warning" },
-        text: "1 of 3 monitors are in quorum (n1 missing), none may fail; for details, run: microceph explain mon",
+        text: "1 of 3 monitors are in quorum (n1 missing), and Ceph tolerates no further failure; for details, run: microceph explain mon",
       },
     ]);
     expect(codes(mesh({ ...one, total: 3, inQuorum: 3 }, member("n1")), monitorStartMs)).toEqual([]);
@@ -57,7 +57,7 @@ describe("conditions of seats", () => {
     const four = { wanted: 5, total: 5, inQuorum: 4, missing: ["n5"] };
     const [condition] = quorumConditions(mesh(four, member("n5", { presence: "failed" })), monitorStartMs);
     expect(condition?.text).toBe(
-      "4 of 5 monitors are in quorum (n5 missing), 1 may fail; if n5 is permanently lost, run: microceph cluster remove n5 --dead",
+      "4 of 5 monitors are in quorum (n5 missing), and Ceph tolerates the failure of 1 more; if n5 is permanently lost, run: microceph cluster remove n5 --dead",
     );
   });
 

@@ -81,8 +81,12 @@ describe("the configuration of an NFS gateway", () => {
   });
 
   it("takes no name or file of its own that would", () => {
-    expect(() => ganeshaConfig({ ...settings, cluster: 'a"' }, [], own)).toThrow("not a name");
-    expect(() => ganeshaConfig(settings, [], { ...own, conf: "/a b" })).toThrow("not a name");
+    expect(() => ganeshaConfig({ ...settings, cluster: 'a"' }, [], own)).toThrow(
+      "characters that are not allowed",
+    );
+    expect(() => ganeshaConfig(settings, [], { ...own, conf: "/a b" })).toThrow(
+      "characters that are not allowed",
+    );
   });
 });
 

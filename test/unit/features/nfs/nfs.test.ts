@@ -92,7 +92,7 @@ describe("exports", () => {
       {
         code: "NFS_EXPORT_HIDDEN",
         severity: "warning",
-        text: expect.stringMatching(/^no NFS gateway serves \/c: it has the same export ID as \/b,/),
+        text: expect.stringMatching(/^no NFS gateway serves \/c: the export has the same ID as \/b,/),
       },
     ]);
     // As the text says.
@@ -116,7 +116,9 @@ describe("exports", () => {
       {
         code: "NFS_EXPORT_HIDDEN",
         severity: "warning",
-        text: expect.stringMatching(/^no NFS gateway serves \/few: it is restricted to certain clients,/),
+        text: expect.stringMatching(
+          /^no NFS gateway serves \/few: the export is restricted to certain clients,/,
+        ),
       },
     ]);
   });
@@ -233,7 +235,7 @@ describe("two NFS clusters", () => {
 
   it("take no host from each other", () => {
     expect(() => configureNfsGateways(daemon, { cluster_id: "one", targets: ["n2"] })).toThrow(
-      "only one on n2",
+      "only one NFS cluster on n2",
     );
     expect(() => configureNfsGateways(daemon, { cluster_id: "one", targets: [], count: 1 })).toThrow(
       "--count",

@@ -126,7 +126,7 @@ describe("an OSD that keeps crashing", () => {
 it("an OSD whose number another OSD has taken is reported without a command that would remove that one", async () => {
   world.uuid = "successor";
   expect(await check()).toBe(false);
-  expect(await reason()).toMatch(/not in Ceph's OSD map.*belongs to another OSD/);
+  expect(await reason()).toMatch(/not in Ceph's OSD map.*given to another OSD/);
   expect(await reason()).not.toContain("disk remove");
   world.uuid = "own";
   expect([await check(), await reason()]).toEqual([true, null]);

@@ -19,7 +19,7 @@ it.each<[string, RollbackMember[], JournalFindings, RegExp]>([
     "with several monitors",
     [n1, { ...ahead, monitor: true }],
     agreed,
-    /undo the rollback instead: power off .*\(n1, n2\)/,
+    /To repair this cluster, power off .*\(n1, n2\)/,
   ],
   ["if the members contradict each other", [n1, ahead], { ...agreed, conflict: true }, /declare them lost/],
 ])("refuses the recovery %s", (_, members, journal, reason) => {
@@ -39,6 +39,8 @@ it("names the decisions that it drops and the members that it cannot ask", () =>
     dropped: ["n2 failed"],
     unreachable: ["n3"],
   });
-  expect(steps.join("\n")).toMatch(/drop the 1 decision .*\(n2 failed\)[\s\S]*only n3 has/);
+  expect(steps.join("\n")).toMatch(
+    /drop the 1 decision .*\(n2 failed\)[\s\S]*only on the unreachable member n3/,
+  );
   expect(lost).toEqual(["n3"]);
 });

@@ -347,7 +347,7 @@ describe("a target that has started again", () => {
     expect(net.served).toHaveLength(2);
     net.upgraded.add(author.peerId);
     net.restart(target);
-    await expect(repeat(net, sent)).rejects.toThrow("before its sender was upgraded");
+    await expect(repeat(net, sent)).rejects.toThrow("old format that its sender no longer uses");
     expect(net.served).toHaveLength(2);
   });
 

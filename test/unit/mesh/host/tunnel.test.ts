@@ -126,10 +126,10 @@ describe("tunnel", () => {
         code: "PEER_UNREACHABLE",
         message: expect.stringContaining(reason),
       });
-    await refused("unknown", "not offered");
+    await refused("unknown", "does not offer");
     await refused("later", "no socket there");
     withdraw();
-    await refused("later", "not offered");
+    await refused("later", "does not offer");
     await b.stop();
     await isUp(a, b.self, false);
     await refused("later", "not connected");

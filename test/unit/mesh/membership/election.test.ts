@@ -60,7 +60,7 @@ describe("electFounder", () => {
     [
       "too few",
       { neighbours: [neighbour("b")] },
-      /sees 1 other fresh node \(n-b .*from 3 fresh nodes.*cluster bootstrap/,
+      /sees 1 other fresh node \(n-b .*when 3 fresh nodes.*cluster bootstrap/,
       null,
     ],
     ["nobody", { neighbours: [] }, /no other fresh node/, null],
@@ -71,7 +71,7 @@ describe("electFounder", () => {
       /n-a .*is expected to create/,
       now + 10_000,
     ],
-    ["a cluster in sight", { clusters: [proven] }, /cluster one .*has not claimed/, null],
+    ["a cluster in sight", { clusters: [proven] }, /cluster one .*has not invited/, null],
     [
       "two clusters in sight",
       { clusters: [proven, { ...proven, id: cluster("2") }] },

@@ -139,7 +139,7 @@ describe("AdmissionControl, one step of each kind", () => {
     {
       what: "abandon",
       of: facts([], { reservations: [reservation(stranger)], tombstones: new Set([stranger]) }),
-      calls: [`abandoned ${entry} null this identity was removed from the cluster`],
+      calls: [`abandoned ${entry} null a node with this ID was removed from the cluster earlier`],
       again: true,
     },
     {
@@ -232,7 +232,7 @@ describe("AdmissionControl", () => {
     const made = control(() => of, { claim: async () => ({ outcome: "refused", code: "not-fresh" }) });
     expect(await made.control.step(never, 1)).toBe(true);
     expect(made.control.plan().steps).toEqual([
-      { do: "abandon", entry, peer: stranger, reason: "the node refused the claim: not-fresh" },
+      { do: "abandon", entry, peer: stranger, reason: "the node refused to join: not-fresh" },
     ]);
     of = facts([report(stranger)]);
     expect(made.control.plan().steps).toEqual([]);

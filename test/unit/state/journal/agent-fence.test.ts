@@ -64,7 +64,7 @@ test("a promise not to carry an entry out holds for ever", () => {
 test("whoever was overtaken gets no promise", () => {
   const fence = new AgentFence({ store });
   fence.check(first, number(9));
-  expect(() => fence.acknowledgeCancel(first, number(5))).toThrow(/later number/);
+  expect(() => fence.acknowledgeCancel(first, number(5))).toThrow(/newer request/);
   expect(fence.check(first, number(9))).toEqual({ verdict: "obey" });
   // Another entry's later number does not matter: entries of different kinds are carried out side by side.
   expect(fence.acknowledgeCancel(second, number(4))).toBe(true);

@@ -101,7 +101,9 @@ describe("Decider on an etcd that was rolled back", () => {
     voter.lease.start();
     await world.voters.pass(200);
     const decided = decider.restampOpen().then(() => decider.open(draft));
-    await expect(world.settle(decided)).rejects.toThrow(/etcd lacks decisions|forks the journal/);
+    await expect(world.settle(decided)).rejects.toThrow(
+      /etcd has lost recent cluster decisions|forks the journal/,
+    );
     expect((await world.settle(voter.etcd.range(recordPrefix, { prefix: true }))).kvs).toHaveLength(rivals);
   });
 
