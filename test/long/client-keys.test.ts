@@ -148,6 +148,13 @@ labSuite("client keys", () => {
 
   it("turns the older type off with the last key, and leaves an operator's mute in place", async () => {
     const code = "AUTH_INSECURE_KEYS_ALLOWED";
+    // Ceph cannot set a mute conditionally, so a member that is still adjusting our mutes would replace the operator's.
+    type Detail = { checks: Record<string, { summary: { count: number } }> };
+    const olderKeys = async () =>
+      (await cluster.cephJson<Detail>("n1", "health")).checks.AUTH_INSECURE_CLIENT_KEY_TYPE?.summary.count;
+    await poll(olderKeys).toBe(1);
+    await poll(async () => (await health()).mutes.map(({ sticky }) => sticky)).toEqual([false, false, false]);
+    await poll(shown).toEqual(notice);
     await cluster.ceph("n1", "health", "mute", code, "--sticky");
     await cluster.run("n1", "client", "rekey", "stray");
     await poll(shown).toEqual(["HEALTH_OK", "HEALTH_OK"]);

@@ -135,8 +135,13 @@ with rados.Rados(conffile=sys.argv[2], name=sys.argv[4]) as cluster:
     await lab.add("n3");
     await lab.add("n4");
     await cluster.formed(["n1", "n2", "n3", "n4"]);
+    const monitors = async (): Promise<string[]> =>
+      (await cluster.cephJson<{ quorum_names: string[] }>("n1", "quorum_status")).quorum_names;
+    await expect.poll(monitors, { timeout: 120_000, interval: 1_000 }).toHaveLength(3);
+    // The client knows n1 and n2. If n4 joined after the monitors were chosen, n1 has a monitor again.
+    if ((await monitors()).includes("n1")) await cluster.run("n1", "cluster", "migrate", "n1", "n4");
     await expect
-      .poll(warnings, { timeout: 300_000, interval: 1_000 })
+      .poll(warnings, { timeout: 60_000, interval: 1_000 })
       .toEqual([expect.stringContaining("the client laptop knows the address of only 1 of the 3 monitors")]);
     await connect(cluster, "n1", "linux", "laptop");
     expect(await warnings()).toEqual([]);

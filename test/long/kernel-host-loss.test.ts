@@ -1,5 +1,6 @@
 // A stock kernel writes to RBD, CephFS and NFS while hosts lose power. The cluster has Ceph's default settings.
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { activateMdsOn } from "../lab/support/active-mds.ts";
 import { minutes } from "../lab/support/cluster.ts";
 import { trio } from "../lab/support/healthy-trio.ts";
 import { KernelLab, kernelSuite } from "../lab/support/kernel-lab.ts";
@@ -30,26 +31,6 @@ kernelSuite("kernel clients when a host loses power", () => {
     );
   }
 
-  /** Fails the active MDS over until it runs on an accepted host and both standbys are back. */
-  async function moveActiveMds(accept: (host: string) => boolean): Promise<void> {
-    const { lab, cluster } = setup;
-    await lab.waitFor(
-      "the active MDS to be on the chosen host",
-      async (note) => {
-        const [{ active, standby }] = JSON.parse(await cluster.run("n1", "fs", "list", "--format", "json"));
-        note({ active, standby });
-        if (active.length !== 1 || standby !== 2) return false;
-        if (accept(active[0])) return true;
-        // The client must have reconnected to this MDS before the next failover.
-        await workload.progress();
-        await cluster.ceph("n1", "mds", "fail", active[0]);
-        return false;
-      },
-      { ...minutes(5), everyMs: 1000 },
-    );
-    await workload.progress();
-  }
-
   async function loseAndRestore(host: string, roles: string): Promise<void> {
     const hasVip = (await hostsWhere(`ip -o address show to ${setup.vip}`)).includes(host);
     const description = `the host with ${roles}${hasVip ? " and the virtual IP" : ""}`;
@@ -76,7 +57,8 @@ kernelSuite("kernel clients when a host loses power", () => {
 
   it("continue after the loss of the host with the active MDS and their NFS gateway", async () => {
     const gateway = await gatewayHost();
-    await moveActiveMds((host) => host === gateway);
+    await activateMdsOn(setup.cluster, gateway);
+    await workload.progress();
     await loseAndRestore(gateway, "the active MDS and the NFS gateway");
   });
 

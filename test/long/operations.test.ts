@@ -7,6 +7,7 @@ import { checkout } from "../../scripts/lab/layout.ts";
 import { grafanaDashboard } from "../../src/features/monitoring/grafana-dashboard.ts";
 import type { PanelReport } from "../../src/features/panels/contract.ts";
 import type { UpgradePlan, UpgradeReply } from "../../src/features/upgrade/contract.ts";
+import { activateMdsOn } from "../lab/support/active-mds.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { conditionTexts } from "../lab/support/extra-networks.ts";
 import { Lab } from "../lab/support/lab.ts";
@@ -242,7 +243,19 @@ labSuite("a cluster in operation", () => {
     const others = [expect.not.toBeOneOf([undefined, first]), expect.not.toBeOneOf([undefined, second])];
     expect(running()).toEqual([...others, undefined]);
     const url = (node: string, path: string): string => `nfs://${at.get(node)}${path}?version=4`;
-    const byClient = (words: readonly string[]): Promise<string> => lab.run("n3", words, minutes(3));
+    // A gateway asks its clients to wait while it reloads its exports. A kernel then tries again, but libnfs does not.
+    const byClient = async (words: readonly string[]): Promise<string> => {
+      const result = await lab.waitFor(
+        `a final answer to ${words[0]}`,
+        async () => {
+          const attempt = await lab.exec("n3", words, minutes(3));
+          return /Failed to mount.*NFS4ERR_DELAY/.test(attempt.stderr) ? undefined : attempt;
+        },
+        minutes(3),
+      );
+      expect(result, result.stderr).toMatchObject({ exitCode: 0 });
+      return result.stdout;
+    };
     const source = join(folder, "by-nfs");
     await writeFile(source, `${text}\n`);
     await byClient(["nfs-cp", source, url("n1", "/shared/by-nfs")]);
@@ -346,16 +359,7 @@ labSuite("a cluster in operation", () => {
     const server = (await until(/^ok /, "one", "open", "/shared/locked")).slice("ok ".length);
     const host = ranks().get(server) ?? "";
     // The worst case: the active metadata server dies with the gateway.
-    await lab.waitFor(
-      `the metadata server of ${host} to be active`,
-      async () => {
-        const [{ active, standby }] = JSON.parse(await cluster.run(here, "fs", "list", "--format", "json"));
-        if (active.length === 1 && active[0] !== host && standby === 2)
-          await cluster.ceph(here, "mds", "fail", active[0]);
-        return active[0] === host && standby === 2;
-      },
-      minutes(3),
-    );
+    await activateMdsOn(cluster, host);
     expect([await client("one", "lock"), await client("one", "write", text)]).toEqual(["ok", "ok"]);
 
     await lab.cut(host);
