@@ -69,7 +69,7 @@ labSuite("probes of the services", () => {
   it("report every daemon that hangs, and restart it", async () => {
     const frozen = Object.values(binaries).flatMap(pidsOf);
     for (const pid of frozen) process.kill(pid, "SIGSTOP");
-    await poll(1).toEqual(
+    await poll(1.25).toEqual(
       Object.keys(binaries)
         .map((service) => `${service} n2`)
         .sort(),

@@ -19,6 +19,9 @@ type Member = Pick<MemberContext, "handle" | "deps" | "document" | "journal" | "
 const storageTrouble =
   /^(?:PG_AVAILABILITY|OSD_FULL|POOL_FULL|OSDMAP_FLAGS|SLOW_OPS|OBJECT_UNFOUND|MDS_(?!INSUFFICIENT)|FS_)/;
 
+/** A mirror or a manager module serves no user data, so it is probed only at every third run while it answers. */
+const backgroundRestMs = 25_000;
+
 const notExpected: Observation = { pid: null, failure: null, mayRestart: false };
 
 /** Probes this node's services every ten seconds, publishes those that do not answer, and restarts one that hangs. */
@@ -29,6 +32,7 @@ export const probeServices: Upkeep = (member) => {
       watchTask(member, {
         service: kind.type,
         daemon: kind.type,
+        restMs: kind.url === undefined ? backgroundRestMs : 0,
         observe: (signal) => observeService(member, kind, signal),
       }),
     ),
@@ -36,6 +40,7 @@ export const probeServices: Upkeep = (member) => {
       watchTask(member, {
         service: panel,
         daemon: "mgr",
+        restMs: backgroundRestMs,
         // A manager loads its modules again without a new pid, and a restart would fail over the whole manager.
         observe: async (signal) => ({ ...notExpected, failure: await probePanel(panel, member, signal) }),
       }),
@@ -47,18 +52,23 @@ interface Watched {
   readonly service: string;
   /** The type of the daemon that provides the service. */
   readonly daemon: string;
+  /** The shortest time between a probe without a failure and the next probe. */
+  readonly restMs: number;
   readonly observe: (signal: AbortSignal) => Promise<Observation>;
 }
 
-function watchTask(member: Member, { service, daemon, observe }: Watched): UpkeepTask {
+function watchTask(member: Member, { service, daemon, restMs, observe }: Watched): UpkeepTask {
   const { cephNode, steadyNow, log } = member.deps;
   const watch = new ServiceWatch();
+  let nextProbeAt = Number.NEGATIVE_INFINITY;
   return {
     follows: [],
     trouble: `could not probe the ${service} service`,
     run: async (signal) => {
+      if (steadyNow() < nextProbeAt) return;
       const observation = isMaintained(member, member.handle) ? notExpected : await observe(signal);
       if (signal.aborted) return;
+      if (observation !== notExpected && observation.failure === null) nextProbeAt = steadyNow() + restMs;
       const before = watch.problem;
       const restart = watch.observe(observation, steadyNow());
       const { problem } = watch;
