@@ -205,7 +205,7 @@ function slowness(disk: DiskFacts, own: readonly Symptom[]): Finding | null {
   const role = slowChecks[delays[0].code];
   const device = disk.devices.find((one) => one.role === role);
   return {
-    code: "DISK_SLOW",
+    code: "DISK_DELAYED",
     device,
     title: titleOf(disk, device, "has been slow"),
     evidence: delays.map(({ text }) => sentence(`Ceph reports: ${text.trim()}`)),

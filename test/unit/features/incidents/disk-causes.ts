@@ -99,7 +99,7 @@ export const diskCauses: Case[] = [
       check("BLOCK_DEVICE_STALLED_READ_ALERT", "1 OSD(s) stalled", "osd.2 observed stalled read indications"),
       check("SLOW_OPS"),
     ),
-    "warning osd:2 DISK_SLOW",
+    "warning osd:2 DISK_DELAYED",
   ],
   [
     "one slow operation of a disk",
@@ -108,7 +108,7 @@ export const diskCauses: Case[] = [
       "1 OSD(s) slow",
       "osd.2 observed slow operation indications in BlueStore",
     ),
-    "warning osd:2 DISK_SLOW",
+    "warning osd:2 DISK_DELAYED",
     "Disk sdb in n2 has been slow (osd.2, WD40EFRX",
     "A single delay is harmless",
   ],
