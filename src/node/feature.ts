@@ -9,6 +9,7 @@ import type { JobKind } from "./define-job.ts";
 import type { Decisions } from "./member/member-context.ts";
 import type { Upkeep } from "./member/upkeep-task.ts";
 import type { NodeContext, ResidentKind } from "./node-context.ts";
+import type { IncidentSummary } from "./shown-health.ts";
 
 /** The daemon's side of one capability. */
 export interface Feature<Endpoints> extends AnyFeature {
@@ -33,6 +34,12 @@ export interface AnyFeature {
   readonly decisions?: Decisions;
   /** The feature's health conditions, each with a stable code. */
   readonly conditions?: (node: NodeContext, mesh: MeshStatus) => readonly Condition[];
+  /** The incidents that the feature derives from the conditions of all features. */
+  readonly incidents?: (
+    node: NodeContext,
+    mesh: MeshStatus,
+    conditions: readonly Condition[],
+  ) => readonly IncidentSummary[];
 }
 
 /** The handler of one route, typed by the route's contract. */

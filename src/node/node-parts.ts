@@ -85,7 +85,7 @@ export async function openParts(
     log,
   });
   const sights = new PeersInSight(events);
-  const health = new HealthWatch({ events, read: () => healthOf(node) });
+  const health = new HealthWatch({ events, read: () => healthOf(node, features) });
   const paths = cephPaths(settings.stateDir);
   const start = settings.runner === "systemd" ? startInSystemd(runProgram, log) : startDetached;
   const runner = new ProcessRunner(
@@ -202,9 +202,16 @@ export async function openParts(
   };
 }
 
-function healthOf(node: NodeContext): EventData<"health.changed"> {
-  const conditions = node.conditions(meshStatusOf(node));
-  const ceph = shownHealth(node.cluster?.cephView.health ?? null, conditions);
+function healthOf(node: NodeContext, features: readonly AnyFeature[]): EventData<"health.changed"> {
+  const mesh = meshStatusOf(node);
+  const conditions = node.conditions(mesh);
+  const health = node.cluster?.cephView.health ?? null;
+  // Incidents can change only HEALTH_OK, and this function runs after every burst of events.
+  const incidents =
+    health?.status === "HEALTH_OK"
+      ? features.flatMap((feature) => feature.incidents?.(node, mesh, conditions) ?? [])
+      : [];
+  const ceph = shownHealth(health, conditions, incidents);
   return {
     ceph: ceph?.status ?? null,
     checks: ceph?.checks.map(({ code }) => code) ?? [],

@@ -11,12 +11,28 @@ const beforeCeph = new Map([
   ["SERVICE_NOT_ANSWERING", "a service does not answer"],
 ]);
 
-/** Ceph's health as `status` and events give it: not HEALTH_OK while the members know better. */
-export function shownHealth(health: CephHealth | null, conditions: readonly Condition[]): CephHealth | null {
+/** Incidents of a member that Ceph cannot see, and that may have no condition. */
+const unseenByCeph = new Set(["DISK_FAILING", "SERVICE_DOWN", "VOTERS_STALLED"]);
+
+/** The part of an incident that decides about the health. */
+export interface IncidentSummary {
+  readonly code: string;
+  readonly title: string;
+  readonly nodes: readonly string[];
+}
+
+/** Ceph's health as `status` and events report it. HEALTH_OK becomes HEALTH_WARN while the members know of a fault. */
+export function shownHealth(
+  health: CephHealth | null,
+  conditions: readonly Condition[],
+  incidents: readonly IncidentSummary[],
+): CephHealth | null {
   if (health?.status !== "HEALTH_OK") return health;
-  return [...beforeCeph]
-    .filter(([code]) => conditions.some((condition) => condition.code === code))
-    .reduce((shown, [code, summary]) => withWarning(shown, code, summary), health);
+  const early = [...beforeCeph].filter(([code]) => conditions.some((condition) => condition.code === code));
+  if (early.length > 0)
+    return early.reduce((shown, [code, summary]) => withWarning(shown, code, summary), health);
+  const fault = incidents.find(({ code, nodes }) => unseenByCeph.has(code) && nodes.length > 0);
+  return fault === undefined ? health : withWarning(health, fault.code, fault.title);
 }
 
 /** With a check that Ceph has not raised yet. */

@@ -15,6 +15,7 @@ export const feature: Feature<typeof incidentEndpoints> = {
   resident: EvidenceWatch,
   upkeep: watchDevices,
   conditions: singleHostConditions,
+  incidents: currentIncidents,
   handlers: {
     incidents: (_, { daemon }) => currentIncidents(daemon),
     locateDisk: async ({ osdid, on }, { cluster, daemon }) => {

@@ -13,7 +13,6 @@ import { shownHealth } from "../../node/shown-health.ts";
 import { productVersion } from "../../version/version.ts";
 import { headroomOf } from "../capacity/capacity-watch.ts";
 import { currentIncidents } from "../incidents/current.ts";
-import { healthWithIncidents } from "../incidents/incident-health.ts";
 import { statusConditions } from "./conditions.ts";
 import type { Readiness, Service } from "./contract.ts";
 import { statusEndpoints } from "./contract.ts";
@@ -53,7 +52,7 @@ export const feature: Feature<typeof statusEndpoints> = {
       const incidents = currentIncidents(daemon, mesh, conditions);
       return {
         ...mesh,
-        health: healthWithIncidents(shownHealth(cluster?.cephView.health ?? null, conditions), incidents),
+        health: shownHealth(cluster?.cephView.health ?? null, conditions, incidents),
         ...headroomOf(daemon),
         disks: cluster === null ? [] : configuredDisks(cluster),
         services: services(daemon, cluster),
