@@ -117,6 +117,9 @@ export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): Crush
         );
   }
   const count = bucketsOf(facts.osds, to).size;
+  // In a cluster without zones, "0 racks" would read like an outage.
+  if (count === 0 && to === "rack" && spec.level === "auto")
+    return late() ?? stay("the failure domain remains host, because no running OSD is in a zone");
   if (count < fewestPlaces)
     return (
       late() ?? stay(`OSDs are running on ${counted(count, to)}, but at least ${fewestPlaces} are needed`)

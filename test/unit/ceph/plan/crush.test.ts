@@ -40,7 +40,7 @@ describe("planFailureDomain", () => {
     ["hosts that have just appeared", { stableMs: 100 }, "just changed"],
     ["a user's own default rule", { defaultRule: "custom" }, "not managed by MicroCeph Mesh"],
     ["no default rule", { defaultRule: null }, "not managed by MicroCeph Mesh"],
-    ["host rule with no racks", { defaultRule: "microceph_auto_host", pools: [] }, "running on 0 racks"],
+    ["host rule with no racks", { defaultRule: "microceph_auto_host", pools: [] }, "remains host"],
   ] as const)("stays: %s", (_why, change, reason) => {
     const plan = planFailureDomain(crush(change), limits);
     expect(plan.next).toBeNull();
