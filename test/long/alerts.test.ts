@@ -1,17 +1,17 @@
 // Real failures, with Ceph's default timers. The webhook server runs on a fourth host that is not a member.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it, type TestContext } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
 import { isRootless } from "../../scripts/lab/machine.ts";
 import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
 import { openAfterMs } from "../../src/features/alerts/incident-tracker.ts";
 import { inNetworkOf, type WebhookRequest, webhookServer } from "../lab/support/alert-receivers.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { configWithDefaultTimers } from "../lab/support/default-timers.ts";
 import { makeHealthy } from "../lab/support/healthy-trio.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
@@ -51,11 +51,7 @@ labSuite("alerts", () => {
 
   beforeAll(async () => {
     directory = await mkdtemp(join(tmpdir(), "microceph-alerts-"));
-    const config = await readFile(join(checkout, "scripts/lab/ceph-extra.conf"), "utf8");
-    const timers =
-      /^(osd heartbeat|mon osd (min down|down out)|mon lease|mon election|m(on|gr) tick|mgr stats).*/gm;
-    process.env.MICROCEPH_LAB_CEPH_CONFIG = join(directory, "ceph.conf");
-    await writeFile(join(directory, "ceph.conf"), config.replace(timers, ""));
+    process.env.MICROCEPH_LAB_CEPH_CONFIG = await configWithDefaultTimers(directory);
     lab = await Lab.up("alerts", { nodes: 3 });
     cluster = new LabCluster(lab);
     await makeHealthy(cluster, async (node) => (isRootless() ? ["loop,1G,1"] : lab.disk(node, "1G")));
@@ -133,10 +129,14 @@ s.listen(); time.sleep(300)`;
     try {
       await once(occupant.stdout, "data");
       process.kill(await pidOf(lab, "n2", "rgw.n2"), "SIGKILL");
-      expect(await receive("opened service:rgw:n2", test)).toMatchObject({ severity: "error" });
+      expect(await receive("opened service:rgw:n2", test)).toMatchObject({
+        severity: "error",
+        body: expect.stringContaining("microceph restart rgw --target n2"),
+      });
     } finally {
       occupant.kill("SIGKILL");
     }
+    await cluster.run("n1", "restart", "rgw", "--target", "n2");
     await receive("resolved service:rgw:n2", test);
   });
 });

@@ -1,7 +1,9 @@
 // Faults of hosts, daemons and the network. Each yields one incident, whose action restores HEALTH_OK.
 // Where the action is physical, the test waits for its words and then does what they say.
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import { nodeStateDir } from "../../scripts/lab/layout.ts";
 import type { PlacedReport } from "../../src/api/contract/services.ts";
+import { cephPaths } from "../../src/ceph/config/ceph-paths.ts";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
 import { healthyTrio, trio } from "../lab/support/healthy-trio.ts";
 import { LabIncidents, textOf } from "../lab/support/incidents.ts";
@@ -107,6 +109,14 @@ labSuite("incidents of hosts and daemons", () => {
     expect(await lab.run("n2", ["curl", "-sSf", "http://127.0.0.1:8080"])).toContain(
       "ListAllMyBucketsResult",
     );
+  });
+
+  it("names an S3 gateway that accepts requests, but gets no answer from the OSDs", async () => {
+    const blackhole = "ceph daemon $0/ceph-client.rgw.n2.$1.asok config set ms_blackhole_osd true";
+    const pid = (await lab.run("n2", ["pgrep", "--exact", "radosgw"])).trim();
+    await lab.run("n2", ["sh", "-c", blackhole, cephPaths(nodeStateDir).run, pid]);
+    const parts = ["S3 gateway on n2", "cannot read from Ceph's disks.", "All S3 buckets are offline."];
+    await incidents.follow("n1", await incidents.only("n1", "SERVICE_DOWN", ...parts));
   });
 
   it("warns before the maintenance of the only NFS gateway's host, and treats the maintenance as planned", async () => {

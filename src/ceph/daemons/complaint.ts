@@ -3,10 +3,17 @@ import { stripVTControlCharacters } from "node:util";
 import { readTail } from "../../files/tail.ts";
 import type { DaemonDeps } from "./deps.ts";
 
-/** Why a daemon ended, by its own words at the end of its supervisor's log; null when nothing stands out. */
-export async function lastComplaint(deps: Pick<DaemonDeps, "paths">, unit: string): Promise<string | null> {
+/**
+ * A daemon's last error, from the end of its supervisor's log; null when nothing stands out.
+ * @param since ignores what was logged before this time, in milliseconds since the epoch
+ */
+export async function lastComplaint(
+  deps: Pick<DaemonDeps, "paths">,
+  unit: string,
+  since = 0,
+): Promise<string | null> {
   const log = await readTail(join(deps.paths.supervisors, unit, "log"), logTail);
-  return log === undefined ? null : complaintIn(log);
+  return log === undefined ? null : complaintIn(log, since);
 }
 
 /** Bytes; behind the last word of a crash comes a dump of what went before it. */
@@ -37,7 +44,7 @@ interface Said {
 }
 
 /** Ceph's lines are `TIME THREAD LEVEL TEXT`; what the C++ library and assertions print has the text alone. */
-export function complaintIn(log: string): string | null {
+export function complaintIn(log: string, since = 0): string | null {
   let at = 0;
   const said = log.split("\n").flatMap((coloured): Said[] => {
     // Ceph colours its last word also where nobody sees colours.
@@ -50,7 +57,7 @@ export function complaintIn(log: string): string | null {
       /: (FAILED ceph_(?:assert|abort).*)$/.exec(line)?.[1] ??
       /^(terminate called .*)$/.exec(line)?.[1] ??
       /^ +(what\(\): .*)$/.exec(line)?.[1];
-    return text === undefined || noise.test(text) ? [] : [{ at, text }];
+    return text === undefined || at < since || noise.test(text) ? [] : [{ at, text }];
   });
   const end = said.at(-1)?.at ?? 0;
   const complaints = said.filter((one) => end - one.at <= causeMs && telling.test(one.text));

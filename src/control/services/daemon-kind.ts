@@ -115,6 +115,8 @@ export interface ProbeFailure {
   readonly external?: boolean;
   /** True if a daemon that is still starting cannot explain the failure. */
   readonly conclusive?: boolean;
+  /** True if the daemon answers, but cannot read from Ceph. */
+  readonly lacksStorage?: boolean;
 }
 
 /** The daemon of one kind on this node. Every method can run again after a crash at any point. */

@@ -8,13 +8,15 @@ export interface HttpTarget {
   readonly host: string;
   readonly port: number;
   readonly tls: boolean;
+  /** The default is `/`. */
+  readonly path?: string;
   /** Names of headers in lower case. An answer that has none of them comes from another program. */
   readonly ownHeaders?: readonly string[];
 }
 
-/** Requests the headers of `/`. Any status below 500 counts as an answer. */
+/** Requests the headers of a path. Any status below 500 counts as an answer. */
 export function probeHttp(
-  { host, port, tls, ownHeaders }: HttpTarget,
+  { host, port, tls, path = "/", ownHeaders }: HttpTarget,
   signal: AbortSignal,
 ): Promise<ProbeFailure | null> {
   const { promise, resolve } = Promise.withResolvers<ProbeFailure | null>();
@@ -23,6 +25,7 @@ export function probeHttp(
   const options = {
     host,
     port,
+    path,
     method: "HEAD",
     agent: false,
     rejectUnauthorized: false,

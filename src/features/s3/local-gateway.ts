@@ -10,9 +10,9 @@ import { assertPortFreeOn } from "../../control/services/free-port-of.ts";
 import { certificatePair } from "../../control/services/given-certificate.ts";
 import { storedHostKey } from "../../control/services/key-only-daemon.ts";
 import { PlacedHere } from "../../control/services/placed-here.ts";
-import { probeHttp } from "../../control/services/probes.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { DecisionNumber } from "../../state/journal/types.ts";
+import { GatewayProbe } from "./probe.ts";
 import {
   forgetOtherCertificates,
   type KeptGateway,
@@ -41,6 +41,7 @@ function isSame(one: GatewayConfig | null, other: GatewayConfig): boolean {
 export class LocalS3Gateway implements LocalDaemon<GatewayConfig> {
   readonly #node: LocalNode;
   readonly #here: PlacedHere;
+  readonly #probe = new GatewayProbe();
 
   constructor(node: LocalNode) {
     this.#node = node;
@@ -109,15 +110,7 @@ export class LocalS3Gateway implements LocalDaemon<GatewayConfig> {
 
   async probe(signal: AbortSignal): Promise<ProbeFailure | null> {
     const stored = await rgwSettings(this.#node, this.#node.handle);
-    if (stored === null) return null;
-    // radosgw hangs if a web server has taken its port. Each of its own answers has the request ID of S3 or of Swift.
-    const ownHeaders = ["x-amz-request-id", "x-trans-id"];
-    const failures = await Promise.all(
-      portsOf(stored).map((port) =>
-        probeHttp({ host: loopback, port, tls: port === stored.tls?.port, ownHeaders }, signal),
-      ),
-    );
-    return failures.find((failure) => failure !== null) ?? null;
+    return stored && this.#probe.run(stored, signal);
   }
 
   remove(by: DecisionNumber): Promise<boolean> {

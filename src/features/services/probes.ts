@@ -1,7 +1,7 @@
 import type { Condition } from "../../api/contract/health.ts";
 import type { MemberStatus } from "../../api/contract/mesh-status.ts";
 import { lastComplaint } from "../../ceph/daemons/complaint.ts";
-import { unitName } from "../../ceph/daemons/deps.ts";
+import { type DaemonDeps, unitName } from "../../ceph/daemons/deps.ts";
 import { panels } from "../../ceph/plan/panels.ts";
 import { placedDaemons } from "../../control/services/placed-daemons.ts";
 import type { ServiceKind } from "../../control/services/service-kind.ts";
@@ -22,7 +22,7 @@ const storageTrouble =
 /** A mirror or a manager module serves no user data, so it is probed only at every third run while it answers. */
 const backgroundRestMs = 25_000;
 
-const notExpected: Observation = { pid: null, failure: null, mayRestart: false };
+const notExpected: Observation = { pid: null, failure: null, mayRestart: false, mayStartSlowly: true };
 
 /** Probes this node's services every ten seconds, publishes those that do not answer, and restarts one that hangs. */
 export const probeServices: Upkeep = (member) => {
@@ -65,12 +65,13 @@ function watchTask(member: Member, { service, daemon, restMs, observe }: Watched
     follows: [],
     trouble: `could not probe the ${service} service`,
     run: async (signal) => {
-      if (steadyNow() < nextProbeAt) return;
+      const probedAt = steadyNow();
+      if (probedAt < nextProbeAt) return;
       const observation = isMaintained(member, member.handle) ? notExpected : await observe(signal);
       if (signal.aborted) return;
       if (observation !== notExpected && observation.failure === null) nextProbeAt = steadyNow() + restMs;
       const before = watch.problem;
-      const restart = watch.observe(observation, steadyNow());
+      const restart = watch.observe(observation, steadyNow(), probedAt);
       const { problem } = watch;
       if (problem !== before) {
         log[problem === null ? "info" : "warn"](
@@ -78,7 +79,7 @@ function watchTask(member: Member, { service, daemon, restMs, observe }: Watched
           problem === null ? "a service answers again" : "a service does not answer",
         );
         const lastError =
-          problem === null ? null : await lastComplaint(cephNode.deps, unitName(daemon, member.handle));
+          problem === null ? null : await currentError(cephNode.deps, unitName(daemon, member.handle));
         member.upkeep.reportProbe(service, problem === null ? null : { problem, lastError });
       }
       if (!restart) return;
@@ -88,23 +89,36 @@ function watchTask(member: Member, { service, daemon, restMs, observe }: Watched
   };
 }
 
+/** The error of an earlier process does not explain why the running one fails, and would lead to the wrong remedy. */
+async function currentError(
+  deps: Pick<DaemonDeps, "paths" | "runner">,
+  unit: string,
+): Promise<string | null> {
+  const status = await deps.runner.status(unit);
+  return lastComplaint(deps, unit, status?.state === "running" ? status.since : 0);
+}
+
 async function observeService(member: Member, kind: ServiceKind, signal: AbortSignal): Promise<Observation> {
   const { cephNode } = member.deps;
   const isDeployed = placedDaemons(member.journal.entries()).some(
     ({ type, handle, open }) => type === kind.type && handle === member.handle && !open,
   );
   if (!isDeployed) return notExpected;
+  const { answers, health } = member.cephView;
+  const isStorageWell = answers && health?.checks.every(({ code }) => !storageTrouble.test(code)) === true;
+  const mayStartSlowly = kind.url === undefined || !isStorageWell;
   const status = await cephNode.deps.runner.status(unitName(kind.type, member.handle));
   if (status?.state !== "running") {
     // The supervisor restarts a daemon that has exited, and nothing starts one that the operator has stopped.
-    return { pid: null, failure: { problem: "is not running" }, mayRestart: false };
+    return { pid: null, failure: { problem: "is not running" }, mayRestart: false, mayStartSlowly };
   }
-  const { answers, health } = member.cephView;
-  const isStorageWell = answers && health?.checks.every(({ code }) => !storageTrouble.test(code)) === true;
+  const failure = (await cephNode.daemons.of(kind).probe?.(signal)) ?? null;
   return {
     pid: status.pid,
-    failure: (await cephNode.daemons.of(kind).probe?.(signal)) ?? null,
+    // If Ceph reports why storage is unavailable, that health check is the cause, and the service is not at fault.
+    failure: failure?.lacksStorage && !isStorageWell ? null : failure,
     mayRestart: kind.cephx === null || isStorageWell,
+    mayStartSlowly,
   };
 }
 

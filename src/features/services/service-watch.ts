@@ -1,10 +1,10 @@
 import type { ProbeFailure } from "../../control/services/daemon-kind.ts";
 
 /** A process that has answered before is reported once its probes have failed for this long: at the second failure. */
-const reportAfterMs = 5_000;
-/** The clients of a service notice if it does not come back from a restart, so it is reported at the third failure. */
-const returnGraceMs = 15_000;
-/** A daemon that has not answered yet may still be starting. */
+const reportAfterMs = 8_000;
+/** The time that a new process gets to answer. It is short, because an alert must follow within a minute. */
+const newProcessGraceMs = 14_000;
+/** The longest time that a daemon may need to start. */
 const startGraceMs = 120_000;
 /** How long a reported daemon gets to recover by itself before it is restarted. */
 const restartAfterMs = 60_000;
@@ -17,12 +17,16 @@ export interface Observation {
   readonly failure: ProbeFailure | null;
   /** Whether a restart is harmless and could help at this moment. */
   readonly mayRestart: boolean;
+  /** Whether a slow first start is expected at this moment, as it is while the daemon waits for storage. */
+  readonly mayStartSlowly: boolean;
 }
 
 /** Decides from the probes of one local service when to report it, and when to restart it. */
 export class ServiceWatch {
   #answeringPid: number | null = null;
   #failingSince: number | null = null;
+  /** Since when the service has failed although no slow start was expected. */
+  #overdueSince: number | null = null;
   #restartableSince: number | null = null;
   #restartedAt = Number.NEGATIVE_INFINITY;
   #problem: string | null = null;
@@ -32,21 +36,30 @@ export class ServiceWatch {
     return this.#problem;
   }
 
-  /** @param now milliseconds of a monotonic clock. @returns whether the daemon should be restarted now */
-  observe({ pid, failure, mayRestart }: Observation, now: number): boolean {
+  /**
+   * @param now when the probe ended, in milliseconds of a monotonic clock
+   * @param probedAt when the probe began
+   * @returns whether the daemon should be restarted now
+   */
+  observe({ pid, failure, mayRestart, mayStartSlowly }: Observation, now: number, probedAt = now): boolean {
     if (failure === null) {
       this.#answeringPid = pid;
       this.#failingSince = null;
+      this.#overdueSince = null;
       this.#restartableSince = null;
       this.#problem = null;
       return false;
     }
-    this.#failingSince ??= now;
+    this.#failingSince ??= probedAt;
+    const isExcused = mayStartSlowly && this.#answeringPid === null;
+    this.#overdueSince = isExcused ? null : (this.#overdueSince ?? probedAt);
     const failingMs = now - this.#failingSince;
     const isNewProcess = pid === null || pid !== this.#answeringPid;
-    const startMs = this.#answeringPid === null ? startGraceMs : returnGraceMs;
-    const graceMs = isNewProcess && !failure.conclusive ? startMs : reportAfterMs;
-    if (this.#problem === null && failingMs < graceMs) return false;
+    const isDue =
+      isNewProcess && !failure.conclusive
+        ? failingMs >= startGraceMs || now - (this.#overdueSince ?? now) >= newProcessGraceMs
+        : failingMs >= reportAfterMs;
+    if (this.#problem === null && !isDue) return false;
     this.#problem = failure.problem;
     if (isNewProcess && failingMs < startGraceMs) return false;
     // The wait starts again after an outage of Ceph, because the daemon needs time to recover from that.

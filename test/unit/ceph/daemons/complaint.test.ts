@@ -19,6 +19,13 @@ describe("what a daemon complained of last", () => {
     expect(complaintIn(log)).toBe(complaint);
   });
 
+  it.each([
+    ["10:00:00", "failed to bind"],
+    ["10:00:01", null],
+  ])("since %s is %j", (time, complaint) => {
+    expect(complaintIn(line("failed to bind"), Date.parse(`2026-11-22T${time}Z`))).toBe(complaint);
+  });
+
   // As ceph-osd 20.2 writes it to its standard error, seen on damaged stores; the thread differs at each start.
   const end = [
     "2026-12-19T00:39:25.055+0000 7efc59cfc880 -1 osd.0 0 OSD:init: unable to mount object store",

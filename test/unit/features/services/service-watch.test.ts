@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { type Observation, ServiceWatch } from "../../../../src/features/services/service-watch.ts";
 
-const answers: Observation = { pid: 7, failure: null, mayRestart: true };
+const answers: Observation = { pid: 7, failure: null, mayRestart: true, mayStartSlowly: false };
 const hangs: Observation = { ...answers, failure: { problem: "hangs" } };
 
 /** Probes every ten seconds, and returns the seconds at which the service is first reported and at which it is restarted. */
@@ -38,8 +38,24 @@ it("reports a service that does not come back from a restart at the third probe,
 
 it("reports a daemon that never answers although its pid keeps changing, until it answers", () => {
   const looping = (second: number) => (second < 300 ? { ...hangs, pid: second } : answers);
-  expect(run(290, looping)).toMatchObject({ reported: 120, problem: "hangs" });
+  expect(run(290, looping)).toMatchObject({ reported: 20, problem: "hangs" });
   expect(run(300, looping).problem).toBeNull();
+});
+
+it("reports a new process at the second probe that times out, although it has never answered", () => {
+  const watch = new ServiceWatch();
+  watch.observe(hangs, 5_000, 0);
+  expect(watch.problem).toBeNull();
+  watch.observe(hangs, 15_000, 10_000);
+  expect(watch.problem).toBe("hangs");
+});
+
+it.each([
+  [60, 80],
+  [600, 120],
+])("reports a first start that may be slow for %i seconds after %i seconds", (slowSeconds, reported) => {
+  const starting = (second: number) => ({ ...hangs, mayStartSlowly: second < slowSeconds });
+  expect(run(200, starting).reported).toBe(reported);
 });
 
 it("does not wait for a start while another program answers on the port", () => {
