@@ -1,8 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { Incident } from "../../src/features/incidents/contract.ts";
-import type { LabCluster } from "../lab/support/cluster.ts";
 import { trio } from "../lab/support/healthy-trio.ts";
-import { LabIncidents, textOf } from "../lab/support/incidents.ts";
+import { type LabIncidents, textOf } from "../lab/support/incidents.ts";
 import type { Fault, FaultName } from "./faults.ts";
 
 const pollMs = 2_000;
@@ -53,23 +52,4 @@ export async function endure(incidents: Pick<LabIncidents, "list">, fault: Fault
     violations.add(`${witness} does not report ${name} on ${host} as ${codes.join(" or ")}, but: ${seen}`);
   }
   return { reported, violations: [...violations] };
-}
-
-/** Watches a cluster without faults. Returns a violation for each incident that any member reports meanwhile. */
-export async function stayCalm(
-  cluster: LabCluster,
-  minutes: number,
-  signal?: AbortSignal,
-): Promise<string[]> {
-  const incidents = new LabIncidents(cluster);
-  for (const node of trio) await incidents.none(node);
-  const seen = new Map<string, string>();
-  for (const end = performance.now() + minutes * 60_000; performance.now() < end && !signal?.aborted; ) {
-    for (const node of trio) {
-      for (const one of await incidents.list(node))
-        seen.set(one.id, `without any fault, ${node} reports: ${textOf(one)}`);
-    }
-    await delay(pollMs);
-  }
-  return [...seen.values()];
 }

@@ -1,21 +1,23 @@
 import { nodeStateDir } from "../../scripts/lab/layout.ts";
 import { messageOf } from "../../src/errors/microceph-error.ts";
 import type { S3User } from "../../src/features/s3/contract.ts";
+import { webhookServer } from "../lab/support/alert-receivers.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { makeHealthy, trio } from "../lab/support/healthy-trio.ts";
 import { LabIncidents } from "../lab/support/incidents.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { Random } from "../support/virtual-time.ts";
+import { stayCalm } from "./calm.ts";
 import { CheckingClient, type ClientKind, clientKinds, mostBlocks } from "./checking-client.ts";
 import { drawFaults, type Fault, type FaultName, inflict } from "./faults.ts";
-import { endure, stayCalm } from "./incidents.ts";
+import { endure } from "./incidents.ts";
 import { blockBytes, longestGap } from "./ledger.ts";
 
 /** No member, and no fault meets it. */
 const clientHost = "n4";
 
 export interface SoakOptions {
-  /** After so many no further fault begins. */
+  /** No fault begins after this many minutes. With 0 there are no faults, and the cluster also runs NFS. */
   readonly minutes: number;
   /** Minutes without any fault before the first, in which no incident may appear. */
   readonly calm: number;
@@ -41,11 +43,12 @@ export interface SoakReport {
 
 /** Three members meet one fault after the other while four clients check what they wrote. */
 export async function soak(options: SoakOptions): Promise<SoakReport> {
-  const lab = await Lab.up("soak", { nodes: 3, stateBytes: 2 ** 30 });
+  const lab = await Lab.up("soak", { nodes: 3, stateBytes: (options.minutes === 0 ? 4 : 1) * 2 ** 30 });
   const stop = new AbortController();
   try {
     const cluster = new LabCluster(lab);
     const { vip, args } = await prepare(cluster);
+    if (options.minutes === 0) await enableNfs(cluster);
     const { holder } = lab.hosts.node(clientHost);
     const clients = clientKinds.map(
       (kind, index) =>
@@ -56,9 +59,7 @@ export async function soak(options: SoakOptions): Promise<SoakReport> {
     const violations: string[] = [];
     try {
       await whole(cluster, clients);
-      violations.push(...(await stayCalm(cluster, options.calm, options.signal)));
-      if (!options.signal?.aborted)
-        options.say(`${options.calm} calm minutes had ${violations.length} incidents`);
+      if (options.calm > 0) violations.push(...(await watchCalm(cluster, options)));
       for await (const found of troubles(cluster, clients, vip, options)) {
         outages.push(...found.outages);
         violations.push(...found.violations);
@@ -78,6 +79,26 @@ export async function soak(options: SoakOptions): Promise<SoakReport> {
     stop.abort();
     await lab.down();
   }
+}
+
+/** The alerts go to the clients' host. A test message first proves that they would arrive. */
+async function watchCalm(cluster: LabCluster, options: SoakOptions): Promise<string[]> {
+  const incidents = new LabIncidents(cluster);
+  for (const node of trio) await incidents.none(node);
+  using webhook = await webhookServer(cluster.lab, clientHost);
+  await cluster.run("n1", "alert", "add", "soak", "--webhook", `${webhook.url}/soak`);
+  await cluster.run("n1", "alert", "test");
+  await cluster.lab.waitFor("the test message", async () => webhook.seen.length > 0, minutes(1));
+  const alerts = () => webhook.seen.filter(({ event }) => event !== "test");
+  options.say("the cluster is healthy, and the calm period begins");
+  const violations = await stayCalm({ ...options, incidents, alerts, minutes: options.calm });
+  await cluster.run("n1", "alert", "remove", "soak");
+  return violations;
+}
+
+async function enableNfs(cluster: LabCluster): Promise<void> {
+  await cluster.run("n1", "nfs", "export", "create", "/soak", "--fs", "soak");
+  await cluster.run("n1", "enable", "nfs", "--cluster-id", "soak", "--target", "n3");
 }
 
 async function* troubles(

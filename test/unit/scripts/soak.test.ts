@@ -1,7 +1,10 @@
 import { describe, expect, it } from "vitest";
+import { deriveIncidents } from "../../../src/features/incidents/derive.ts";
+import { stayCalm } from "../../soak/calm.ts";
 import { drawFaults, faultNames } from "../../soak/faults.ts";
 import { contentOf, Ledger, longestGap } from "../../soak/ledger.ts";
 import { Random } from "../../support/virtual-time.ts";
+import { factsAfter, hostDead } from "../features/incidents/scenario.ts";
 
 describe("the soak's ledger", () => {
   /** Versions 1 and 2 of block 0 were acknowledged; 3 got no answer. */
@@ -47,4 +50,17 @@ it("a seed gives the same faults again, and each kind before any comes twice", (
   expect(round(1)).toEqual(round(1));
   expect(round(1)).not.toEqual(round(2));
   expect(new Set(round(1).map(({ name }) => name))).toEqual(new Set(faultNames));
+});
+
+it("a calm period counts each incident and each alert as one violation", async () => {
+  const violations = await stayCalm({
+    incidents: { list: async (node) => (node === "n1" ? [] : deriveIncidents(factsAfter(hostDead(3)))) },
+    alerts: () => [{ path: "/", id: "1", title: "A disk has failed." }],
+    minutes: 0,
+    say: () => undefined,
+  });
+  expect(violations).toEqual([
+    expect.stringContaining("n2 reports: Host n3 does not answer."),
+    expect.stringContaining("an alert arrived: A disk has failed."),
+  ]);
 });
