@@ -115,7 +115,7 @@ labSuite("incidents of hosts and daemons", () => {
     const blackhole = "ceph daemon $0/ceph-client.rgw.n2.$1.asok config set ms_blackhole_osd true";
     const pid = (await lab.run("n2", ["pgrep", "--exact", "radosgw"])).trim();
     await lab.run("n2", ["sh", "-c", blackhole, cephPaths(nodeStateDir).run, pid]);
-    const parts = ["S3 gateway on n2", "cannot read from Ceph's disks.", "All S3 buckets are offline."];
+    const parts = ["S3 gateway on n2", "cannot read from Ceph's disks", "restart it:"];
     await incidents.follow("n1", await incidents.only("n1", "SERVICE_DOWN", ...parts));
   });
 

@@ -26,6 +26,7 @@ const noise = new RegExp(
   [
     "NOTE:|Falling back|set uid:gid|signal|Immediate shutdown|In function|dlopen|cannot load compressor",
     "log_to_monitors|set_numa_affinity|AdminSocket: request|waiting for initial osdmap",
+    "restore process\\(\\) returned error r=-16",
   ].join("|"),
 );
 const telling =

@@ -6,6 +6,7 @@ describe("what a daemon complained of last", () => {
   it.each<[string, string | null]>([
     ["", null],
     ["starting osd.0\n", null],
+    [line("restore: ERROR: restore process() returned error r=-16"), null],
     [
       `${line("bdev read error: (5) Input/output error")}${line("all went on")}`,
       "bdev read error: (5) Input/output error",
