@@ -1,4 +1,4 @@
-import type { Condition } from "../../api/contract/health.ts";
+import type { CephHealth, Condition } from "../../api/contract/health.ts";
 import type { MeshStatus } from "../../api/contract/mesh-status.ts";
 import { inventories, namedMembers, osdHosts } from "../../node/member/cluster-report.ts";
 import { graceOf, graceSettings } from "../../node/member/losses.ts";
@@ -15,16 +15,16 @@ import { placedServices } from "./placed-services.ts";
 
 /**
  * The incidents that this node knows of now. It only reads memory, so it needs no leader, quorum or monitor. A caller
- * that has the mesh status and the conditions already can pass them.
+ * that also reports the mesh status, the conditions or the health passes them, so that its report is consistent.
  */
 export function currentIncidents(
   node: NodeContext,
   mesh: MeshStatus = meshStatusOf(node),
   conditions: readonly Condition[] = node.conditions(mesh),
+  health: CephHealth | null = node.cluster?.cephView.health ?? null,
 ): Incident[] {
   const { member } = node.resident(EvidenceWatch);
   const cluster = member?.capacity.cluster;
-  const health = cluster?.cephView.health ?? null;
   const disks = member && cluster ? diskFacts(cluster, member.evidence) : [];
   const hasSuspects = disks.some(
     ({ reason, devices }) => reason !== null || devices.some(({ signs }) => signs?.length),

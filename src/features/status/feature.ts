@@ -49,10 +49,12 @@ export const feature: Feature<typeof statusEndpoints> = {
       const mesh = meshStatusOf(daemon);
       const { cluster } = daemon;
       const conditions = daemon.conditions(mesh);
-      const incidents = currentIncidents(daemon, mesh, conditions);
+      // The health is read once, because it turns into NO_ANSWER as soon as a request to Ceph is overdue.
+      const health = cluster?.cephView.health ?? null;
+      const incidents = currentIncidents(daemon, mesh, conditions, health);
       return {
         ...mesh,
-        health: shownHealth(cluster?.cephView.health ?? null, conditions, incidents),
+        health: shownHealth(health, conditions, incidents),
         ...headroomOf(daemon),
         disks: cluster === null ? [] : configuredDisks(cluster),
         services: services(daemon, cluster),
