@@ -134,7 +134,9 @@ export class CephEvidence {
       );
       this.#details = Object.fromEntries(Object.entries(read).filter(([code]) => !volatileChecks.test(code)));
     }
-    this.#detailsKey = key;
+    // A check can change between Ceph's status and its details, and change back before the next status.
+    const isCurrent = steady.every(({ code, summary }) => this.#details[code]?.summary.message === summary);
+    this.#detailsKey = isCurrent ? key : "";
   }
 
   async #predictHealing(

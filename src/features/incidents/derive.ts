@@ -16,7 +16,7 @@ import { disconnectedHosts, lostMajority, maintenance, shutdown, silentHosts } f
 import { rollback } from "./rules/rollback.ts";
 import { consequences, unexplained } from "./rules/unexplained.ts";
 import { type Cause, type Rule, type Situation, situationOf } from "./situation.ts";
-import type { Symptom } from "./symptoms.ts";
+import { hasCode, type Symptom } from "./symptoms.ts";
 import { asTyped } from "./words.ts";
 
 /** Wider causes come first, because they absorb the narrower ones that follow from them. */
@@ -98,6 +98,8 @@ function nextCause(situation: Situation, causes: readonly Cause[], faults: reado
 function incidentOf(cause: Cause, all: readonly Cause[], { snap }: IncidentFacts): Incident {
   const { id, code, title, action, explains, data = null } = cause;
   const isDataAffected = data?.state === "blocked" || data?.state === "damaged";
+  // While another cause explains missing copies, nobody can tell whether these incidents have ended.
+  const hidden = hasCode(explains, "PG_DEGRADED") ? ["disks", "recovery"] : [];
   const reached = [cause.severity ?? "warning", ...explains.map(({ severity }) => severity)];
   return {
     id,
@@ -115,6 +117,8 @@ function incidentOf(cause: Cause, all: readonly Cause[], { snap }: IncidentFacts
     planned: cause.planned ?? false,
     local: cause.local ?? false,
     symptoms: [...new Set(explains.map((symptom) => symptom.code))].sort(),
-    absorbs: (cause.absorbs ?? []).filter((absorbed) => !all.some((other) => other.id === absorbed)),
+    absorbs: [...(cause.absorbs ?? []), ...hidden].filter(
+      (absorbed) => !all.some((other) => other.id === absorbed),
+    ),
   };
 }

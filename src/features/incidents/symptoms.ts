@@ -47,7 +47,11 @@ export function symptomsOf({ conditions, health, details, mesh }: IncidentFacts)
       isCephs: true,
     };
     const lines = perDaemonChecks.has(code) ? (details[code] ?? []) : [];
-    if (lines.length === 0) return [whole];
+    if (lines.length === 0) {
+      // Members must agree on the incident's ID, also before each of them has read the detail.
+      const monitors = /^mons? (\S+) (?:is|are) (?:very )?low on available space/.exec(summary)?.[1];
+      return monitors?.split(",").map((name) => ({ ...whole, daemon: `mon.${name}` })) ?? [whole];
+    }
     return lines.map((text) => {
       const daemon = daemonName.exec(text)?.[0];
       return { ...whole, text, ...(daemon !== undefined && { daemon }) };

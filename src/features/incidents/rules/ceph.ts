@@ -1,7 +1,7 @@
 import { shellWord } from "../../../ids/shell-word.ts";
 import { listed, poolList } from "../../capacity/words.ts";
 import { restoring } from "../healing.ts";
-import { type Cause, nameOfHandle, type Rule } from "../situation.ts";
+import { type Cause, nameOfHandle, type Rule, type Situation } from "../situation.ts";
 import { hasCode, type Symptom, withCodes } from "../symptoms.ts";
 import { sentence } from "../words.ts";
 import { inconsistentGroups, repairCommand } from "./disks.ts";
@@ -155,13 +155,18 @@ export const damagedGroups: Rule = (situation, open) => {
 /** Copies are missing although all disks run: either they are being restored, or there is no place for them. */
 export const missingCopies: Rule = (situation, open) => {
   const { snapshot, health, symptoms } = situation;
-  if (health === null || !hasCode(open, "PG_DEGRADED", "PG_AVAILABILITY")) return [];
+  if (health === null) return [];
+  if (!hasCode(open, "PG_DEGRADED", "PG_AVAILABILITY") && !isUndersizedUnreported(situation)) return [];
   const unplaced = (snapshot?.pools ?? []).filter(({ size, groups }) =>
     groups.some(({ state, up }) => state !== "unknown" && up.filter((osd) => osd !== null).length < size),
   );
   if (unplaced.length > 0) {
+    // The number of shards of an erasure-coded pool cannot be changed.
+    const remedy = unplaced.some(({ erasure }) => erasure)
+      ? "Add a disk."
+      : "If you accept fewer copies, run `microceph pool set-rf --size N POOL`. Otherwise add a disk.";
     const action = {
-      text: "If you accept fewer copies, run `microceph pool set-rf --size N POOL`. Otherwise add a disk. If each copy needs its own host, choose a host that has no disk yet:",
+      text: `${remedy} If each copy needs its own host, choose a host that has no disk yet:`,
       command: "microceph disk add PATH --target NODE",
     };
     return [
@@ -207,6 +212,16 @@ export const missingCopies: Rule = (situation, open) => {
     },
   ];
 };
+
+/** After OSDs have started, Ceph waits a minute before it reports undersized groups (mon_pg_stuck_threshold). */
+function isUndersizedUnreported({ groupStates, snapshot, stopped, symptoms }: Situation): boolean {
+  return (
+    stopped.length === 0 &&
+    !hasCode(symptoms, "PG_DEGRADED", "PG_AVAILABILITY") &&
+    snapshot?.osds.every(({ up }) => up) === true &&
+    groupStates.some((state) => state.includes("undersized"))
+  );
+}
 
 function byDaemon(symptoms: readonly Symptom[]): [string, Symptom[]][] {
   return [...Map.groupBy(symptoms, ({ daemon }) => daemon)].flatMap(([daemon, group]) =>

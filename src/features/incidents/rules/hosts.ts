@@ -32,13 +32,15 @@ export const shutdown: Rule = (situation) => {
   if (state === undefined || situation.silentStartMs >= longestStartMs) return [];
   const { problem, remedy } = problemAndRemedy(state.text);
   const { explains, absorbs } = outageOf(situation, mesh.members);
+  const data = situation.data();
+  const offline = "Your data stays on the disks, but is offline until Ceph has started again.";
   const others = withCodes(symptoms, "QUORUM_LOST", "OSDMAP_FLAGS", "OSD_FLAGS", ...noMonitors);
   return [
     {
       id: "shutdown",
       code: state.code,
       title: sentence(problem),
-      data: situation.data(),
+      data: data?.state === "blocked" ? { ...data, text: offline } : data,
       action: actionOf(remedy ?? "wait until all members are back"),
       planned: true,
       absorbs: ["quorum", "monitors", ...mesh.members.map(hostId), ...absorbs],

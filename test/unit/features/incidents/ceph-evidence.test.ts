@@ -65,6 +65,14 @@ it("withholds details that were read for another summary, and does not blame a r
   expect(evidence.damagedGroups(3)).toEqual([]);
 });
 
+it("reads the details again if they belonged to another summary", async () => {
+  const { deps, asked } = recordingDeps();
+  const evidence = new CephEvidence();
+  const checks = [{ code: "PG_DAMAGED", severity: "HEALTH_ERR", summary: "2 pgs" }];
+  for (const now of [0, 1]) await evidence.update({ ...calm, now, checks }, deps, {});
+  expect(asked.filter((one) => one === "health detail")).toHaveLength(2);
+});
+
 it.each([
   ["its host has no other disk", [10], 1, false],
   ["its host has another disk", [10, 10], 1, true],

@@ -43,6 +43,10 @@ it("does not blame the disks that a rolled-back monitor reports as down", () => 
   ]);
 });
 
+it("does not let a lack of disks seem resolved while a dead host explains the missing copies", () => {
+  expect(deriveIncidents(factsAfter(hostDead(3)))[0]?.absorbs).toContain("disks");
+});
+
 it("keeps independent causes apart", () => {
   expect(idsAfter(hostDead(3), broken, check("OSDMAP_FLAGS", "noout flag(s) set")).sort()).toEqual([
     "flags",

@@ -30,6 +30,7 @@ const maintained = all(
   check("OSD_FLAGS", "1 OSDs or CRUSH nodes have flags set", "host n3 has flags noout"),
 );
 const wider = await threeHosts({ size: 4 });
+const widerErasure = await threeHosts({ size: 4, dataShards: 2, minSize: 3 });
 
 export const otherCauses: Case[] = [
   [
@@ -310,6 +311,23 @@ export const otherCauses: Case[] = [
     "warning disks TOO_FEW_DISKS",
     "all copies of pool data",
     "3 of 4 copies",
+  ],
+  [
+    "more shards than hosts, before Ceph reports them",
+    set({ snapshot: widerErasure, groupStates: ["active+undersized+remapped"] }),
+    "warning disks TOO_FEW_DISKS",
+    "\nAdd a disk. If each copy",
+  ],
+  [
+    "a system disk that fills up, before the detail is read",
+    check("MON_DISK_LOW", "mon n2 is low on available space"),
+    "warning system-disk:n2 SYSTEM_DISK_FULL",
+  ],
+  [
+    "a planned shutdown",
+    all(osdDown(1), osdDown(2), osdDown(3), condition("CLUSTER_SHUT_DOWN", "Ceph has stopped. Start it.")),
+    "error shutdown CLUSTER_SHUT_DOWN",
+    "Your data stays on the disks",
   ],
   [
     "no disks",

@@ -13,7 +13,9 @@ const status = healthyStatus();
 const now = Date.parse(status.asOf);
 export const secondsAgo = (seconds: number): string => new Date(now - seconds * 1000).toISOString();
 
-export const threeHosts = (pool: { size?: number; minSize?: number } = {}): Promise<PlacementSnapshot> =>
+export const threeHosts = (
+  pool: { size?: number; minSize?: number; dataShards?: number } = {},
+): Promise<PlacementSnapshot> =>
   snapshotOf({ hosts: { n1: [10], n2: [10], n3: [10] }, pools: [{ name: "data", groups: 8, ...pool }] });
 
 /** osd.1 is on n1, osd.2 on n2 and osd.3 on n3. */
