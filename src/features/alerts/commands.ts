@@ -90,7 +90,7 @@ async function destinationOf(options: ChannelOptions, io: Pick<CliIo, "ask">): P
 
 function addedText({ name, kind, target, missingOn }: ChannelStatus): string {
   const warnings = missingOn.map((node) => `${node} has not received the channel yet.`);
-  return `Added the ${kind} channel ${name} (${target}). To try it, run: microceph alert test ${name}\n${warningLines(warnings)}`;
+  return `The ${kind} channel ${name} (${target}) is set up. To try it, run: microceph alert test ${name}\n${warningLines(warnings)}`;
 }
 
 function resultLine({ name, error }: TestResult): string {

@@ -7,6 +7,10 @@ import { union } from "./ledger.ts";
 
 /** An incident is reported when it has lasted this long, which a restart of a daemon does not. */
 export const openAfterMs = 20_000;
+/** A message should say whether data is safe, which is unknown until a standby manager has taken over. */
+const openWithUnknownDataAfterMs = 35_000;
+const unknownDataNote =
+  "If your data turns out to be blocked or damaged, another message follows. `microceph status` shows its current state.";
 /** An OSD on a hard disk can need minutes to restart, which is no news during an upgrade. */
 const openDuringRestartsAfterMs = 300_000;
 /** The word of a member that it runs a rolling restart is valid for this long. */
@@ -93,6 +97,8 @@ export class IncidentTracker {
   observe({ incidents, isComplete, hiddenNodes }: Observation, { notices }: Ledger): void {
     const now = this.#deps.steadyNow();
     this.#incidents = incidents;
+    // Metadata servers and gateways are still starting when the last OSD's return ends a shutdown.
+    if (incidents.some(({ id }) => id === "shutdown")) this.#restartsUntil = now + openDuringRestartsAfterMs;
     for (const [id, { lastSeen }] of this.#tracked) if (now - lastSeen > gapMs) this.#tracked.delete(id);
     for (const incident of this.reportable) {
       const before = this.#tracked.get(incident.id);
@@ -117,7 +123,7 @@ export class IncidentTracker {
 
   /** Some member is restarting daemons one at a time. */
   noteRestarts(): void {
-    this.#restartsUntil = this.#deps.steadyNow() + restartsValidMs;
+    this.#restartsUntil = Math.max(this.#restartsUntil, this.#deps.steadyNow() + restartsValidMs);
   }
 
   /** An incident that another member still sees is not resolved. */
@@ -158,7 +164,9 @@ export class IncidentTracker {
     const ageMs = this.#deps.steadyNow() - (open === undefined ? firstSeen : levelSince);
     const isRestart = this.#deps.steadyNow() < this.#restartsUntil && followsFromRestart(incident);
     const reported = open === undefined ? 0 : (this.#easing.get(open.id)?.baseline ?? open.level);
-    if (ageMs < (isRestart ? openDuringRestartsAfterMs : openAfterMs) || levelOf(incident) <= reported)
+    const isDataUnknown = incident.data?.state === "unknown";
+    const waitMs = isDataUnknown && this.#deps.hasQuorum() ? openWithUnknownDataAfterMs : openAfterMs;
+    if (ageMs < (isRestart ? openDuringRestartsAfterMs : waitMs) || levelOf(incident) <= reported)
       return null;
     const began = this.#deps.now() - ageMs;
     const at = new Date(began).toISOString();
@@ -170,7 +178,7 @@ export class IncidentTracker {
       code: incident.code.slice(0, 64),
       severity: incident.severity === "error" ? "error" : "warning",
       title: shortened(incident.title, 300),
-      body: shortened(incidentBody(incident), 3000),
+      body: shortened(incidentBody(incident) + (isDataUnknown ? `\n${unknownDataNote}` : ""), 3000),
       nodes: incident.nodes.slice(0, 16),
       reporter: open?.reporter ?? reporter,
       hadQuorum: open?.hadQuorum ?? this.#deps.hasQuorum(),

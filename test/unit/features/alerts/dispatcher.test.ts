@@ -19,6 +19,36 @@ beforeEach(async () => {
 });
 afterEach(() => vi.useRealTimers());
 
+describe("an incident whose effect on data is unknown", () => {
+  const unknown = incident("host:n3", { data: { state: "unknown", text: "It is unknown." } });
+
+  it("waits a little for that effect", async () => {
+    world.see(unknown);
+    await world.pass(32);
+    world.see({ ...unknown, data: { state: "reduced", text: "It is safe." } });
+    await world.pass(20);
+    expect(world.received.map(({ message }) => message.body)).toEqual([
+      expect.stringContaining("It is safe."),
+    ]);
+  });
+
+  it("is reported within a minute all the same, and says what will follow", async () => {
+    world.see(unknown);
+    await world.pass(50);
+    expect(world.received[0]?.message.body).toContain("another message follows");
+  });
+});
+
+it("gives a file system five minutes to recover after a planned shutdown", async () => {
+  world.see(incident("shutdown", { planned: true }));
+  await world.pass(60);
+  world.see(incident("symptom:FS_DEGRADED", { code: "FS_DEGRADED" }));
+  await world.pass(240);
+  expect(world.events).toEqual([]);
+  await world.pass(90);
+  expect(world.events).toEqual(["opened symptom:FS_DEGRADED"]);
+});
+
 describe("an incident that every member sees", () => {
   it.each([1, 2, 3, 4, 5, 6, 7, 8])(
     "gives one message when it opens, worsens and ends (seed %i)",
