@@ -34,7 +34,9 @@ export async function checkReset(
   const state = isDuplicate(daemon.duplicates) ? "duplicate" : self.state;
   if (state === "fresh") refuse("this node is not part of a cluster, so there is nothing to reset");
   if (state === "claimed")
-    refuse("this node is claimed by a cluster: run `microceph mesh release` to release it");
+    refuse(
+      "this node is in the middle of joining a cluster: run `microceph mesh release` to abandon the join",
+    );
   if (state === "member") {
     if (daemon.duplicates.stage === "starting" && daemon.duplicates.hasNetwork) {
       refuse("this node is still starting; try again in a few seconds");

@@ -154,7 +154,7 @@ labSuite("Ceph's orchestrator", () => {
     await page.getByRole("article", { name: "n2" }).getByRole("button", { name: "monitor" }).click();
     // Any of the three may have founded the cluster.
     expect(await page.getByRole("dialog").getByRole("list").innerText()).toMatch(
-      /3 members needs 3 monitors|has its first monitor/,
+      /3 members needs 3 monitors|created the first monitor/,
     );
   });
 });

@@ -61,7 +61,7 @@ export function drainHold(
     const cause =
       fullest.fill > nearfull
         ? overfullText(fullest, nearfull)
-        : `osd.${fullest.id} would be ${percent(fullest.fill)} full, and a paused drain resumes below ${percent(limit)}`;
+        : `osd.${fullest.id} would be ${percent(fullest.fill)} full, and the removal resumes only below ${percent(limit)}`;
     return {
       kind: "too-full",
       reason: `${cause}. Add a disk to ${fullest.host ?? "the cluster"}, or delete data`,
@@ -71,7 +71,7 @@ export function drainHold(
     const count = movableGroups(snapshot, after, osds);
     return count === 0
       ? null
-      : { kind: "moving", reason: `${counted(count, "placement group")} can still move` };
+      : { kind: "moving", reason: `${counted(count, "placement group")} must still move to other OSDs` };
   }
   const stuck = stuckPools(snapshot, after, osds);
   if (stuck.length === 0) return null;
@@ -121,7 +121,7 @@ export function recoveryBlocker(snapshot: PlacementSnapshot, leaving: readonly n
       ),
     );
     const names = [...targets].map((osd) => `osd.${osd}`).join(", ") || "an OSD";
-    return `${groups(tooFull)} cannot move because ${names} would be too full. Add a disk to the same host, or delete data`;
+    return `${groups(tooFull)} cannot move because ${names} would be too full. Add a disk to the host of ${names}, or delete data`;
   }
   const down = snapshot.osds.filter(({ id, up, reweight }) => !up && reweight > 0 && !leaving.includes(id));
   if (down.length === 0) return null;

@@ -32,7 +32,10 @@ export async function readReported(
       if (!isMicrocephError(error, "NOT_READY")) throw error;
     }
     if (performance.now() + pollIntervalMs >= end) {
-      throw new MicrocephError("DEADLINE_EXCEEDED", "no Ceph manager has reported the usage of all disks");
+      throw new MicrocephError(
+        "DEADLINE_EXCEEDED",
+        "timed out waiting for Ceph's manager to report how full each OSD is; check `microceph status`, then try again",
+      );
     }
     await delay(pollIntervalMs, undefined, { signal: call.signal });
   }

@@ -133,7 +133,9 @@ export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): Crush
       )
     );
   if (facts.stableMs < limits.settleMs)
-    return stay(`the set of ${to}s with OSDs has just changed; waiting until it has stopped changing`);
+    return stay(
+      `the set of ${to}s with OSDs has just changed; waiting for further changes before the failure domain is updated`,
+    );
   // All of ours, so that a pool which missed an earlier step is taken along.
   const pools = ours.filter((pool) => pool.rule !== ourRules[to] && pool.size <= count);
   return step(to, pools, `OSDs are running on ${counted(count, to)}`);

@@ -136,7 +136,11 @@ export class Agent {
     log.info({ number: order.number }, "executing a decision");
     const confirm = async (): Promise<void> => {
       const open = await this.#deps.confirm(order.entry, order.number, signal);
-      if (!open) throw new MicrocephError("STALE_DECISION", `decision ${order.entry} is no longer open`);
+      if (!open)
+        throw new MicrocephError(
+          "STALE_DECISION",
+          `decision ${order.entry} is not executed, because it has already been completed or cancelled`,
+        );
     };
     try {
       const result = await step(order, { confirm, signal, log });

@@ -137,7 +137,7 @@ export function cephPlanners(
     // In a settled cluster the monitors were not queried, and the journal does not know whether they are running.
     const atRest = deps.hasMonitorQuorum()
       ? `the cluster has the ${counted(plan.target, "voter")} and ${counted(plan.target, "monitor")} that it needs`
-      : `the cluster has the ${counted(plan.target, "voter")} that it needs, but the leader reaches no quorum of monitors`;
+      : `the cluster has the ${counted(plan.target, "voter")} that it needs, but the leader cannot reach a majority of Ceph's monitors`;
     const reasons = plan.reasons.map((reason) => (isAtRest && reason === monitorsSilent ? atRest : reason));
     const next = plan.next ?? (monmap && removedByHand(decidedMonitors(deps.entries()), monmap, members));
     deps.explain("seats", [...desired.reasons, ...reasons, ...(next === null ? [] : [next.reason])]);

@@ -66,7 +66,7 @@ export function cephExecutors(
       // The learner belonged to an etcd cluster that no longer exists, so nothing that its agent does can make it a
       // voter.
       await deps.voters.takeOut(handle, signal);
-      return agentGone("the decision was started before the cluster was recovered");
+      return agentGone("cancelled, because the cluster was recovered after this decision was made");
     }
     if (replaces !== undefined) await deps.voters.remove(replaces, handle);
     const members = await deps.voters.addLearner(handle);
@@ -88,7 +88,7 @@ export function cephExecutors(
     const { fsid } = bootstrapBody.parse(entry.body);
     const { adminKey, monKey } = await deps.secrets();
     await give(entry, { adminKey, monKey }, signal);
-    return done(`Ceph ${fsid} has its first monitor`, { fsid });
+    return done(`created the first monitor of the Ceph cluster ${fsid}`, { fsid });
   };
 
   const monitor: Executor = async (entry, signal) => {
@@ -166,7 +166,7 @@ export function cephExecutors(
     if (promised || entry.kind === kinds.osdPurge) {
       return { state: "abandoned", reason, cancelAcknowledged: true };
     }
-    return done("the decision was carried out before it could be withdrawn");
+    return done("the cancellation came too late, because the decision had already been carried out");
   }
 
   /**
@@ -181,7 +181,7 @@ export function cephExecutors(
         // This is safe even if the node is alive, because its agent confirms before each irreversible action that the
         // entry is open.
         if (entry.kind === kinds.voter) await deps.voters.takeOut(voterBody.parse(entry.body).handle, signal);
-        return agentGone("the responsible node was declared dead or was removed");
+        return agentGone("the node that was to carry out the decision was declared dead or was removed");
       }
       try {
         return await executor(entry, signal);

@@ -201,7 +201,7 @@ async function refuseWhileRunning(node: CephNode): Promise<void> {
   if ((await monState(node.deps, node.handle)) === undefined) return;
   throw new MicrocephError(
     "RECOVERY_REFUSED",
-    `the monitor ${node.handle} is running, and its store is more complete than a rebuild from the OSDs; bring the other monitors back, or declare their hosts lost`,
+    `the monitor ${node.handle} is still running, and a rebuild from the OSDs would recover less than that monitor has stored; bring the other monitors back, or declare their hosts lost`,
   );
 }
 

@@ -123,7 +123,7 @@ export function renumberExecutor(deps: RenumberDeps): Executor {
       const [why] = results.flatMap((each) => (each.status === "rejected" ? [messageOf(each.reason)] : []));
       throw new MicrocephError(
         "NO_QUORUM",
-        `${moved} of ${body.monitors.length} monitors have the new map${why === undefined ? "" : `: ${why}`}`,
+        `only ${moved} of ${body.monitors.length} monitors have received their new addresses${why === undefined ? "" : `: ${why}`}`,
       );
     }
     await deps.adopt(access);

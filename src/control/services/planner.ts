@@ -105,7 +105,7 @@ async function storageObstacle(
   const minSize = isTwoHosts ? twoHostTarget.minSize : minSizeFor(size);
   if (isFirstDaemon && (await isLayoutChanging(ceph, deps, call))) {
     deps.later(layoutPollMs);
-    return "gateways are not placed until the layout of their pools has been chosen";
+    return "the gateways start after the cluster has chosen the number and placement of replicas for their pools";
   }
   if (liveOsds(await ceph.osdTree(call)).length >= minSize) return null;
   deps.later(pollIntervalMs);

@@ -68,7 +68,7 @@ function separationRecommendations({ hosts, pools }: Hardware, main: ClassSpace)
   return [
     {
       topic: "classes",
-      text: `Existing pools use fast and slow disks alike, so every write waits for a slow disk. Move them to the ${main.class} disks, which frees the other disks for pools of their own. The command shows an estimate first.`,
+      text: `Existing pools use both fast and slow disks, so every write waits for a slow disk. Move these pools to the ${main.class} disks, which frees the other disks for separate pools. The command shows an estimate first.`,
       commands: [`microceph pool set-class --default --class ${main.class}`],
     },
   ];
@@ -83,7 +83,7 @@ function poolRecommendations({ pools }: Hardware, space: readonly ClassSpace[]):
       const hasErasure = erasure !== null && erasure.bytes >= replicated * worthwhileGain;
       const images: Recommendation = {
         topic: "pools",
-        text: `Keep the disks of virtual machines on the ${name} disks, with replicas.${index > 0 ? " The metadata of new file systems and of S3 goes there by itself." : ""}`,
+        text: `Keep the disks of virtual machines on the ${name} disks, with replicas.${index > 0 ? " The metadata of new file systems and of S3 is placed on these disks automatically." : ""}`,
         commands: [`microceph pool create ${unusedName("images")}${option}`],
       };
       const files: Recommendation = {
@@ -123,7 +123,7 @@ function redundancyLimits(main: ClassSpace, hosts: readonly HostDisks[]): string
   if (main.hosts > fewestPlaces) return [];
   const erasure = main.erasure === null ? ", and no erasure code is safe" : "";
   return [
-    `With ${kind} in three hosts, the copies of a failed host cannot be restored elsewhere${erasure}. A fourth host changes that.`,
+    `With ${kind} in three hosts, the copies of a failed host cannot be restored elsewhere${erasure}. A fourth host removes this limit.`,
   ];
 }
 
@@ -138,7 +138,7 @@ function sizeLimits(space: ClassSpace, hosts: readonly HostDisks[]): string[] {
   if (smallest === undefined || members.length < fewestPlaces) return [];
   if (space.replicated_bytes > even.replicated_bytes * (1 - notableLoss)) return [];
   return [
-    `${smallest.name} has the least ${space.class} space (${formatBytes(totalBytes(smallest.disks))}) and limits the other hosts. With equal hosts, the same disks would hold ${formatBytes(even.replicated_bytes)} instead of ${formatBytes(space.replicated_bytes)}.`,
+    `${smallest.name} has the least ${space.class} space (${formatBytes(totalBytes(smallest.disks))}), so the other hosts cannot be filled. If the same space were spread evenly over the hosts, it would hold ${formatBytes(even.replicated_bytes)} instead of ${formatBytes(space.replicated_bytes)}.`,
   ];
 }
 

@@ -65,7 +65,7 @@ export function diskRecommendations(plans: readonly HostPlan[]): Recommendation[
     return [
       {
         topic: "db",
-        text: `On ${host.name}, let the ${formatBytes(db.disk.bytes)} flash disk hold the databases of ${counted(paths.length, "hard disk")}, which speeds up small writes. If it fails, all those OSDs fail with it.`,
+        text: `On ${host.name}, let the ${formatBytes(db.disk.bytes)} flash disk hold the databases of ${counted(paths.length, "hard disk")}, which speeds up small writes. If the flash disk fails, the OSDs on all those hard disks fail too.`,
         commands: [`${addCommand(host)} ${matches} --db-size ${db.bytesEach / gib}GiB`],
       },
     ];
@@ -81,7 +81,7 @@ export function diskRecommendations(plans: readonly HostPlan[]): Recommendation[
   const keepsFlash = plain.some(
     ({ disks }) => new Set(disks.map(({ deviceClass }) => deviceClass === "hdd")).size > 1,
   );
-  const why = keepsFlash ? " The flash disks are more useful for pools of their own than as DB devices." : "";
+  const why = keepsFlash ? " The flash disks are more useful for separate pools than as DB devices." : "";
   const commands = plain.flatMap(({ host, disks }) =>
     // Ceph guesses `ssd` for an NVMe disk.
     [...Map.groupBy(disks, ({ deviceClass }) => deviceClass === "nvme")].map(

@@ -23,7 +23,7 @@ export const commands: CliCommand[] = [
     .option("--from <address>", "sender of the mail (default: the SMTP user, or the recipient)")
     .option(
       "--heartbeat <url>",
-      "request this URL every minute, so that an outside service notices a dead cluster",
+      "request this URL every minute, so that an outside monitoring service can alert you when the requests stop",
     )
     .run(async ({ client, io, print }, name, options) => {
       const destination = await destinationOf(options, io);

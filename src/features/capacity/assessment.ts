@@ -137,7 +137,7 @@ function doubtAboutOsds(view: SpaceView, now: SpaceView, { members, downOsds }: 
 function raiseFindings({ raise }: Reading): Finding[] {
   if (raise === null) return [];
   const text = `the full ratio is raised from ${percent(raise.original)} to ${percent(raise.raised)} until ${raise.until.slice(11, 19)} UTC, so that data can be deleted`;
-  const remedy = "delete data now; to end the raise early, run `microceph capacity restore-full-ratio`";
+  const remedy = "delete data now; to restore the ratio early, run `microceph capacity restore-full-ratio`";
   return [{ code: "FULL_RATIO_RAISED", severity: "warning", text, remedy }];
 }
 

@@ -27,7 +27,10 @@ export const commands: CliCommand[] = [
         : print(client.planCapacity({ add }), (plan) => planText(plan, paint)),
     ),
 
-  command("capacity raise-full-ratio", "Let a full cluster accept deletions for a limited time")
+  command(
+    "capacity raise-full-ratio",
+    "Raise Ceph's full ratio for a limited time, so that you can delete data from a full cluster",
+  )
     .option("--for <duration>", "time until the ratio is restored, at most 4h (default: 30m)", parseDuration)
     .option(confirmOption, "allow a ratio above 97 %; an OSD that then runs out of space may not start again")
     .run(({ client, print }, { for: seconds, yesIReallyMeanIt: confirmed }) =>
@@ -67,7 +70,7 @@ export function capacityText(report: Capacity, now: string, paint: Paint): strin
       ? ["Pools share the disks, so each WRITABLE figure assumes that no other pool grows."]
       : []),
     ...(pools.some((pool) => fullText(pool) === "unknown")
-      ? ["FULL BY needs one day of usage history."]
+      ? ["The column FULL BY shows a forecast after usage has been recorded for one day."]
       : []),
   ];
   return [

@@ -77,7 +77,7 @@ export const capacityEndpoints = {
     reply: capacity,
   },
   planCapacity: {
-    summary: "What additional disks would gain; changes nothing",
+    summary: "Estimate how much usable space additional disks would add, without changing anything",
     body: z.strictObject({
       add: z.array(z.string().max(1024)).min(1).max(64).describe("disks as NODE=SIZE or NODE=SIZE:CLASS"),
     }),

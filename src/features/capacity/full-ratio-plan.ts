@@ -61,7 +61,7 @@ export function planRaise(facts: RaiseFacts, confirmed: boolean): Pick<Raise, "o
   const state = `osd.${fullest.osd} on ${fullest.host} is ${percent(fullest.fill)} full`;
   if (fullest.fill < original) {
     throw refusal(
-      `no OSD is full: the fullest, ${state}, and writes stop at ${percent(original)}`,
+      `no OSD is full: ${state}, which is the highest usage, and writes stop at ${percent(original)}`,
       "You can delete data without raising the full ratio. Run `microceph capacity` to see how much can still be written.",
     );
   }
@@ -70,12 +70,12 @@ export function planRaise(facts: RaiseFacts, confirmed: boolean): Pick<Raise, "o
   if (needed <= facts.fullRatio) return { original, raised: Number(facts.fullRatio.toFixed(6)) };
   const otherwise = `Add a disk to ${fullest.host} with \`microceph disk add\`, or remove a whole pool with \`microceph pool remove\`; both work while the cluster is full.`;
   if (needed > highestRatio) {
-    throw refusal(`${state}; any further write could leave it unable to start`, otherwise);
+    throw refusal(`${state}; any further write could leave the OSD unable to start`, otherwise);
   }
   const limit = needed <= failsafeRatio ? failsafeRatio : highestRatio;
   if (limit > failsafeRatio && !confirmed) {
     throw refusal(
-      `${state}, so the ratio would have to exceed ${percent(failsafeRatio)}, which uses the reserve of the OSD's database; an OSD that runs out of space may not start again`,
+      `${state}, so the ratio would have to exceed ${percent(failsafeRatio)}, which uses up the space that is reserved for the OSD's database; an OSD that runs out of space may not start again`,
       `${otherwise} To accept the risk, stop all programs that write and run this command again with --yes-i-really-mean-it.`,
     );
   }

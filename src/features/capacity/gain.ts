@@ -99,7 +99,7 @@ function noGainNotes(before: SpaceView, after: SpaceView): string[] {
   const loss =
     "A new disk also reshuffles data on the other disks, which can cost a little space until Ceph's balancer has run.";
   return [
-    `There is no gain for ${poolList([main])}, because ${after.label(changed.limitedBy)} fills first.`,
+    `The new disk adds no usable space to ${poolList([main])}, because ${after.label(changed.limitedBy)} fills first.`,
     ...(changed.writableBytes < main.writableBytes ? [loss] : []),
   ];
 }

@@ -145,19 +145,19 @@ export const diskEndpoints = {
     body: removeDiskRequest,
   },
   planDiskRemoval: {
-    summary: "Predict the effect of removeDisk without changing anything",
+    summary: "Predict the effect of removing an OSD without changing anything",
     params: osdParams,
     body: removeDiskRequest,
     reply: diskPlan,
   },
   planDiskReplacement: {
-    summary: "Predict the effect of replaceDisk without changing anything",
+    summary: "Predict the effect of replacing an OSD's disk without changing anything",
     params: osdParams,
     body: replaceDiskRequest,
     reply: diskPlan,
   },
   planDiskClass: {
-    summary: "Estimate the effect of setDiskClass without changing anything",
+    summary: "Estimate the effect of a new device class for OSDs without changing anything",
     body: diskClassRequest,
     reply: classPlan,
   },

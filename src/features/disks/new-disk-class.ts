@@ -64,7 +64,7 @@ async function planSeparation(
 
   const edits = await automaticSeparation(placement, snapshot, leaving, signal);
   if (edits.length === 0) {
-    const warning = `existing pools use all disks alike, so some of their data ${dryRun ? "would move" : "moves"} to the new ${foreign.join(" and ")} disks; \`microceph advise\` shows how to separate the classes`;
+    const warning = `existing pools are not restricted to a device class, so some of their data ${dryRun ? "would move" : "moves"} to the new ${foreign.join(" and ")} disks; \`microceph advise\` shows how to separate the classes`;
     return { edits, warnings: [warning] };
   }
   const restriction = `existing pools ${dryRun ? "would be restricted to" : "stay on"} the ${present[0]} disks`;
@@ -85,11 +85,11 @@ function shardWarnings(snapshot: PlacementSnapshot, { host, classes }: JoiningDi
 }
 
 function shortText(deviceClass: string): string {
-  return `a disk of the class ${deviceClass} is down or being removed, but its pools cannot use a disk of another class; to let the new disk stand in, run \`microceph disk set-class osd.N --class ${deviceClass} --yes\``;
+  return `a disk of the class ${deviceClass} is down or being removed, but the pools on that class cannot use a disk of another class; to use the new disk in its place, run \`microceph disk set-class osd.N --class ${deviceClass} --yes\``;
 }
 
 function unusedText(deviceClass: string): string {
-  return `no pool uses ${deviceClass} disks yet; once three hosts have one, use them with \`microceph pool create NAME --class ${deviceClass}\`; to let this disk serve the existing pools, give it their class with \`microceph disk set-class\``;
+  return `no pool uses ${deviceClass} disks yet; when three hosts have such a disk, create a pool for them with \`microceph pool create NAME --class ${deviceClass}\`; to let this disk serve the existing pools, give the disk the class of those pools with \`microceph disk set-class\``;
 }
 
 /** Gives an OSD its class before its first start, when it would guess one. Idempotent. */

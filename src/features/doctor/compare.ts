@@ -59,7 +59,7 @@ function rootDaemons({ name, seen: { as_root = [] } }: Examined): Finding[] {
     code: "DAEMONS_RUN_AS_ROOT",
     severity: "info",
     text: `these daemons on ${name} run as root, because ${reason ?? "they have not been restarted since the upgrade"}: ${units.map(({ unit }) => unit).join(", ")}`,
-    remedy: `${reason === null ? "" : "correct that, and then "}restart them when it suits you, with \`ceph orch restart SERVICE\` or at the next reboot`,
+    remedy: `${reason === null ? "" : "correct the cause, and then "}restart these daemons when it suits you, with \`ceph orch restart SERVICE\` or at the next reboot`,
   }));
 }
 

@@ -51,7 +51,7 @@ export function dataEffect(
   if (pools === null || hasCode(symptoms, "MGR_DOWN"))
     return unknown("this node has no current report from a Ceph manager");
   if (pools.some((pool) => pool.unknown > 0) || hasState(/stale|laggy|^(?!.*\bactive\b)/)) {
-    return unknown("Ceph has no current report on parts of it");
+    return unknown("Ceph has no current report on parts of the data");
   }
 
   const names = (buckets: readonly string[]): string => {

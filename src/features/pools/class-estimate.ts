@@ -46,7 +46,7 @@ export async function estimateClassChange(
       : []),
     ...(overlappingPools(applyChanges(snapshot, changes)).length > 0
       ? [
-          "Ceph may not adjust placement groups while some pools have a class and others have none; give the others a class too, with --default or by name",
+          "Ceph may not adjust placement groups while some pools have a class and others have none; move the remaining pools to a class too, by naming them or with --default",
         ]
       : []),
   ];

@@ -75,7 +75,7 @@ export const commands: CliCommand[] = [
     .argument("[pool...]", "pools to move")
     .requiredOption(
       "--class <class>",
-      "the new device class, or any to use the disks of all classes; any requires --default",
+      "the new device class; the value `any` uses the disks of all classes, and requires --default",
       [...deviceClasses, "any"] as const,
     )
     .option("--default", "change the default class, which moves every pool that has no class of its own")
@@ -92,7 +92,7 @@ export const commands: CliCommand[] = [
   command("pool set-rf", "Set the number of replicas (the replication factor) of pools")
     .argument(
       "[pool...]",
-      'pool names; "*" means all pools and the default for new pools; "" or no name means only the default',
+      'pools to change; "*" changes all pools and the default for new pools; with "" or no name, only that default changes',
     )
     .requiredOption("--size <n>", "number of replicas", numberFromOne)
     .option("--dry-run", "show the effect without changing anything")
@@ -109,11 +109,11 @@ export const commands: CliCommand[] = [
 
   command(
     "pool convert",
-    "Keep two replicas on each of two storage hosts, or three replicas once a third host has disks",
+    "Convert pools to the layout for two storage hosts (two replicas on each), or back to three replicas when a third host has disks",
   )
     .argument(
       "[pool...]",
-      "pool names (default: all pools that need converting, and the default for new pools)",
+      "pools to convert; if omitted, all pools are converted, and new pools get the same layout",
     )
     .option("--dry-run", "show the effect without changing anything")
     .option("--yes", "confirm the change from four replicas to three")

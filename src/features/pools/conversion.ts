@@ -76,7 +76,7 @@ export async function previewConversion(
     pools: pools.map(({ name, size, rule }) => ({ pool: name, from: size, from_rule: rule })),
     warnings: lacksWitness
       ? [
-          "Ceph's monitors survive the failure of either host only after a third node has joined; it needs no disk",
+          "add a third node, which needs no disk; until then, the failure of one host can stop Ceph's monitors",
         ]
       : [],
     outlook: outlookOf({ ...after, pools: converted }),

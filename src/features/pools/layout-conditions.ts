@@ -27,7 +27,7 @@ export function layoutConditions({
     // Ceph's balancer takes the replicas to be in pairs. Next to a single replica, it may add a third one to a pair.
     const isAtRisk = [...disks.values()].includes(1);
     const benefit = isAtRisk
-      ? "Ceph's balancer may put three of them on one host, whose failure would then block I/O; to keep three copies on different hosts"
+      ? "Ceph's balancer may put three of the four copies on one host, whose failure would then block I/O; to keep three copies on different hosts"
       : "to keep three copies on different hosts and free a quarter of their space";
     const text = `${disks.size} hosts have disks, but the cluster still keeps four copies of ${wide}; ${benefit}, run: microceph pool convert --yes`;
     return [(isAtRisk ? warning : info)("POOLS_KEEP_FOUR_COPIES", text)];

@@ -103,7 +103,7 @@ export function planStorageLayout(facts: StorageFacts, request: StorageRequest):
   const usesFlash = flash !== undefined && isSeparated;
   if (flash !== undefined && !isSeparated && classesBySpace(disks).length > 1 && chosen === null) {
     notes.push(
-      `Metadata is not placed on the ${flash} disks, because existing pools use all disks alike; see \`microceph advise\`.`,
+      `Metadata is not placed on the ${flash} disks, because the existing pools are not restricted to a device class; see \`microceph advise\`.`,
     );
   }
   const metadata = usesFlash ? classTarget(facts, flash, inClass(disks, flash)) : replicated();
@@ -285,7 +285,7 @@ function checkAutoscaler(
   ];
   throw new MicrocephError(
     "CLASS_NEEDED",
-    `existing pools use all disks alike (${names.slice(0, 3).join(", ")}${names.length > 3 ? ", …" : ""}), so a pool with a device class would stop Ceph from adjusting the placement groups of every pool`,
+    `some existing pools are not restricted to a device class (${names.slice(0, 3).join(", ")}${names.length > 3 ? ", …" : ""}), so a pool with a device class would stop Ceph from adjusting the placement groups of every pool`,
     {
       hint: `Omit --class, or first give those pools a class with \`${command.join(" ")}\`. Nothing was created.`,
     },
@@ -326,7 +326,7 @@ function tooFewDisks(
   ];
   const message = isTwoHosts
     ? `with two storage hosts, only the default class keeps two copies on each host, and ${deviceClass} is not the default class`
-    : `the ${deviceClass} disks can keep at most ${counted(count, "copy", "copies")} apart, but ${defaults.size} are needed`;
+    : `the ${deviceClass} disks can store at most ${counted(count, "copy", "copies")} in separate failure domains, but ${defaults.size} are needed`;
   return new MicrocephError("OSD_NEEDED", message, {
     hint: `Add disks first, or ${choices.join(", or ")}. Nothing was created.`,
   });

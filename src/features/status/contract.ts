@@ -136,7 +136,7 @@ export const statusEndpoints = {
     reply: settings,
   },
   journal: {
-    summary: "Journal entries stored on this node, newest last",
+    summary: "The cluster's decisions (journal entries) that this node has stored, newest last",
     query: z.strictObject({
       limit: z.coerce.number<number>().int().min(1).max(1000).default(100).describe("newest entries"),
     }),

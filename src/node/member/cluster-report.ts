@@ -116,7 +116,7 @@ export function admissionInSight(
 
 /** A refused node is not pending: nobody has to decide on it, but it is there. */
 function denial({ id, name, address }: AdmissionPlan["pending"][number]): { kind: string; detail: string } {
-  const detail = `${name} (${id}) at ${address} was denied; to admit it, run \`microceph mesh approve ${shellWord(name)}\``;
+  const detail = `${name} (${id}) at ${address} was denied admission; to admit it, run \`microceph mesh approve ${shellWord(name)}\``;
   return { kind: "denied-node", detail };
 }
 

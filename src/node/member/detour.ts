@@ -84,7 +84,7 @@ export class Detour {
     if (store.get(keys.elections) !== undefined && this.#isCalm("anywhere")) {
       if (await electByRank(ceph, call))
         this.#deps.log.info(
-          "all network links work again: the monitor with the lowest rank is the monitors' leader again",
+          "all network links work again: Ceph's monitors elect their leader in the default way again",
         );
       store.delete(keys.elections);
     }
@@ -95,7 +95,9 @@ export class Detour {
     if (await this.#deps.needsConnectivity()) {
       store.put(keys.elections, true);
       await electByConnectivity(ceph, call);
-      log.info("a network link is broken: preferring a monitor that reaches all other monitors as leader");
+      log.info(
+        "a network link is broken: Ceph's monitors now elect a leader that can reach all other monitors",
+      );
     }
     const osds = await setPrimaryRole(ceph, await this.#deps.osds(), "avoided", call);
     if (osds.length > 0)

@@ -91,7 +91,7 @@ export async function takeElectorate(
   const reason =
     peers === null
       ? `any member may be a voter, as requested by ${by}`
-      : `${counted(peers.length, "member")} may vote, as requested by ${by}`;
+      : `${counted(peers.length, "member")} may be voters, as requested by ${by}`;
   await runtime.voter.decide({ kind: electorateKind, body: { peers }, agent: null, reason });
 }
 
@@ -100,6 +100,6 @@ function requireVote(runtime: KnowsMembers, from: PeerId): void {
   const voters = runtime.voters().flatMap((peer) => runtime.journal.members().get(peer)?.handle ?? []);
   throw new MicrocephError(
     "SETTING_REFUSED",
-    `only a voter can change which members may vote: run this command on ${voters.sort().join(" or ")}`,
+    `only a voter can change which members may be voters: run this command on ${voters.sort().join(" or ")}`,
   );
 }

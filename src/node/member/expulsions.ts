@@ -61,7 +61,7 @@ export async function takeJudgement(
   const { peer, leaving } = judgement.parse(body);
   requireSay(runtime, from);
   const member = runtime.journal.members().get(peer);
-  if (member === undefined) throw new MicrocephError("NOT_FOUND", "the journal lists no such member");
+  if (member === undefined) throw new MicrocephError("NOT_FOUND", "the cluster has no such member");
   const before = expelledBy(runtime.journal.entries()).get(peer) ?? null;
   if (before === leaving) return;
   const by = runtime.journal.members().get(from)?.handle ?? "a member";

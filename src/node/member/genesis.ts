@@ -72,7 +72,9 @@ export function genesisPlanner(
         acceptors: founded.acceptors,
       };
       const reason =
-        founded.acceptors.length === 0 ? "requested by an operator" : "created automatically by fresh nodes";
+        founded.acceptors.length === 0
+          ? "requested by an operator"
+          : "created automatically by new nodes that discovered each other";
       const draft = {
         kind: foundKind,
         body: { ...body, acceptors: [...body.acceptors], ...specOf(runtime).origin } as Json,

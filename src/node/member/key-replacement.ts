@@ -28,7 +28,7 @@ export function keyReplacementPlanner({ journal }: ReadsJournal): Planner {
       .slice(0, mostRemoved);
     if (gone.length === 0) return [];
     const removed = gone.map(({ peer }) => peer);
-    const reason = `the cluster's key was known to ${gone.map(({ handle }) => handle).join(", ")}, which the cluster has removed`;
+    const reason = `the cluster's signing key must be replaced, because removed members know it: ${gone.map(({ handle }) => handle).join(", ")}`;
     return [{ kind: replaceKeyKind, body: { removed }, agent: null, reason, lane: replaceKeyKind }];
   };
 }

@@ -62,7 +62,10 @@ export function offerMaps(runtime: MemberContext): () => void {
   let busy = false;
   return mesh.offerTunnel(service, (from) => {
     if (busy)
-      throw new MicrocephError("RECOVERY_REFUSED", "this node is already serving another monitor rebuild");
+      throw new MicrocephError(
+        "RECOVERY_REFUSED",
+        "this node is already sending its OSDs' cluster maps for another rebuild of the monitors",
+      );
     busy = true;
     const [ours, theirs] = duplexPair();
     serve(runtime, from, ours)
@@ -118,10 +121,10 @@ async function mayAsk(runtime: MemberContext, from: PeerId, id: EntryId, signal:
   if (entry === undefined || body?.builder !== from || !isAsked) {
     throw new MicrocephError(
       "RECOVERY_REFUSED",
-      "no decision authorises this member to request cluster maps from the OSDs",
+      "the request for the OSDs' cluster maps was refused, because the requesting member was not chosen to rebuild the monitors",
     );
   }
   if (!(await confirmSomewhere(runtime, entry, signal))) {
-    throw new MicrocephError("RECOVERY_REFUSED", `decision ${id} is no longer open`);
+    throw new MicrocephError("RECOVERY_REFUSED", `decision ${id} has already been completed or cancelled`);
   }
 }

@@ -94,11 +94,16 @@ export class MemberUpkeep {
         for (const { osd } of await listLocalOsds({ paths })) await slowDown(paths, "osd", String(osd));
         await endMgrStart(cephNode.deps, runtime.handle);
         if (told.includes(true))
-          log.info("the cluster is idle: restored the normal timers of Ceph's daemons");
+          log.info(
+            "the cluster is idle, so the intervals that were shortened to speed up Ceph's start are back to normal",
+          );
         await giveMemoryBack(this.#stop.signal);
       },
       onError: (error) =>
-        log.warn({ error: messageOf(error) }, "could not restore the normal timers of Ceph's daemons"),
+        log.warn(
+          { error: messageOf(error) },
+          "could not restore the intervals that were shortened to speed up Ceph's start",
+        ),
     });
     this.#reports = new OsdReports({
       paths: () => cephNode.deps.paths,

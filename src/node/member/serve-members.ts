@@ -86,7 +86,7 @@ export function serveMembers(runtime: MemberContext): void {
     if (!runtime.journal.members().has(from)) {
       throw new MicrocephError(
         "NOT_READY",
-        "this member's copy of the journal does not list the requesting node yet",
+        "this member has not yet learned that the requesting node is a member",
       );
     }
     const request = forwardBody.parse(body);
@@ -126,7 +126,7 @@ async function requireDecided(
     if (isMicrocephError(error, "USAGE")) {
       deps.log.warn(
         { from, entry: order.entry },
-        "a member sent a task that matches no decision in the journal",
+        "refused a task from another member, because the cluster has recorded no decision for that task",
       );
     }
     throw error;

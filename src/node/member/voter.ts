@@ -161,7 +161,7 @@ export class Voter {
     const key = await this.#parts.control.keys.read();
     const { journal, deps } = this.#runtime;
     const member = journal.members().get(peer);
-    if (member === undefined) throw new MicrocephError("NOT_FOUND", "the journal lists no such member");
+    if (member === undefined) throw new MicrocephError("NOT_FOUND", "the cluster has no such member");
     const { handle, certificate } = member;
     const { generation, decision } = certificate;
     return certificateFor({ peer, handle, generation, decision }, key, { journal, now: deps.now() });
@@ -282,7 +282,7 @@ export class Voter {
     if (!isAlone)
       throw new MicrocephError(
         "NOT_READY",
-        "the other voter came back before this node had become the only voter",
+        "this node did not become the only voter, because the other voter came back online",
       );
   }
 

@@ -15,7 +15,7 @@ export function meshMetrics({
     },
     {
       name: "microceph_presence_doubt_ratio",
-      help: "Factor by which this node extends its failure timeouts because of its own poor health; 1 means no extension.",
+      help: "Factor by which this node extends its failure timeouts because it is overloaded or poorly connected itself; 1 means no extension.",
       read: () => presence.stretch,
     },
     {

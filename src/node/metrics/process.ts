@@ -61,7 +61,7 @@ export function processMetrics({ loop, events, lobby, version, startedAt }: Proc
     },
     {
       name: "microceph_events_emitted_total",
-      help: "Events in this node's stream since the daemon started.",
+      help: "Events that this node has emitted since the daemon started.",
       read: () => events.counters().emitted,
     },
     {
@@ -71,7 +71,7 @@ export function processMetrics({ loop, events, lobby, version, startedAt }: Proc
     },
     {
       name: "microceph_lobby_requests_total",
-      help: "Requests to the lobby, by outcome; dropped requests are labelled with the reason.",
+      help: "Requests on the port for joining nodes (the lobby), by outcome; dropped requests are labelled with the reason.",
       read: () => labelled("outcome", lobby.counters()),
     },
   ];

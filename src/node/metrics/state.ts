@@ -17,12 +17,12 @@ export function stateMetrics(member: MemberContext): Metric[] {
     },
     {
       name: "microceph_lease_held",
-      help: "1 when this node holds the lease.",
+      help: "1 if this node is the cluster's leader.",
       read: () => (quorum.report().holder === self ? 1 : 0),
     },
     {
       name: "microceph_quorum",
-      help: "1 when decisions can be made.",
+      help: "1 if the voters have a quorum, so that the cluster can make changes.",
       read: () => (quorum.report().ok ? 1 : 0),
     },
     {
@@ -32,17 +32,17 @@ export function stateMetrics(member: MemberContext): Metric[] {
     },
     {
       name: "microceph_journal_revision",
-      help: "Newest record in this node's copy of the journal.",
+      help: "Number of the newest record in this node's copy of the journal, the cluster's log of decisions.",
       read: () => journal.head()?.revision ?? 0,
     },
     {
       name: "microceph_journal_lag_records",
-      help: "Records that another member is known to have and that this node's copy of the journal lacks.",
+      help: "Number of records by which this node's copy of the journal (the cluster's log of decisions) lags behind other members.",
       read: () => Math.max(0, journalSync.heard - (journal.head()?.revision ?? 0)),
     },
     {
       name: "microceph_journal_age_seconds",
-      help: "Age of the newest record, by its writer's clock.",
+      help: "Age of the newest record in the journal (the cluster's log of decisions).",
       read: () => {
         const last = journal.last();
         return last === null ? null : Math.max(0, (deps.now() - Date.parse(last.at)) / 1000);
@@ -50,12 +50,12 @@ export function stateMetrics(member: MemberContext): Metric[] {
     },
     {
       name: "microceph_document_changes",
-      help: "Changes in the cluster document.",
+      help: "Number of changes in the history of the cluster's shared configuration (the document).",
       read: () => document.size().changes,
     },
     {
       name: "microceph_document_bytes",
-      help: "Size of the cluster document on disk: its snapshot and the changes since.",
+      help: "Size on disk of the cluster's shared configuration (the document), including its recent changes.",
       read: () => document.size().bytes,
     },
   ];

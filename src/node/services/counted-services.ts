@@ -51,7 +51,7 @@ export function configureCounted(
   if (invalid !== undefined) {
     throw new MicrocephError(
       "USAGE",
-      `Ceph does not accept ${invalid.handle}, the handle of ${invalid.name}, as the name of a metadata server: choose another member`,
+      `Ceph does not accept ${invalid.handle} as the name of a metadata server, and that is the name of ${invalid.name} in Ceph: choose another member`,
     );
   }
   if (type === "mon") requireElectable(cluster, members);
@@ -62,7 +62,7 @@ export function configureCounted(
   if (wanted.size > monitorCount) {
     throw new MicrocephError(
       "TOO_MANY_MONITORS",
-      `monitors would be pinned to ${namesOf(cluster, [...wanted]).join(", ")}, but a cluster of this size has only ${monitorCount}`,
+      `monitors would be enabled on ${namesOf(cluster, [...wanted]).join(", ")}, but a cluster of this size runs only ${monitorCount}`,
       { data: { seats: monitorCount } },
     );
   }

@@ -105,7 +105,7 @@ export async function assertInstalled<Member extends { readonly name: string }>(
   const packages = needed.filter((one) => missing.has(one));
   throw new MicrocephError(
     "MISSING_PROGRAM",
-    `${without.sort().join(", ")} cannot run ${service.type} yet. Install there: apt-get install ${packages.join(" ")}`,
+    `${without.sort().join(", ")} cannot run ${service.type} until the required packages are installed there: apt-get install ${packages.join(" ")}`,
     { data: { packages, nodes: without } },
   );
 }

@@ -146,7 +146,10 @@ export const damagedGroups: Rule = (situation, open) => {
       code: "COPIES_DIFFER",
       title: `A scrub found that the copies of some data differ (placement ${groups.length === 1 ? "group" : "groups"} ${listed(groups)}).`,
       data: situation.data(),
-      action: { text: "Repair them from the intact copies:", command: repairCommand(groups) },
+      action: {
+        text: "Repair these placement groups from the intact copies:",
+        command: repairCommand(groups),
+      },
       explains,
     },
   ];

@@ -152,7 +152,9 @@ function daemonFailure(situation: Situation, { name, handle }: MemberStatus, kin
       ...(kind === "mon" ? monitorEffect(situation) : []),
     ],
     automatic:
-      exit === undefined ? null : `${name} keeps restarting it, so it recovers as soon as the cause is gone.`,
+      exit === undefined
+        ? null
+        : `${name} keeps restarting the daemon, so the daemon recovers as soon as the cause is gone.`,
     action: daemonAction({
       node: name,
       daemon,
@@ -204,9 +206,9 @@ function daemonAction({ node, daemon, subject, error, hasExited }: FailedDaemon)
     return { text: `Free up space on the system disk of ${node}.`, command: null };
   }
   if (!hasExited)
-    return { text: "If it does not recover within a few minutes, restart it:", command: restart };
+    return { text: "If the daemon does not recover within a few minutes, restart it:", command: restart };
   return {
-    text: `If it does not recover within a few minutes, read its log on ${node}. This command shows what the cluster has tried:`,
+    text: `If the daemon does not recover within a few minutes, read its log on ${node}. This command shows what the cluster has tried:`,
     command: `microceph explain ${shellWord(subject)}`,
   };
 }

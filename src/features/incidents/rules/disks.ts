@@ -114,7 +114,7 @@ function outage(situation: Situation, disk: DiskFacts, own: readonly Symptom[]):
       situation,
       disk,
       device,
-      "Check its cables. The OSD starts by itself when the disk is back.",
+      "Check the disk's cables. The OSD starts by itself when the disk is back.",
     );
     return {
       code: "DISK_MISSING",
@@ -140,7 +140,7 @@ function outage(situation: Situation, disk: DiskFacts, own: readonly Symptom[]):
   const isMissed = hasCode(situation.symptoms, "OSD_DOWN") || map?.in === false;
   if (exit === undefined && !isMissed) return null;
   if (disk.path === null && situation.mesh.members.some(({ name }) => name === node)) {
-    const text = `If its disk is still in ${node}, run \`microceph disk adopt\` there. Otherwise, unless a replacement is running already, run:`;
+    const text = `If the OSD's disk is still in ${node}, run \`microceph disk adopt\` there. Otherwise, unless a replacement is running already, run:`;
     const action = { text, command: `microceph disk replace ${osd} PATH` };
     return { code: "OSD_DOWN", title: `osd.${osd} has no disk on ${node}.`, automatic, action };
   }
@@ -180,9 +180,12 @@ function warning(situation: Situation, disk: DiskFacts, own: readonly Symptom[])
       code: "DISK_DAMAGED_DATA",
       severity: "error",
       title: titleOf(disk, device, "has returned damaged data"),
-      evidence: [`A scrub found that its copies are unreadable or wrong in ${groups}.`, ...signs],
+      evidence: [
+        `A scrub found that the copies on this disk are unreadable or wrong in ${groups}.`,
+        ...signs,
+      ],
       action: {
-        text: `Repair them from the other copies. If this happens again, replace the disk with \`microceph disk replace ${disk.osd} PATH\`.`,
+        text: `Repair the damaged copies from the intact copies. If this happens again, replace the disk with \`microceph disk replace ${disk.osd} PATH\`.`,
         command: repairCommand(damagedGroups),
       },
     };

@@ -311,7 +311,7 @@ describe("seats", () => {
     silent = true;
     expect(await plan("seats")).toEqual([]);
     expect(reasons.get("seats")).toEqual([
-      "the cluster has the 3 voters that it needs, but the leader reaches no quorum of monitors",
+      "the cluster has the 3 voters that it needs, but the leader cannot reach a majority of Ceph's monitors",
     ]);
   });
 

@@ -251,7 +251,7 @@ describe("a disk in a third host", () => {
 
 describe("a disk failure that would fill the other disk of its host", () => {
   it.each([
-    [110, [{ code: "NO_SPACE_TO_RECOVER", text: expect.stringContaining("would need 110 % of its size") }]],
+    [110, [{ code: "NO_SPACE_TO_RECOVER", text: expect.stringContaining("would become 110 % full") }]],
     [80, []],
   ])("is reported with %i GiB stored", async (storedGib, expected) => {
     const hosts = { n1: [100, 100], n2: [100, 100], n3: [100, 100] };

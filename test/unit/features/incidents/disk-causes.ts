@@ -79,7 +79,7 @@ export const diskCauses: Case[] = [
     osdExited(3, "/dev/sdb is missing"),
     "warning osd:3 DISK_MISSING",
     "sdb in n3 has disappeared",
-    "Check its cables.",
+    "Check the disk's cables.",
   ],
   [
     "an intact disk that the OSD may not open",

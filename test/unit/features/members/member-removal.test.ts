@@ -178,7 +178,7 @@ describe("a confirmed downgrade for a dead member, whose OSD Ceph shows as empty
 
   it("is not made while the room is unknown", async () => {
     isReported = false;
-    expect(await giveWay()).toEqual(skipped("has reported the usage"));
+    expect(await giveWay()).toEqual(skipped("to report how full each OSD is"));
   });
 });
 

@@ -103,7 +103,9 @@ describe("on mixed disks", () => {
 
   it("does not make a class the default that is too small for the other pools", async () => {
     const ceph = await fresh({ n1: [100, "10 ssd"], n2: [100] });
-    await expect(pool(ceph, { class: "hdd", size: 2 })).rejects.toThrow("use all disks alike");
+    await expect(pool(ceph, { class: "hdd", size: 2 })).rejects.toThrow(
+      "are not restricted to a device class",
+    );
   });
 
   it("warns of a class that is on one host", async () => {

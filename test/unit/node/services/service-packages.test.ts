@@ -15,7 +15,8 @@ it("names hosts, packages and what to type", async () => {
   const ask = lacking({ n1: ["keepalived"], n3: ["haproxy", "keepalived", "rbd-mirror"] });
   await expect(assertInstalled(ingressKind, { members, ask })).rejects.toMatchObject({
     code: "MISSING_PROGRAM",
-    message: "n1, n3 cannot run ingress yet. Install there: apt-get install haproxy keepalived",
+    message:
+      "n1, n3 cannot run ingress until the required packages are installed there: apt-get install haproxy keepalived",
   });
 });
 
@@ -24,7 +25,7 @@ it("is content with as many hosts as are wanted, wherever they are", async () =>
   await assertInstalled(s3Kind, { members, ask, count: 2 });
   await assertInstalled(s3Kind, { members, ask: lacking({}), count: 9 });
   await assertInstalled(s3Kind, { members, ask: lacking({ n1: ["haproxy"] }) });
-  await expect(assertInstalled(s3Kind, { members, ask, count: 3 })).rejects.toThrow(/^n1 cannot run rgw yet/);
+  await expect(assertInstalled(s3Kind, { members, ask, count: 3 })).rejects.toThrow(/^n1 cannot run rgw until/);
 });
 
 it("lists what is not there, by Debian's names", () => {
