@@ -1,20 +1,24 @@
-// One voter runs every service and the active manager, and so sends every kind of probe. It is compared with a voter
-// without services during the same seconds; neither is the leader. The same difference during a maintenance, in which
-// a member probes nothing, is the cost of the services' reconcilers, and is subtracted.
+// One host runs every service and the active manager, and so gets every kind of probe. The probes cost far less than
+// the variation in a daemon's processor time, so probe-runner.ts sends them from a process of its own.
 import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { processesOf } from "../../scripts/lab/processes.ts";
 import { enableManagerModules, enableServices } from "../lab/support/all-services.ts";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
-import { daemonCost } from "../lab/support/daemon-cost.ts";
+import { processorSeconds } from "../lab/support/daemon-cost.ts";
 import { configWithDashboard } from "../lab/support/dashboard.ts";
 import { healthyTrio, trio } from "../lab/support/healthy-trio.ts";
 import type { Bench, Comparison } from "./bench.ts";
-import { load } from "./processor-load.ts";
 
-/** A daemon collects its garbage 30 s after the last decision. */
-const settleMs = 35_000;
+const host = "n2";
+const periodsPerMinute = 6;
+/** The probes of twenty minutes, sent without a pause, stand out from what the services use when they are idle. */
+const fastPeriods = 120;
+/** In three periods, every kind of probe is sent at least once. */
+const pacedPeriods = 3;
+const answeringPrograms = /(?:radosgw|ganesha\.nfsd|haproxy|-mirror|ceph-mgr|ceph-osd)$/;
 
 /** Fails the active manager over until it runs on this node. */
 async function moveManager(cluster: LabCluster, node: string): Promise<void> {
@@ -32,7 +36,7 @@ async function moveManager(cluster: LabCluster, node: string): Promise<void> {
 
 export const bench: Bench = {
   name: "probes",
-  about: "processor time that the probes of all services add to a daemon",
+  about: "processor time of sending and answering the probes of all services",
   runs: 5,
   warmUps: 0,
   async open(say) {
@@ -42,30 +46,38 @@ export const bench: Bench = {
     const { lab, cluster } = await healthyTrio("bench-probes");
     stack.defer(() => lab.down());
     await enableManagerModules(cluster);
-    const { name: leader } = await cluster.holder("n1");
-    const [host = "", idle = ""] = trio.filter((node) => node !== leader);
     await enableServices(cluster, host);
-    await cluster.run("n1", "cluster", "maintenance", "enter", host);
     await moveManager(cluster, host);
-    await delay(settleMs);
+    await cluster.healthy("n1");
+    const { ip } = await lab.node(host);
+    const runner = [process.execPath, join(import.meta.dirname, "probe-runner.ts"), host, ip];
+    const probe = async (paced: number): Promise<number> =>
+      Number(await lab.run(host, [...runner, String(fastPeriods), String(paced)], minutes(3)));
+    await lab.waitFor("every service to answer its probe", () => probe(0).then(() => true), minutes(2));
 
-    const excess = async (signal: AbortSignal): Promise<number> => {
-      const loadOf = (node: string): Promise<number> => load([daemonCost(lab, node).pid], signal);
-      const [withServices, without] = await Promise.all([loadOf(host), loadOf(idle)]);
-      say(`with services ${withServices.toFixed(2)} s/min, without ${without.toFixed(2)} s/min`);
-      return withServices - without;
+    const secondsDuring = async (work: () => Promise<unknown>): Promise<number> => {
+      const pids = trio
+        .flatMap((node) => processesOf(lab.hosts.node(node).holder))
+        .flatMap(({ pid, args }) => (answeringPrograms.test(args[0] ?? "") ? pid : []));
+      const total = (): number => pids.reduce((sum, pid) => sum + processorSeconds(pid), 0);
+      const before = total();
+      await work();
+      return total() - before;
     };
-    const { signal } = new AbortController();
-    const withoutProbes = ((await excess(signal)) + (await excess(signal))) / 2;
-    say(`without probes, the services add ${withoutProbes.toFixed(2)} s/min`);
-    await cluster.run("n1", "cluster", "maintenance", "exit", host);
-
     const comparison: Comparison = {
       title: "processor time of the probes",
       unit: "s/min",
       reference: "nothing",
       absoluteAim: 0.2,
-      ours: async (turn) => (await excess(turn)) - withoutProbes,
+      ours: async (signal) => {
+        const sending = (await probe(pacedPeriods)) * (periodsPerMinute / pacedPeriods);
+        const start = performance.now();
+        const probed = await secondsDuring(() => probe(0));
+        const idle = await secondsDuring(() => delay(performance.now() - start, undefined, { signal }));
+        const answering = (probed - idle) * (periodsPerMinute / fastPeriods);
+        say(`sending takes ${sending.toFixed(3)} s/min, and answering ${answering.toFixed(3)} s/min`);
+        return sending + answering;
+      },
     };
     const kept = stack.move();
     return { comparisons: [comparison], dispose: () => kept.disposeAsync() };
