@@ -41,7 +41,8 @@ export const errorCodes = {
     http: 503,
     exit: 3,
     meaning: "microcephd does not respond on the control socket.",
-    remedy: "Start microcephd. If it uses a different state directory, pass that directory with --state-dir.",
+    remedy:
+      "Start microcephd. If it does not start, `journalctl -u microcephd` or `snap logs microceph` shows why. If it uses a different state directory, pass that directory with --state-dir.",
   },
   DAEMON_RUNNING: {
     http: 409,

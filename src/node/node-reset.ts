@@ -55,9 +55,9 @@ export async function checkReset(
   const osds = await listLocalOsds({ paths: cephPaths(daemon.settings.stateDir) });
   if (osds.length > 0 && !keepDisks) {
     const names = osds.map(({ osd }) => `osd.${osd}`).join(", ");
-    refuse(
-      `this node has ${names}; to reset it and leave the data on the disks unchanged, run: microceph cluster reset --keep-disks`,
-    );
+    throw new MicrocephError("RESET_REFUSED", `this node has ${names}`, {
+      hint: "To reset the node and leave the data on its disks unchanged, run: microceph cluster reset --keep-disks",
+    });
   }
 }
 

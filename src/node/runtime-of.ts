@@ -12,7 +12,7 @@ import type { NodeContext } from "./node-context.ts";
 export function runtimeOf(daemon: NodeContext): MemberContext {
   if (daemon.cluster !== null) return daemon.cluster;
   assertStarted(daemon);
-  throw notInitialized();
+  throw notInitialized(daemon.membership.lifecycle.state);
 }
 
 /** Throws DUPLICATE_NODE on a blocked machine, and NOT_READY during the startup check for duplicates. */

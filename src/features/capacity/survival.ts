@@ -47,7 +47,7 @@ export function survivalOf(
   ];
   if (disks === 0) {
     const osds = pools.flatMap(({ tolerates }) => osdsOf(tolerates));
-    return { hosts, disks, text: `not the failure of ${either(osds)}`, reasons };
+    return { hosts, disks, text: `no failure of ${either(osds)}`, reasons };
   }
   const critical = [...monitorHosts, ...pools.flatMap(({ tolerates }) => hostsOf(tolerates))];
   return { hosts, disks, text: `any ${countOf(disks, "disk")}, but not host ${either(critical)}`, reasons };

@@ -1,5 +1,6 @@
 import type { Condition } from "../../api/contract/health.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
+import { isOffline } from "../../mesh/presence/presence-member.ts";
 import type { Call } from "../../node/call.ts";
 import type { Guards } from "../../node/feature.ts";
 import { type NamedMember, namedMembers, presenceOf } from "../../node/member/cluster-report.ts";
@@ -75,8 +76,8 @@ function refuseStranding({ daemon: { cluster } }: Call, nodes: readonly string[]
   const records = cluster === null ? [] : clientRecords(cluster);
   if (cluster === null || records.length === 0) return;
   const vacating = nodes.flatMap((node) => findMember(cluster, node) ?? []);
-  // The monitor of a failed member helps no client, and its removal must not wait for one.
-  if (vacating.every(({ id }) => presenceOf(cluster, id) === "failed")) return;
+  // The monitor of an offline member helps no client, and its removal must not wait for one.
+  if (vacating.every(({ id }) => isOffline(presenceOf(cluster, id)))) return;
   const staying = plannedMembers(cluster).filter(
     ({ peer, leaving }) => leaving === null && !(leaves && vacating.some(({ id }) => id === peer)),
   );

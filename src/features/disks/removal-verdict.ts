@@ -21,6 +21,8 @@ export interface Leavers {
   readonly how: string;
 }
 
+const erasureHint = "add a disk first, because an erasure-coded pool cannot have fewer shards";
+
 export interface RemovalQuestion {
   readonly leavers: Leavers;
   readonly confirmDowngrade: boolean;
@@ -79,7 +81,7 @@ export async function judgeRemoval(
       forecast,
       new MicrocephError(
         "OSD_NEEDED",
-        `${name} is needed: without it, ${summarize(pools.map(unmappableText))} (${leavers.how})${downNote}${otherClassNote(forecast, pools)}`,
+        `${name} is needed: without it, ${summarize(pools.map(unmappableText))} (${pools.some(({ erasure }) => erasure) ? erasureHint : leavers.how})${downNote}${otherClassNote(forecast, pools)}`,
         { data: { osds: [...osds], pools: pools.map((pool) => pool.name), ...countsOf(pools) } },
       ),
     );

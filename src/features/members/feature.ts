@@ -30,7 +30,7 @@ export const feature: Feature<typeof clusterEndpoints> = {
     members: (_, { daemon }) => {
       const { members } = meshStatusOf(daemon);
       const { cluster } = daemon;
-      if (members.length === 0 || cluster === null) throw notInitialized();
+      if (members.length === 0 || cluster === null) throw notInitialized(daemon.membership.lifecycle.state);
       return members.map(
         (member): ClusterMember => ({
           name: member.name,

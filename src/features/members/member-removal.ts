@@ -5,6 +5,7 @@ import { quorumSize } from "../../ceph/plan/quorum.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import { shellWord } from "../../ids/shell-word.ts";
+import { isOffline } from "../../mesh/presence/presence-member.ts";
 import { DecisionWait } from "../../node/decision-wait.ts";
 import { defineJob } from "../../node/define-job.ts";
 import { type NamedMember, namedMembers, osdsOf, presenceOf } from "../../node/member/cluster-report.ts";
@@ -111,9 +112,14 @@ function outline(
     );
   }
   const state = presenceOf(cluster, id);
-  const dead = request.dead || (request.force && state === "failed");
-  if (dead && state !== "failed") {
-    throw new MicrocephError("MEMBER_ALIVE", `${name} is ${state}, not failed`, { data: { node: name } });
+  const dead = request.dead || (request.force && isOffline(state));
+  if (dead && !isOffline(state)) {
+    const reason =
+      state === "alive" ? `${name} is online` : `the cluster has not confirmed yet that ${name} is down`;
+    throw new MicrocephError("MEMBER_ALIVE", `${reason}, so it cannot be removed with --dead`, {
+      data: { node: name },
+      ...(state !== "alive" && { hint: "Run the command again in a minute. Nothing was changed." }),
+    });
   }
   if (!dead && state === "failed") {
     throw new MicrocephError(
@@ -312,7 +318,11 @@ function memberNamed(cluster: KnowsMembers, text: string, isFormer = false): Nam
   } catch (error) {
     if (!isMicrocephError(error, "NOT_FOUND")) throw error;
     // The charm recognises by this wording that a unit has already been removed.
-    throw new MicrocephError("NOT_FOUND", `cluster member not found: ${error.message}`, { data: error.data });
+    // It must not suggest a similar name, because the user may then remove the wrong member.
+    throw new MicrocephError("NOT_FOUND", `cluster member not found: no node matches "${text}"`, {
+      data: error.data,
+      hint: "The node may have been removed already. `microceph cluster list` shows the members.",
+    });
   }
 }
 
@@ -323,7 +333,7 @@ async function progressOf(
   drain: DrainProgress,
   signal: AbortSignal,
 ): Promise<[number, string]> {
-  if (leaving === "moving" && peer !== cluster.self && cluster.presence.stateOf(peer) === "failed") {
+  if (leaving === "moving" && peer !== cluster.self && isOffline(cluster.presence.stateOf(peer))) {
     return [
       10,
       `${name} is unreachable; if it is permanently lost, run: microceph cluster remove ${shellWord(name)} --dead`,

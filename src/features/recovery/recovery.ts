@@ -1,6 +1,7 @@
 import { z } from "zod";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
+import { isOffline } from "../../mesh/presence/presence-member.ts";
 import { defineJob, type MemberWork } from "../../node/define-job.ts";
 import type { Handler } from "../../node/feature.ts";
 import { fsidOf, recoveryOf } from "../../node/member/cluster-facts.ts";
@@ -87,7 +88,7 @@ export const planRecovery: Handler<"planRecovery"> = async (_, { cluster, daemon
   const { members, refused, generation } = await survey(cluster, signal);
   const { nodes } = cluster.document.view();
   const monitors = new Set(cluster.deps.cephNode.access?.monitors.map(({ name }) => name));
-  const lost = members.filter(({ voter, presence }) => voter && presence === "failed");
+  const lost = members.filter(({ voter, presence }) => voter && isOffline(presence));
   const lostMonitors = lost.filter(({ handle }) => monitors.has(handle ?? ""));
   const names = lost.map(({ name }) => name).join(", ");
   return {
@@ -120,15 +121,15 @@ function declared(cluster: KnowsMembers, { members, refused }: Survey, names: re
   if (refused !== null) throw new MicrocephError("RECOVERY_REFUSED", refused);
   const chosen = calledLost(cluster, names);
   const state = new Map(members.map((member) => [member.id, member]));
-  const alive = chosen.find((id) => state.get(id)?.presence !== "failed");
+  const alive = chosen.find((id) => !isOffline(state.get(id)?.presence));
   if (alive !== undefined) {
     throw new MicrocephError(
       "RECOVERY_REFUSED",
-      `${state.get(alive)?.name} is ${state.get(alive)?.presence}, not failed`,
+      `${state.get(alive)?.name} cannot be declared lost, because it is still online or has only just stopped responding`,
     );
   }
   const missing = members.find(
-    ({ id, voter, presence }) => voter && presence === "failed" && !chosen.includes(id),
+    ({ id, voter, presence }) => voter && isOffline(presence) && !chosen.includes(id),
   );
   if (missing !== undefined) {
     throw new MicrocephError(
@@ -150,7 +151,7 @@ async function surveyOnceCertain(names: readonly string[], tools: MemberWork): P
     const found = await survey(cluster, tools.signal);
     const chosen = calledLost(cluster, names);
     const unsure = found.members.filter(
-      ({ id, presence, last }) => chosen.includes(id) && presence !== "failed" && last === null,
+      ({ id, presence, last }) => chosen.includes(id) && !isOffline(presence) && last === null,
     );
     if (found.refused !== null || unsure.length === 0 || performance.now() >= end) return found;
     tools.report(5, `confirming that ${unsure.map(({ name }) => name).join(", ")} cannot be reached`);

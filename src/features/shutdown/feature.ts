@@ -1,4 +1,5 @@
 import type { Feature } from "../../node/feature.ts";
+import { placedKeys } from "../../node/services/placed-keys.ts";
 import { connectedClients } from "../config/connected-clients.ts";
 import { shutdownConditions } from "./conditions.ts";
 import { shutdownEndpoints } from "./contract.ts";
@@ -20,6 +21,9 @@ export const feature: Feature<typeof shutdownEndpoints> = {
   handlers: {
     planShutdown: async (_, { cluster, signal }) => {
       const { users } = await connectedClients(cluster, signal);
+      // The shutdown itself stops the cluster's gateways.
+      const own = new Set(placedKeys(cluster).map(({ entity }) => entity));
+      const clients = users.filter(({ entity }) => !own.has(entity));
       const reachable = reachableMembers(cluster);
       const answers = await Promise.allSettled(reachable.map(({ id }) => stageOf(cluster, id, signal)));
       const namesThat = (status: "fulfilled" | "rejected"): string[] =>
@@ -27,7 +31,7 @@ export const feature: Feature<typeof shutdownEndpoints> = {
       return {
         members: namesThat("fulfilled").sort(),
         unreachable: [...unreachableNames(cluster), ...namesThat("rejected")].sort(),
-        clients: [...new Set(users.map(({ client, entity }) => `${client} (${entity})`))].sort(),
+        clients: [...new Set(clients.map(({ client, entity }) => `${client} (${entity})`))].sort(),
       };
     },
     shutDownCluster: (request, { join }) => join(shutdownJob, request),

@@ -7,6 +7,11 @@ import type { Rumour } from "./rumour.ts";
  */
 export type PresenceState = "alive" | "suspect" | "failed" | "left";
 
+/** Whether a member is known to be down. A member that announced its shutdown stays `left`, and never becomes `failed`. */
+export function isOffline(state: PresenceState | undefined): boolean {
+  return state === "failed" || state === "left";
+}
+
 interface Vote {
   readonly reached: boolean;
   /** Waking clock. */

@@ -3,6 +3,7 @@ import type { ClusterState, VirtualIp } from "../../control/services/daemon-kind
 import { type Deployed, deployedDaemons } from "../../control/services/placed-daemons.ts";
 import { desiredSpec, type PlacementSpec, type ServiceKind } from "../../control/services/service-kind.ts";
 import type { PeerId } from "../../ids/ids.ts";
+import { isOffline } from "../../mesh/presence/presence-member.ts";
 import { type NamedMember, namedMembers, presenceOf } from "../member/cluster-report.ts";
 import type { MemberContext } from "../member/member-context.ts";
 import type { KnowsMembers, KnowsServices, ReadsDocument } from "../member/member-roles.ts";
@@ -55,11 +56,10 @@ export function placedReport(
     const isNamed = spec?.targets.includes(id) === true;
     const config = deployed?.config ?? (spec !== null && isNamed ? kind.configFor(spec, id) : undefined);
     if (config === undefined) return [];
-    const isOffline = ["failed", "left"].includes(presenceOf(cluster, id));
     const { failing = [], notAnswering = [] } = facts[id] ?? {};
     const isFailing =
       failing.includes(kind.type) || notAnswering.some(({ service }) => service === kind.type);
-    const settled = isOffline || isFailing ? "waiting" : "placed";
+    const settled = isOffline(presenceOf(cluster, id)) || isFailing ? "waiting" : "placed";
     const state = deployed === undefined ? "waiting" : deployed.open ? "being placed" : settled;
     const address = (spec && kind.virtualIp?.(spec).address) ?? cluster.publicAddress(id);
     const url = address === null ? null : (kind.url?.(config, address, { spec, services }) ?? null);

@@ -72,7 +72,7 @@ describe("what the cluster survives", () => {
 
   it("counts OSDs that went down after the reading", async () => {
     expect((await assessed(equal, {}, { downOsds: [1] })).report.survives.text).toBe(
-      "not the failure of osd.2 or osd.3",
+      "no failure of osd.2 or osd.3",
     );
     const { report } = await assessed(equal, {}, { downOsds: [1, 2] });
     expect([report.survives.text, report.space?.writableBytes]).toEqual([

@@ -24,6 +24,7 @@ let down: number[];
 let isReported: boolean;
 let settings: Record<string, string>;
 let daemon: Daemon;
+let stateOfN3: "alive" | "suspect" | "failed" | "left";
 
 let level: "host" | "rack";
 let snapshot: PlacementSnapshot;
@@ -50,7 +51,7 @@ const placement = placementOf(async () => {
 
 beforeEach(() => {
   [sizes, storedGib, answers, settings, hosts, decides] = [[2], 1, true, {}, oneDiskEach, true];
-  [level, down, isReported] = ["host", [], true];
+  [level, down, isReported, stateOfN3] = ["host", [], true, "alive"];
   const nodes = Object.fromEntries(
     peers.map((name, index) => [
       name,
@@ -77,7 +78,7 @@ beforeEach(() => {
     },
     presence: {
       view: () => new Map(peers.map((name) => [name, { state: "alive" }])),
-      stateOf: () => "alive",
+      stateOf: (peer) => (peer === "n3" ? stateOfN3 : "alive"),
     },
     voters: () => ["n1"],
     quorum: { report: () => ({ ok: decides }) },
@@ -104,6 +105,20 @@ const plan = (change: object = {}) =>
 describe("the plan of a removal", () => {
   it("has nothing against it where the others can take over", async () => {
     expect(await plan()).toMatchObject({ name: "n3", osds: [1], refused: null });
+  });
+
+  it.each(["failed", "left"] as const)("takes a member whose presence is %s as dead", async (state) => {
+    stateOfN3 = state;
+    for (const flag of ["dead", "force"]) expect(await plan({ [flag]: true })).toMatchObject({ dead: true });
+  });
+
+  it.each(["alive", "suspect"] as const)("refuses --dead for a member that is %s", async (state) => {
+    stateOfN3 = state;
+    await expect(plan({ dead: true })).rejects.toMatchObject({ code: "MEMBER_ALIVE" });
+  });
+
+  it("does not suggest another member for a name that is unknown", async () => {
+    await expect(plan({ node: "n4" })).rejects.toThrow(/^cluster member not found: no node matches "n4"$/);
   });
 
   it.each<[string, () => void, string]>([
