@@ -1,6 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
+import { isOffline } from "../../mesh/presence/presence-member.ts";
 import { namedMembers, presenceOf } from "../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { CallsMembers, KnowsMembers } from "../../node/member/member-roles.ts";
@@ -44,14 +45,14 @@ export async function stageOf(
   return shutdownStage.parse(reply).stage;
 }
 
-/** A member that takes no part, or that has failed, is not waited for. */
-async function isBehind(
+/** A member that takes no part, or that has failed or already powered off, is not waited for. */
+export async function isBehind(
   cluster: KnowsMembers & CallsMembers,
   peer: PeerId,
   wanted: Stage,
   signal: AbortSignal,
 ): Promise<boolean> {
-  if (presenceOf(cluster, peer) === "failed") return false;
+  if (isOffline(presenceOf(cluster, peer))) return false;
   try {
     const stage = await stageOf(cluster, peer, signal);
     return stage !== null && stages.indexOf(stage) < stages.indexOf(wanted);
