@@ -141,6 +141,20 @@ labSuite("the web page", () => {
     expect(await lab.run("n1", ["nfs-cat", url], minutes(1))).toContain("browser alone");
   });
 
+  it("shows the advice, and the warning that a dry run announces about a disk of another class", async () => {
+    await cluster.run("n1", "disk", "set-class", "osd.1", "osd.2", "osd.3", "--class", "nvme");
+    const [disk = ""] = await lab.disk("n1", "1G");
+    const preview = await cluster.cli("n1", "disk", "add", "--osd-match", "eq(@size,1GiB)", "--dry-run");
+    expect(preview.stderr).toContain("existing pools would be restricted to the nvme disks");
+    expect(await cluster.ceph("n1", "osd", "crush", "rule", "dump")).not.toContain("~nvme");
+    await open("Disks");
+    await part("Recommendation").getByText("nvme").first().waitFor();
+    await button(`Add ${disk}`, part("Disks of n1")).click();
+    expect(await part("Disks of n1").getByRole("alert").first().innerText({ timeout: 120_000 })).toContain(
+      "Warning: existing pools stay on the nvme disks",
+    );
+  });
+
   it("fits a phone in the dark, and answers why by keyboard", async () => {
     await page.setViewportSize({ width: 360, height: 740 });
     await page.emulateMedia({ colorScheme: "dark" });

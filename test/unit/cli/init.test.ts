@@ -32,6 +32,13 @@ describe("the guide through the first set-up", () => {
     expect(done.stdout.trim().split("\n")).toHaveLength(1);
   });
 
+  test("shows the warnings about a new disk", async () => {
+    await using api = await runServer();
+    api.operations.jobResult = { report: [], warnings: ["existing pools stay on the hdd disks"] };
+    const { stderr } = await guide(api, "", "loop,4G,1", "");
+    expect(stderr).toContain("Warning: existing pools stay on the hdd disks");
+  });
+
   test("shows the recommendation for the disks", async () => {
     await using api = await runServer();
     expect((await guide(api, "", "")).stderr).toContain("\n  microceph disk add --target n1 /dev/sdb\n");

@@ -1,4 +1,5 @@
 import type { VNode } from "preact";
+import { useState } from "preact/hooks";
 import type { InventoryDisk } from "../../../api/contract/disks.ts";
 import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
 import { bytes, naturally } from "../../../cli/render/words.ts";
@@ -41,6 +42,15 @@ interface NodeDisksProps {
 
 function NodeDisks({ member, used, found }: NodeDisksProps): VNode {
   const action = useAction();
+  const [warnings, setWarnings] = useState<readonly string[]>([]);
+  const add = async (path: string, tell: Tell): Promise<void> => {
+    setWarnings([]);
+    const { result } = await finish(await call("addDisks", { path: [path] }, member.id), tell, member.id);
+    const { report, warnings = [] } = result as DiskReport;
+    setWarnings(warnings);
+    const failed = report.find((line) => line.report === "Failure");
+    if (failed !== undefined) throw new Refusal("", failed.error);
+  };
   const others = found.filter(
     ({ path, device }) => !used.some((one) => one.path === path || one.path === device),
   );
@@ -48,7 +58,7 @@ function NodeDisks({ member, used, found }: NodeDisksProps): VNode {
     <button
       type="button"
       disabled={action.step !== null || member.presence !== "alive"}
-      onClick={() => confirm(question) && action.run((tell) => addDisk(member.id, path, tell))}
+      onClick={() => confirm(question) && action.run((tell) => add(path, tell))}
     >
       {label}
     </button>
@@ -94,12 +104,11 @@ function NodeDisks({ member, used, found }: NodeDisksProps): VNode {
         )}
       </ul>
       <Progress action={action} />
+      {warnings.map((warning) => (
+        <p key={warning} role="alert" class="warning">
+          Warning: {warning}
+        </p>
+      ))}
     </Section>
   );
-}
-
-async function addDisk(member: string, path: string, tell: Tell): Promise<void> {
-  const { result } = await finish(await call("addDisks", { path: [path] }, member), tell, member);
-  const failed = (result as DiskReport).report.find(({ report }) => report === "Failure");
-  if (failed !== undefined) throw new Refusal("", failed.error);
 }
