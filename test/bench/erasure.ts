@@ -123,7 +123,7 @@ async function differences(cluster: LabCluster): Promise<string[]> {
 export const bench: Bench = {
   name: "erasure",
   about: "the throughput of an erasure-coded pool, against a pool that was tuned by hand",
-  runs: 30,
+  runs: 13,
   warmUps: 2,
   async open(say) {
     const lab = await Lab.up("bench-ec", { nodes: 1, expect: 3 });

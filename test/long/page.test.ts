@@ -142,7 +142,8 @@ labSuite("the web page", () => {
   });
 
   it("shows the advice, and the warning that a dry run announces about a disk of another class", async () => {
-    await cluster.run("n1", "disk", "set-class", "osd.1", "osd.2", "osd.3", "--class", "nvme");
+    await cluster.run("n1", "pool", "create", "old", "--pg-num", "1");
+    await cluster.run("n1", "disk", "set-class", "osd.1", "osd.2", "osd.3", "--class", "nvme", "--yes");
     const [disk = ""] = await lab.disk("n1", "1G");
     const preview = await cluster.cli("n1", "disk", "add", "--osd-match", "eq(@size,1GiB)", "--dry-run");
     expect(preview.stderr).toContain("existing pools would be restricted to the nvme disks");
@@ -153,6 +154,7 @@ labSuite("the web page", () => {
     expect(await part("Disks of n1").getByRole("alert").first().innerText({ timeout: 120_000 })).toContain(
       "Warning: existing pools stay on the nvme disks",
     );
+    await open("Overview");
   });
 
   it("fits a phone in the dark, and answers why by keyboard", async () => {
