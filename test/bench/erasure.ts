@@ -7,7 +7,7 @@ import type { Bench, Comparison } from "./bench.ts";
 
 const setUp = `microceph cluster bootstrap
 microceph disk add loop,4G,4
-ceph osd pool set noautoscale
+ceph config set global osd_pool_default_pg_autoscale_mode off
 microceph pool create ours --erasure 2+2 --pg-num 16
 
 ceph osd erasure-code-profile set tuned plugin=isa technique=reed_sol_van k=2 m=2 stripe_unit=16K crush-failure-domain=osd
