@@ -88,6 +88,10 @@ export async function wipeDisk(device: WritableDevice, deps: DiskDeps = systemDe
     });
   }
   await writeZeros(device, [startOfDevice]);
+  if (device.partitions.length === 0) return;
+  // The kernel lists the partitions until it is notified, and the disk would still count as used. partx exits with 1 if
+  // udev has removed them first.
+  await deps.run("partx", ["--delete", device.path], { deadlineMs: diskTimeoutMs, okCodes: [0, 1] });
 }
 
 const labelCopies = labelPlaces.map((offset) => ({ offset, length: 4096 }));
