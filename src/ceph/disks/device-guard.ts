@@ -60,8 +60,9 @@ export class DeviceGuard {
    */
   async toFill(path: string, own?: OwnStore): Promise<WritableDevice> {
     const { device, around } = await this.#find(path);
-    const { reasons } = await judge(device, own ? { ...around, own } : around, this.#deps, looks);
-    if (reasons.length > 0) throw inUse(path, reasons);
+    const { reasons, wipeable } = await judge(device, own ? { ...around, own } : around, this.#deps, looks);
+    // Scripts for MicroCeph search for "is not pristine".
+    if (reasons.length > 0) throw inUse(path, reasons, wipeable ? " (the disk is not pristine)" : "");
     return writable(device);
   }
 
@@ -156,8 +157,8 @@ export async function findDevice(path: string, devices: readonly BlockDevice[]):
   return device;
 }
 
-function inUse(path: string, reasons: readonly string[]): MicrocephError {
-  return new MicrocephError("DISK_IN_USE", `${path} cannot be used: ${reasons.join("; ")}`, {
+function inUse(path: string, reasons: readonly string[], note = ""): MicrocephError {
+  return new MicrocephError("DISK_IN_USE", `${path} cannot be used: ${reasons.join("; ")}${note}`, {
     data: { path, reasons },
   });
 }

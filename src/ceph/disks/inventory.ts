@@ -76,7 +76,7 @@ export async function listBlockDevices(
     if (path === undefined || !Number.isSafeInteger(sectors) || sectors <= 0) continue;
     const partitions = await partitionNames(folder, name);
     const usedBy = [
-      ...uses.filter((use) => use.device === device).map(({ where }) => `mounted at ${where}`),
+      ...uses.filter((use) => use.device === device).map(({ where }) => `is currently mounted at ${where}`),
       ...(await holdersOf(roots, name)),
     ];
     for (const partition of partitions) {

@@ -18,6 +18,7 @@ import {
 } from "./carriers.ts";
 import { type Choice, type ChooseDeps, chooseDisks, type DiskResult, failure } from "./choose-disks.ts";
 import type { DiskReport } from "./contract.ts";
+import { dryRunFields } from "./dry-run-fields.ts";
 import { presetClass } from "./new-disk-class.ts";
 import { type WantedDisks, type WantedOsd, wantedDisks } from "./wanted-disks.ts";
 
@@ -73,7 +74,7 @@ export async function addDisks(
   if (request.dryRun) {
     const choice = await chooseDisks(request, deps);
     const warnings = [...(choice.warnings ?? []), ...(await predictedWarnings(choice, deps, tools.signal))];
-    return dryRun({ ...choice, warnings });
+    return dryRun({ ...choice, warnings }, request);
   }
   const isAutomatic = request.osdMatch !== null || request.allAvailable;
   let joining: Promise<string[]> | undefined;
@@ -287,7 +288,7 @@ async function isFinished(uuid: string, deps: AddDisksDeps): Promise<boolean> {
   return (await listLocalOsds(deps.daemons)).some((osd) => osd.uuid === uuid);
 }
 
-function dryRun({ wanted, carriers, devices, warnings }: Choice): DiskReport {
+function dryRun({ wanted, carriers, devices, warnings }: Choice, { wal, db }: AddRequest): DiskReport {
   const planned = (kind: "wal" | "db", osd: WantedOsd) => {
     const aux = osd[kind];
     if (aux?.kind !== "partition") return null;
@@ -299,5 +300,6 @@ function dryRun({ wanted, carriers, devices, warnings }: Choice): DiskReport {
     wal: planned("wal", osd),
     db: planned("db", osd),
   }));
-  return { report: [], dryRun: { devices, plan }, ...warningsField(warnings) };
+  const result = { dryRun: { devices, plan, ...((wal ?? db) && { hasAuxMatch: true }) } };
+  return { report: [], ...result, ...dryRunFields(result, " "), ...warningsField(warnings) };
 }

@@ -31,7 +31,7 @@ export interface Choice extends WantedDisks {
 }
 
 /**
- * Chooses the OSDs and partitions to create, without writing anything. Throws USAGE, DISK_IN_USE or DISK_FULL if the
+ * Chooses the OSDs and partitions to create, without writing anything. Throws USAGE or DISK_FULL if the
  * request as a whole cannot be fulfilled.
  */
 export async function chooseDisks(request: AddRequest, deps: ChooseDeps): Promise<Choice> {
@@ -88,12 +88,13 @@ async function chooseMatching(request: AddRequest, osdMatch: string, deps: Choos
   const disks = await deps.survey();
   const usable = ({ reasons, wipeable }: SurveyedDisk, wipe: boolean): boolean =>
     reasons.length === 0 || (wipe && wipeable);
-  const osds = matching(osdMatch, disks, deps).filter((disk) => usable(disk, request.wipe));
+  const matched = matching(osdMatch, disks, deps);
+  const osds = matched.filter((disk) => usable(disk, request.wipe));
   const wal = await auxSource(request.wal, "wal", disks, osds, deps);
   const db = await auxSource(request.db, "db", disks, osds, deps);
   const plans = planPartitions(
     osds.map(({ device }) => device.stablePath),
-    { wal, db },
+    { wal: wal.source, db: db.source },
   );
   const wanted: WantedOsd[] = [];
   const carriers = new Map<string, WantedCarrier>();
@@ -115,19 +116,33 @@ async function chooseMatching(request: AddRequest, osdMatch: string, deps: Choos
     const { stablePath: path, model, vendor, type, bytes: sizeBytes } = disk.device;
     devices.push({ path, model, vendor, type, sizeBytes });
   }
-  const warnings = (["wal", "db"] as const)
-    .filter((kind) => osds.length > 0 && request[kind]?.from.kind === "match" && { wal, db }[kind] === null)
-    .map((kind) => kind.toUpperCase())
-    .map((kind) => `${kind} match expression resolved to no devices; proceeding without ${kind}`);
+  const isAuxIgnored = osds.length === 0 && (request.wal ?? request.db) !== null;
+  // Scripts for MicroCeph search the output for these texts.
+  const warnings = [
+    ...(["wal", "db"] as const).flatMap((kind) =>
+      [...new Set(plans.flatMap(({ [kind]: part }) => (part?.action === "reset" ? part.carrier : [])))].map(
+        (path) => `${kind.toUpperCase()} carrier ${path} will be wiped/reset before partitioning`,
+      ),
+    ),
+    ...(isAuxIgnored
+      ? ["WAL/DB settings ignored because no new OSDs are being added"]
+      : [...wal.warnings, ...db.warnings]),
+    ...matched
+      .filter((disk) => disk.wipeable && !osds.includes(disk))
+      .map(
+        ({ device, reasons }) =>
+          `${device.stablePath} was skipped because it is not pristine: it ${reasons.join(", ")}`,
+      ),
+  ];
   return { wanted, refused: [], carriers: [...carriers.values()], devices, warnings };
 }
 
 function matching(expression: string, disks: readonly SurveyedDisk[], deps: ChooseDeps): SurveyedDisk[] {
   const parsed = parseMatch(expression);
-  return disks.filter(({ device: { type, vendor, model, bytes, stablePath } }) =>
+  return disks.filter(({ device: { type, vendor, model, bytes, stablePath, path } }) =>
     matches(
       parsed,
-      { type, vendor, model, size: bytes, devnode: stablePath, host: deps.host },
+      { type, vendor, model, size: bytes, devnode: stablePath, kernelPath: path, host: deps.host },
       deps.patternTest,
     ),
   );
@@ -139,19 +154,13 @@ async function auxSource(
   disks: readonly SurveyedDisk[],
   osds: readonly SurveyedDisk[],
   deps: ChooseDeps,
-): Promise<AuxSource | null> {
-  if (request?.from.kind !== "match") return null;
+): Promise<{ readonly source: AuxSource | null; readonly warnings: readonly string[] }> {
+  if (request?.from.kind !== "match") return { source: null, warnings: [] };
+  const role = kind.toUpperCase();
   const found = matching(request.from.expression, disks, deps);
-  // No match is allowed, so that one expression suits hosts with and without fast disks. A match that is in use is
-  // still an error.
-  if (found.length === 0) return null;
-  const both = found.find((disk) => osds.includes(disk));
-  if (both !== undefined) {
-    throw new MicrocephError(
-      "USAGE",
-      `${both.device.stablePath} matches both --osd-match and --${kind}-match, but a disk can have only one of these roles`,
-    );
-  }
+  const both = found.filter((disk) => osds.includes(disk)).map(({ device }) => device.stablePath);
+  if (both.length > 0)
+    throw new MicrocephError("USAGE", `OSD and ${role} match sets overlap: ${both.join(", ")}`);
   const carriers: Carrier[] = [];
   const why: string[] = [];
   for (const disk of found) {
@@ -159,16 +168,13 @@ async function auxSource(
     if (typeof carrier === "string") why.push(carrier);
     else carriers.push(carrier);
   }
-  if (carriers.length === 0 && osds.length > 0) {
-    throw new MicrocephError(
-      "DISK_IN_USE",
-      `--${kind}-match matches no disk that can be partitioned: ${why.join("; ")}`,
-      {
-        data: { kind, why },
-      },
-    );
-  }
-  return { carriers, bytes: request.from.bytes };
+  if (carriers.length > 0) return { source: { carriers, bytes: request.from.bytes }, warnings: [] };
+  // The OSDs are still created, so that one expression suits hosts with and without a free fast disk.
+  const warnings = [
+    `${role} match expression resolved to no devices; proceeding without ${role}`,
+    ...why.map((reason) => `--${kind}-match skipped a disk: ${reason}`),
+  ];
+  return { source: null, warnings };
 }
 
 /** Describes a disk as a carrier of partitions, or returns the reason why it cannot be one. */

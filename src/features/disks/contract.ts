@@ -75,6 +75,8 @@ export type DiskReport = DeepReadonly<{
   dryRun?: {
     devices: Pick<InventoryDisk, "path" | "model" | "vendor" | "type" | "sizeBytes">[];
     plan: { path: string; wal: PlannedPartition | null; db: PlannedPartition | null }[];
+    /** True if the request had a WAL or DB expression, even one that matched no disk. */
+    hasAuxMatch?: boolean;
   };
 }>;
 

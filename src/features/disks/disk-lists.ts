@@ -1,7 +1,8 @@
 import type { ConfiguredDisk, InventoryDisk, NodeInventory } from "../../api/contract/disks.ts";
 import { borderedTable, type Table } from "../../cli/render/table.ts";
 import { bytes, naturally } from "../../cli/render/words.ts";
-import type { DiskReport, PlannedPartition } from "./contract.ts";
+import type { DiskReport } from "./contract.ts";
+import { dryRunFields } from "./dry-run-fields.ts";
 
 interface ListedDisk {
   readonly Model: string;
@@ -93,45 +94,17 @@ export function diskReportTable({ report }: DiskReport): Table {
   return { header: ["PATH", "STATUS"], rows: report.map(({ path, report: status }) => [path, status]) };
 }
 
-/** A dry run in MicroCeph's JSON: devices alone, or each OSD with its partitions. */
-export function dryRunData({ report, dryRun, warnings }: DiskReport): object {
-  const { devices, plan } = dryRun ?? { devices: [], plan: [] };
-  const partition = (one: PlannedPartition): object => ({
-    kind: one.kind,
-    parent_path: one.parent,
-    partition: one.number,
-    size: bytes(one.sizeBytes),
-    ...(one.action === "reset" ? { reset_before_use: true } : {}),
-  });
-  const withPartitions = plan.some(({ wal, db }) => wal !== null || db !== null);
-  return {
-    validation_error: "",
-    report: [...report],
-    ...(warnings ? { warnings } : {}),
-    ...(withPartitions
-      ? {
-          dry_run_plan: plan.map(({ path, wal, db }) => ({
-            osd_path: path,
-            ...(wal === null ? {} : { wal: partition(wal) }),
-            ...(db === null ? {} : { db: partition(db) }),
-          })),
-        }
-      : {
-          dry_run_devices: devices.map(({ path, model, vendor, type, sizeBytes }) => ({
-            path,
-            model,
-            size: bytes(sizeBytes),
-            type,
-            vendor,
-          })),
-        }),
-  };
+/** A dry run as the CLI prints it in JSON. */
+export function dryRunData(report: DiskReport): object {
+  const { warnings } = report;
+  return { report: [...report.report], ...(warnings ? { warnings } : {}), ...dryRunFields(report, "") };
 }
 
 export function dryRunText({ dryRun }: DiskReport): string {
   const { devices, plan } = dryRun ?? { devices: [], plan: [] };
   const kinds = (["wal", "db"] as const).filter((kind) => plan.some((one) => one[kind] !== null));
-  if (kinds.length === 0) {
+  if (devices.length === 0 && plan.length === 0) return "No devices matched the expression.\n";
+  if (kinds.length === 0 && !dryRun?.hasAuxMatch) {
     return borderedTable(
       ["PATH", "MODEL", "SIZE", "TYPE"],
       devices.map(({ path, model, sizeBytes, type }) => [path, model, bytes(sizeBytes), type]),
@@ -141,7 +114,7 @@ export function dryRunText({ dryRun }: DiskReport): string {
     const name = kind.toUpperCase();
     return [`${name} PARENT`, `${name} PART#`, `${name} SIZE`, `${name} ACTION`];
   });
-  return borderedTable(
+  const table = borderedTable(
     ["OSD", ...header],
     plan.map((one) => [
       one.path,
@@ -149,8 +122,9 @@ export function dryRunText({ dryRun }: DiskReport): string {
         const part = one[kind];
         return part === null
           ? ["", "", "", ""]
-          : [part.parent, String(part.number), bytes(part.sizeBytes), part.action];
+          : [part.parent, String(part.number), bytes(part.sizeBytes, " "), part.action];
       }),
     ]),
   );
+  return `Planned OSD/WAL/DB provisioning:\n${table}`;
 }

@@ -34,7 +34,7 @@ export function checkDiskRequest(request: DiskRequest): void {
   const aux = Boolean(request.waldev) || Boolean(request.dbdev);
   if (aux && (all || specs.length !== 1 || specs[0]?.kind !== "device")) {
     refuse(
-      "--wal-device and --db-device are only supported with one disk, not with several or with a loop spec",
+      "--wal-device and --db-device are only supported with one disk; they are not supported for batch disk addition or with a loop spec",
     );
   }
   if (specs[0]?.kind === "loop") {

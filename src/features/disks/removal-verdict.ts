@@ -160,7 +160,7 @@ function unconfirmed(
     " With --confirm-failure-domain-downgrade, replicas may share a host, whose failure can then stop I/O or lose data.";
   return new MicrocephError(
     "DOWNGRADE_UNCONFIRMED",
-    `without ${name}, only ${counted(left, level)} would have OSDs, but replicas are spread over ${level}s (to keep this failure domain and accept fewer replicas, add --prohibit-crush-scaledown)${instead}${note}`,
+    `without ${name}, only ${counted(left, level)} would have OSDs, but replicas are spread over ${level}s (to keep this ${level}-level failure domain and accept fewer replicas, add --prohibit-crush-scaledown)${instead}${note}`,
     {
       data: { osds: [...osds], level },
       hint: `The safe way is to add a disk first, so that enough ${level}s still have a disk, or to use \`microceph disk replace\`.${level === "rack" ? "" : risk}`,

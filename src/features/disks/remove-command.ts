@@ -1,6 +1,6 @@
 import { command } from "../../cli/command.ts";
 import { outlookText } from "../../cli/render/outlook.ts";
-import { warningLines } from "../../cli/render/words.ts";
+import { line, warningLines } from "../../cli/render/words.ts";
 import type { Session } from "../../cli/session.ts";
 import { MicrocephError, refuse } from "../../errors/microceph-error.ts";
 import type { DiskPlan } from "./contract.ts";
@@ -53,6 +53,7 @@ export const removeCommands = [
       };
       if (options.dryRun) return printPlan(session, await session.client.planDiskRemoval(request), "removed");
       const job = await session.client.removeDisk(request);
+      if (session.format === "table") session.tell(`Removing osd.${osd}`, line);
       const { result } = await session.finishWithin(
         job,
         seconds,

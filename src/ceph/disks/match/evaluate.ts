@@ -11,6 +11,8 @@ export interface MatchFacts {
   readonly size: number;
   /** Its stable path. */
   readonly devnode: string;
+  /** The kernel's path, such as /dev/sda. `@devnode` stands for both paths. */
+  readonly kernelPath: string;
   /** Short name of the node. */
   readonly host: string;
 }
@@ -40,6 +42,18 @@ function evaluate(expression: Expression, facts: MatchFacts, test: PatternTest):
         return found === undefined ? false : evaluate(found, facts, test);
       };
       const list = expression.arguments;
+      const values = (index: number): Value[] => {
+        const found = list[index];
+        const isDevnode = found?.kind === "variable" && found.name === "devnode";
+        return isDevnode ? [facts.devnode, facts.kernelPath] : [argument(index)];
+      };
+      /** Whether a comparison holds for either path of the disk, so that a negation excludes a disk by either path. */
+      const compare = (holds: (a: Value, b: Value) => boolean): boolean => {
+        const first = values(0);
+        return list.some(
+          (_, index) => index > 0 && values(index).some((b) => first.some((a) => holds(a, b))),
+        );
+      };
       switch (expression.name) {
         case "and":
           return list.every((one) => truth(evaluate(one, facts, test)));
@@ -47,16 +61,14 @@ function evaluate(expression: Expression, facts: MatchFacts, test: PatternTest):
           return list.some((one) => truth(evaluate(one, facts, test)));
         case "not":
           return !truth(argument(0));
-        case "in": {
-          const wanted = argument(0);
-          return list.slice(1).some((one) => equal(wanted, evaluate(one, facts, test)));
-        }
+        case "in":
+          return compare(equal);
         case "re":
-          return test(textOf(argument(0)), textOf(argument(1)));
+          return compare((pattern, text) => test(textOf(pattern), textOf(text)));
         case "eq":
-          return equal(argument(0), argument(1));
+          return compare(equal);
         case "ne":
-          return !equal(argument(0), argument(1));
+          return !compare(equal);
         case "gt":
           return order(argument(0), argument(1)) > 0;
         case "ge":

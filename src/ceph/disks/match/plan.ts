@@ -124,7 +124,7 @@ function noRoom(kind: AuxKind, osds: number, spec: AuxSource, bytes: number): Mi
   const where = spec.carriers.length === 0 ? "no disk" : spec.carriers.map(({ path }) => path).join(", ");
   return new MicrocephError(
     "DISK_FULL",
-    `cannot fit ${counted(osds, `${kind.toUpperCase()} partition`)} of ${bytes / mib} MiB, one for each OSD, on ${where}`,
+    `insufficient capacity: cannot fit ${counted(osds, `${kind.toUpperCase()} partition`)} of ${bytes / mib} MiB, one for each OSD, on ${where}`,
     { data: { kind, osds, bytes, carriers: spec.carriers.map(({ path }) => path) } },
   );
 }

@@ -395,10 +395,4 @@ describe("an expression for write-ahead logs", () => {
     ]);
     expect(registered).toEqual([]);
   });
-
-  it("that finds only disks with content is refused", async () => {
-    const survey = async () => [disk("sda", "sata"), disk("nvme0n1", "nvme", ["holds data"])];
-    await expect(ask(request, { survey })).rejects.toMatchObject({ code: "DISK_IN_USE" });
-    expect(registered).toEqual([]);
-  });
 });

@@ -10,6 +10,7 @@ const disk: MatchFacts = {
   model: "Samsung SSD 970 EVO Plus 1TB",
   size: 2 ** 40,
   devnode: "/dev/disk/by-id/nvme-A",
+  kernelPath: "/dev/nvme0n1",
   host: "n1",
 };
 const test = patternTest();
@@ -57,6 +58,12 @@ describe("an expression", () => {
     ["re('^ssd', @model)", false],
     ["eq(@host, n1)", true],
     ["eq(@devnode, '/dev/disk/by-id/nvme-A')", true],
+    ["eq(@devnode, '/dev/nvme0n1')", true],
+    ["in(@devnode, '/dev/sda', '/dev/nvme0n1')", true],
+    ["re('^/dev/nvme', @devnode)", true],
+    ["ne(@devnode, '/dev/nvme0n1')", false],
+    ["not(eq(@devnode, '/dev/nvme0n1'))", false],
+    ["not(eq(@devnode, '/dev/disk/by-id/nvme-A'))", false],
     ["and(eq(@type,'nvme'),or(eq(@host,'n2'),ge(@size,1GiB)))", true],
     ["eq('it''s', \"it's\")", true],
     ["@size", true],
