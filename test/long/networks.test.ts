@@ -41,7 +41,7 @@ labSuite("a cluster in two IPv6 subnets", () => {
       expect([exitCode, stderr]).toEqual([2, expect.stringContaining("[USAGE]")]);
     };
     await refused("fd20::/64");
-    await refused("fd10::11/64");
+    await refused("fd10::11");
     await refused("fd10::/64,10.0.0.0/8");
     await cluster.run("n1", "cluster", "bootstrap", "--public-network", "fd10::/64,fd20::/64", "--v2-only");
     for (const node of ["n2", "n3"]) await lab.start(node);

@@ -7,13 +7,14 @@ import { networkConditions } from "./conditions.ts";
 import { networkEndpoints } from "./contract.ts";
 import { followMove } from "./follow-move.ts";
 import { networksPlanner } from "./planner.ts";
+import { followClusterNetwork } from "./publish-cluster-network.ts";
 
 /** Ceph's networks. */
 export const feature: Feature<typeof networkEndpoints> = {
   endpoints: networkEndpoints,
   jobs: [networksJob],
   conditions: networkConditions,
-  upkeep: followMove,
+  upkeep: (member) => [...followMove(member), ...followClusterNetwork(member)],
   decisions: (member) => ({
     planners: { networks: unlessGuest(member.journal, networksPlanner(member)) },
     executors: (deps) => ({ [kinds.networks]: networksExecutor(deps) }),

@@ -167,14 +167,16 @@ export function ownNetworks(interfaces: readonly InterfaceFact[]): string[] {
     .map(({ subnet }) => subnet.text);
 }
 
-/** Subnets (CIDR) of one family. Throws USAGE. */
+/**
+ * Parses subnets (CIDR) of one family. Like Ceph, it accepts host bits, as in 192.0.2.11/24. The text is kept, because
+ * scripts search ceph.conf for it. Throws USAGE.
+ */
 export function parseNetworks(list: string): string[] {
   const parts = list.split(",").map((part) => part.trim());
   const subnets = parts.map((part) => {
     const subnet = subnetOf(part);
-    if (subnet?.text === part) return subnet;
-    const hint = subnet === undefined ? "" : `; did you mean ${subnet.text}?`;
-    throw new MicrocephError("USAGE", `"${part.slice(0, 60)}" is not a subnet${hint}`);
+    if (subnet !== undefined && !part.includes("%")) return subnet;
+    throw new MicrocephError("USAGE", `"${part.slice(0, 60)}" is not a subnet, such as 192.0.2.0/24`);
   });
   if (new Set(subnets.map(({ family }) => family)).size > 1) {
     throw new MicrocephError("USAGE", `${list}: the subnets must be all IPv4 or all IPv6`);

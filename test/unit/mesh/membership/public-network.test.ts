@@ -22,12 +22,16 @@ const [a, b, c] = [peer("a"), peer("b"), peer("c")];
 describe("networks that are asked for", () => {
   const own = ["10.0.0.0/24", "fd10::/64"];
 
-  it.each(["10.0.0.0/24", "10.9.0.0/16,10.0.0.0/24", "fd10::/64, fd20::/64", "10.0.0.0/16"])(
-    "may be %s",
-    (list) => {
-      expect(() => checkNetworks(list, own)).not.toThrow();
-    },
-  );
+  it.each([
+    "10.0.0.0/24",
+    "10.9.0.0/16,10.0.0.0/24",
+    "fd10::/64, fd20::/64",
+    "10.0.0.0/16",
+    "10.0.0.1/24",
+    "FD10::11/64",
+  ])("may be %s", (list) => {
+    expect(() => checkNetworks(list, own)).not.toThrow();
+  });
 
   it("may be around an address that has no neighbours in its own subnet", () => {
     expect(() => checkNetworks("10.0.0.0/24", ["10.0.0.5/32"])).not.toThrow();
@@ -35,7 +39,8 @@ describe("networks that are asked for", () => {
 
   it.each([
     ["10.9.0.0/24", "this node has no address in 10.9.0.0/24"],
-    ["10.0.0.1/24", "did you mean 10.0.0.0/24?"],
+    ["10.0.0.1", "is not a subnet"],
+    ["fd10::1%eth0/64", "is not a subnet"],
     ["10.0.0.0/24,nonsense", "is not a subnet"],
     ["10.0.0.0/24,", "is not a subnet"],
     ["10.0.0.0/24,fd10::/64", "all IPv4 or all IPv6"],
