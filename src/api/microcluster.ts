@@ -110,7 +110,7 @@ export function addMicrocluster(app: FastifyInstance, handlers: Handlers, succes
     if (asked.name !== "" && asked.name.toLowerCase() !== server.name.toLowerCase()) {
       throw new MicrocephError("USAGE", `this node is ${server.name}, not ${asked.name}`);
     }
-    if (asked.bootstrap && server.state === "member") {
+    if (asked.bootstrap && asked.config?.AdoptFSID && server.state === "member") {
       throw new MicrocephError("ALREADY_INITIALIZED", "Unable to initialize cluster: Database is online");
     }
     const settings = bootstrapOf(asked);

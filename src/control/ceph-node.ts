@@ -25,6 +25,7 @@ import type { CephNodeDeps } from "./ceph-node-deps.ts";
 import { type CephAccess, cephAccess, plainMonitors } from "./decisions.ts";
 import { decisionNumber, isLater } from "./engine/numbers.ts";
 import type { DecidedNetworks } from "./monitors/networks.ts";
+import { standbyAddresses, standbyKey } from "./monitors/standby-monitors.ts";
 import { restartMoved } from "./restart-moved.ts";
 import { LocalDaemons } from "./services/local-daemons.ts";
 import type { KindRegistry } from "./services/registry.ts";
@@ -124,6 +125,7 @@ export class CephNode {
         address: addresses[0]?.address ?? "",
         vector: addressVector(addresses),
       })),
+      standby: standbyAddresses(this.deps.memory.get(standbyKey), access.monitors),
       publicNetwork: access.publicNetwork,
       ...(access.clusterNetwork === null ? {} : { clusterNetwork: access.clusterNetwork }),
       paths: this.deps.paths,

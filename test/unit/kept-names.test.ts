@@ -26,6 +26,7 @@ it("jobs keep their kinds: one that was begun is taken up by them, and scripts r
       "cluster.adopt",
       "cluster.bootstrap",
       "cluster.bootstrap-ceph",
+      "cluster.bootstrap-formed",
       "cluster.encryption",
       "cluster.join",
       "cluster.maintenance",

@@ -13,6 +13,8 @@ export interface CephConfInput {
   readonly address: string | null;
   /** The monitors of the current map, each with an IP address or with the map's exact address vector. */
   readonly monitors: readonly { readonly name: string; readonly address: string; readonly vector?: string }[];
+  /** The IP addresses of hosts that have no monitor now, but may get one. */
+  readonly standby?: readonly string[];
   /** A CIDR, or a comma-separated list of them. */
   readonly publicNetwork: string;
   /** Default: the public network. */
@@ -93,7 +95,10 @@ export function renderCephConf(input: CephConfInput): string {
         ["fsid", input.fsid],
         [
           "mon host",
-          monitors.map(({ address, vector }) => vector ?? monitorAddressVector(address)).join(","),
+          [
+            ...monitors.map(({ address, vector }) => vector ?? monitorAddressVector(address)),
+            ...(input.standby ?? []).map((address) => monitorAddressVector(address, input.v2Only)),
+          ].join(","),
         ],
         ["public_network", networks.join(",")],
         ["cluster_network", networksIn(input.clusterNetwork ?? input.publicNetwork).join(",")],

@@ -14,6 +14,7 @@ import type { NodeContext } from "../../node/node-context.ts";
 import { assertPortFree } from "../../process/free-port.ts";
 import { isInstalled } from "../../process/is-installed.ts";
 import type { Program } from "../../process/programs.ts";
+import { publishClusterNetwork } from "../networks/publish-cluster-network.ts";
 import { bootstrapRequest } from "./contract.ts";
 
 type BootstrapRequest = Shape<typeof bootstrapRequest>;
@@ -46,13 +47,18 @@ export function checkFresh(daemon: NodeContext): void {
       hint: "After the reset, run this command again.",
     });
   }
-  if (state !== "fresh") {
-    const text =
-      state === "claimed" || state === "founding"
-        ? "this node is already joining or creating a cluster"
-        : "Database is online";
-    throw new MicrocephError("ALREADY_INITIALIZED", `Unable to initialize cluster: ${text}`);
+  if (state === "claimed" || state === "founding") {
+    throw new MicrocephError(
+      "ALREADY_INITIALIZED",
+      "Unable to initialize cluster: this node is already joining or creating a cluster",
+    );
   }
+  if (state !== "fresh") throw alreadyBootstrapped();
+}
+
+/** The error in MicroCeph's words, which the charm takes for success. */
+export function alreadyBootstrapped(): MicrocephError {
+  return new MicrocephError("ALREADY_INITIALIZED", "Unable to initialize cluster: Database is online");
 }
 
 /** Throws where this host lacks the programs, addresses or networks for a first monitor. */
@@ -99,11 +105,12 @@ export const bootstrapJob = defineJob({
   run: bootstrapAlone,
 });
 
-async function bootstrapAlone(request: BootstrapRequest, tools: NodeWork): Promise<object> {
+export async function bootstrapAlone(request: BootstrapRequest, tools: NodeWork): Promise<object> {
   const { deferCeph } = request;
   const cluster = await foundAlone(request, deferCeph ? { origin: { deferCeph } } : {}, tools);
   if (deferCeph) await untilMember(tools);
   const fsid = deferCeph ? null : await untilFirstMonitor(cluster, tools);
+  if (request.clusterNetwork !== undefined) await publishClusterNetwork(cluster, tools.signal);
   if (request.availabilityZone !== undefined) {
     cluster.document.setLabels(tools.daemon.identity.peerId, { zone: request.availabilityZone });
   }

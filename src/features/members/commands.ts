@@ -36,10 +36,14 @@ export const commands: CliCommand[] = [
       for (const [field, value] of Object.entries(options)) {
         if (value === "") throw new MicrocephError("USAGE", `--${kebab(field)} was given without a value`);
       }
-      return printResult<{ fsid?: string } | null>(client.bootstrap(options), (done) => {
+      return printResult<{ fsid?: string; members?: string[] } | null>(client.bootstrap(options), (done) => {
         if (options.deferCeph) return "Created the cluster. Next: microceph cluster bootstrap-ceph\n";
         const fsid = done?.fsid === undefined ? "" : ` (Ceph ${done.fsid})`;
-        return `Created the cluster${fsid}. Next, add disks with \`microceph disk add\` and check \`microceph status\`.\n`;
+        const outcome =
+          done?.members === undefined
+            ? `Created the cluster${fsid}`
+            : `${done.members.join(", ")} had already formed an empty cluster${fsid}, which now has your options`;
+        return `${outcome}. Next, add disks with \`microceph disk add\` and check \`microceph status\`.\n`;
       });
     }),
 

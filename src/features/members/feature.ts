@@ -7,6 +7,7 @@ import { memberFingerprint } from "../../node/member/cluster-report.ts";
 import { meshStatusOf } from "../../node/mesh-status.ts";
 import { spareConsent } from "../disks/spare-consent.ts";
 import { bootstrapJob, checkBootstrap } from "./bootstrap.ts";
+import { bootstrapFormedJob, meetsCluster } from "./bootstrap-formed.ts";
 import { memberConditions } from "./conditions.ts";
 import { type ClusterMember, clusterEndpoints } from "./contract.ts";
 import { memberDecisions } from "./decisions.ts";
@@ -14,16 +15,19 @@ import { issueToken, listTokens, revokeToken } from "./join-tokens.ts";
 import { cancelRemoval, planRemoval, removeMemberJob } from "./member-removal.ts";
 import { checkMigration, migrateJob } from "./migration.ts";
 import { renameMember } from "./rename-member.ts";
+import { followStandbyMonitors } from "./standby-monitors.ts";
 import { checkTokenJoin, tokenJoinJob } from "./token-join.ts";
 
 /** How a cluster is founded, and how members come, move and go. */
 export const feature: Feature<typeof clusterEndpoints> = {
   endpoints: clusterEndpoints,
-  jobs: [bootstrapJob, tokenJoinJob, removeMemberJob, migrateJob],
+  jobs: [bootstrapJob, bootstrapFormedJob, tokenJoinJob, removeMemberJob, migrateJob],
   conditions: memberConditions,
   decisions: memberDecisions,
+  upkeep: followStandbyMonitors,
   handlers: {
-    bootstrap: (request, { daemon, start }) => {
+    bootstrap: (request, { daemon, start, join }) => {
+      if (meetsCluster(daemon)) return join(bootstrapFormedJob, request);
       checkBootstrap(daemon, request);
       return start(bootstrapJob, request);
     },

@@ -1,18 +1,21 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import type { Shape } from "../../api/contract/shape.ts";
+import { isDeferred } from "../../control/monitors/origin.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { chooseAddress } from "../../node/chosen-address.ts";
 import { defineJob, type NodeWork } from "../../node/define-job.ts";
 import { assertOwnAddress, interfaceFacts } from "../../node/interface-facts.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import type { StaticPeer } from "../../node/static-peers.ts";
+import { waitAtMost } from "../../node/wait-at-most.ts";
 import { checkFresh } from "./bootstrap.ts";
 import { tokenJoinRequest } from "./contract.ts";
 import { lobbiesIn, readToken, type TokenContent } from "./join-tokens.ts";
+import { mayTakeName, spendToken } from "./member-token.ts";
+import { listStandbyMonitors } from "./standby-monitors.ts";
 
 type TokenJoin = Shape<typeof tokenJoinRequest>;
 
@@ -23,6 +26,8 @@ const memorySchema = z.object({ added: z.array(z.object({ address: z.string(), p
 const unknownMs = 15_000;
 /** An unreachable address in a token delays the join by at most this long. */
 const keyCheckMs = 1_000;
+/** How long a new member waits for its ceph.conf. The join succeeds without it, because Ceph may be down. */
+const configurationMs = 15_000;
 
 /** Refuse at once what could not be; who is in under this name already is in. Throws USAGE, ALREADY_INITIALIZED. */
 export function checkTokenJoin(daemon: NodeContext, { token, microcephIp }: TokenJoin): void {
@@ -32,16 +37,16 @@ export function checkTokenJoin(daemon: NodeContext, { token, microcephIp }: Toke
   }
   const { state } = daemon.membership.lifecycle;
   if (state === "fresh" || state === "claimed" || state === "founding") return;
-  if (state !== "removed" && daemon.cluster !== null && isMemberBy(content, daemon.cluster)) return;
+  const { cluster } = daemon;
+  if (state !== "removed" && cluster?.options.cluster.id === content.cluster) {
+    if (hasName(cluster, content.name) || mayTakeName(cluster, content.name)) return;
+  }
   checkFresh(daemon);
 }
 
-function isMemberBy(
-  { cluster, name }: TokenContent,
-  runtime: KnowsMembers & Pick<MemberContext, "options">,
-): boolean {
-  const own = namedMembers(runtime).find(({ id }) => id === runtime.self);
-  return cluster === runtime.options.cluster.id && (own?.name === name || own?.handle === name);
+function hasName(cluster: KnowsMembers, name: string): boolean {
+  const own = namedMembers(cluster).find(({ id }) => id === cluster.self);
+  return own?.name === name || own?.handle === name;
 }
 
 /**
@@ -91,6 +96,12 @@ async function joinByToken(
       }
       throw error;
     }
+  } else if (daemon.cluster?.options.cluster.id === content.cluster) {
+    const { cluster } = daemon;
+    const isNamed = (): boolean =>
+      spendToken(cluster, content, daemon.now()) || hasName(cluster, content.name);
+    await waitAtMost(unknownMs, isNamed, tools);
+    if (!hasName(cluster, content.name)) throw rejected();
   }
   while (membership.lifecycle.state !== "member" || daemon.cluster === null) {
     tools.report(60, "waiting for a member to admit this node");
@@ -107,6 +118,11 @@ async function joinByToken(
   // Admitted before it was asked to join, it has told its daemons another address.
   if (microcephIp !== undefined) await cluster.deps.cephNode.rewriteConf();
   await cluster.upkeep.settleFacts();
+  // Scripts read ceph.conf as soon as the command returns.
+  const isConfigured = (): boolean =>
+    cluster.deps.cephNode.access !== null || isDeferred(cluster.journal.entries());
+  await waitAtMost(configurationMs, isConfigured, tools);
+  await listStandbyMonitors(cluster);
   return { cluster: content.cluster, name: content.name };
 }
 
@@ -137,12 +153,7 @@ async function shown(token: TokenContent, lobbies: readonly StaticPeer[], tools:
     const now = daemon.steadyNow();
     if (outcome === "refused") {
       refusedSince ??= now;
-      if (now - refusedSince >= unknownMs) {
-        throw new MicrocephError(
-          "TOKEN_REFUSED",
-          "the cluster rejected the token: it is unknown, used, revoked or expired",
-        );
-      }
+      if (now - refusedSince >= unknownMs) throw rejected();
       tools.report(20, "the cluster does not know the token yet; retrying");
     } else {
       refusedSince = null;
@@ -153,4 +164,11 @@ async function shown(token: TokenContent, lobbies: readonly StaticPeer[], tools:
     }
     await daemon.events.next(signal, 1_000);
   }
+}
+
+function rejected(): MicrocephError {
+  return new MicrocephError(
+    "TOKEN_REFUSED",
+    "the cluster rejected the token: it is unknown, used, revoked or expired",
+  );
 }

@@ -68,7 +68,8 @@ describe("a client of microcluster", () => {
     };
     const asked = { bootstrap: true, name: "n1", address: "10.0.0.1:7443", join_token: "", config };
     const again = await send(api, "POST", "/core/control", asked);
-    expect(again.body.error).toBe("Unable to initialize cluster: Database is online");
+    // The handler decides, because a cluster that formed by itself may still be bootstrapped.
+    expect(again.body.error).toBe("n1 is a member of microceph already");
     api.operations.report = { ...rest, self: { ...self, state: "fresh" }, cluster: null, members: [] };
     expect((await send(api, "POST", "/core/control", asked)).body).toMatchObject({
       type: "sync",

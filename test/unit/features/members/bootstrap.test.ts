@@ -78,6 +78,7 @@ function runtime(calls: string[], cephNode: { commands: unknown } | null = null)
   return {
     options: { cluster: { id: "c1" } },
     document: { setLabels: (_peer: string, labels: Json) => calls.push(`labels ${JSON.stringify(labels)}`) },
+    journal: { entries: () => [] },
     voter: { reasons: () => new Map() },
     whenCephAnswers: async (onWait: () => void) => {
       onWait();
