@@ -18,8 +18,8 @@ import type { EventStreams } from "./event-stream.ts";
 import type { ForwardRequest, RequestContext, Served } from "./handlers.ts";
 import { forwardedHeader } from "./handlers.ts";
 import { bodyLimitBytes, type ConnectionLimits, connectionLimits } from "./limits.ts";
-import { ownFields } from "./microceph-fields.ts";
-import { outcomeReply, wantsSteps } from "./microceph-replies.ts";
+import { ownFields, ownQuery } from "./microceph-fields.ts";
+import { outcomeReply, rejectedDryRun, wantsSteps } from "./microceph-replies.ts";
 import { addMicrocluster, type Successor } from "./microcluster.ts";
 import { callerOf, lookSeconds, outcome, ownOutcome, patienceMs, wantsOutcome } from "./outcome.ts";
 import { type Route, waitingMs } from "./route.ts";
@@ -230,6 +230,7 @@ function parseEveryBodyAsJson(app: FastifyInstance): void {
   app.addHook("preValidation", async (request) => {
     if (request.method !== "GET" && (request.body === undefined || request.body === null)) request.body = {};
     request.body = ownFields(request);
+    request.query = ownQuery(request);
   });
 }
 
@@ -239,6 +240,8 @@ function answerFaults(app: FastifyInstance, log: Logger): void {
     if (error.code === "INTERNAL") {
       log.error({ err: thrown, method: request.method, path: request.routeOptions.url }, "request failed");
     }
+    const rejected = rejectedDryRun(request, error);
+    if (rejected !== undefined) return sendRaw(answer, 200, rejected);
     return sendRaw(answer, error.httpStatus, errorReply(error));
   });
   app.setNotFoundHandler(async (request, answer) => {

@@ -41,6 +41,15 @@ const translations: Readonly<Record<string, Translation>> = {
   "DELETE /1.0/configs": renaming({ value: null }),
   "PUT /1.0/client/configs/:key": renaming({ key: null }),
   "DELETE /1.0/client/configs/:key": renaming({ key: null, value: null, wait: null }),
+  "PUT /1.0/ops/maintenance/:node": (fields, request) => {
+    const own = renaming({ Status: "status" })(fields, request);
+    const { status } = own;
+    if (typeof status !== "string" || /^(?:non-)?maintenance$/.test(status) || !isMicrocephClient(request))
+      return own;
+    // MicroCeph's clients compare this text.
+    const text = `unknown status encounter: '${status.slice(0, 60)}', can only be 'maintenance' or 'non-maintenance'`;
+    throw new MicrocephError("USAGE", text);
+  },
   "PUT /1.0/pools-op": (fields, request) => {
     const sizing = poolSizing.safeParse(fields).data;
     if (sizing === undefined || !isMicrocephClient(request)) return fields;
@@ -65,6 +74,17 @@ export function ownFields(request: FastifyRequest): unknown {
   const translate = path.startsWith("/1.0/services/") ? fromPayload : translations[`${method} ${path}`];
   const fields = translate && settings.safeParse(body).data;
   return translate && fields ? translate(fields, request) : body;
+}
+
+/**
+ * The charm compares the listed Keystone password with its own, and restarts the gateways if they differ. This grants
+ * nothing: only the control socket serves the route, and its users can request any single option.
+ */
+export function ownQuery(request: FastifyRequest): unknown {
+  const isOptionList = `${request.method} ${request.routeOptions.url}` === "GET /1.0/configs";
+  return isOptionList && isMicrocephClient(request)
+    ? { secrets: "true", ...(request.query as Fields) }
+    : request.query;
 }
 
 function fromPayload(fields: Fields): Fields {

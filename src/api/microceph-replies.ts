@@ -1,12 +1,14 @@
 import type { FastifyRequest } from "fastify";
+import type { MicrocephError } from "../errors/microceph-error.ts";
 import type { MaintenanceReport } from "../features/maintenance/contract.ts";
 import type { RouteName } from "../features/routes.ts";
+import { fieldsOf, type Json } from "../ids/json.ts";
 import type { Envelope } from "./contract/envelope.ts";
 import { asyncReply, syncReply } from "./envelopes.ts";
 
-/** By how the charm's HTTP library and microcluster's name themselves. */
+/** Recognises the HTTP libraries of the charm and of microcluster, and the tool that runs MicroCeph's API tests. */
 export function isMicrocephClient({ headers }: Pick<FastifyRequest, "headers">): boolean {
-  return /^(?:python-requests|Go-http-client)\//.test(headers["user-agent"] ?? "");
+  return /^(?:python-requests|Go-http-client|hurl)\//.test(headers["user-agent"] ?? "");
 }
 
 /** They send these whether or not they are set. */
@@ -44,4 +46,17 @@ export function outcomeReply(
     status: 400,
     body: { ...body, type: "error", status: "", status_code: 0, error_code: 400, error },
   };
+}
+
+/** MicroCeph answers a dry run of `disk add` that it rejects with status 200. Returns undefined for any other error. */
+export function rejectedDryRun(
+  request: FastifyRequest,
+  { code, message }: MicrocephError,
+): Envelope | undefined {
+  const isDryRun =
+    `${request.method} ${request.routeOptions.url}` === "POST /1.0/disks" &&
+    fieldsOf(request.body as Json).dry_run === true;
+  if (!isDryRun || !isMicrocephClient(request) || (code !== "USAGE" && code !== "DISK_FULL"))
+    return undefined;
+  return syncReply({ validation_error: message, report: [], code });
 }

@@ -12,6 +12,7 @@ import type { MemberContext } from "../../node/member/member-context.ts";
 import type { KnowsMembers, RunsCephCommands } from "../../node/member/member-roles.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { changeNetworks, checkNetworksChange, showNetworks } from "../networks/ceph-networks.ts";
+import { publishClusterNetwork, publishedOption } from "../networks/publish-cluster-network.ts";
 import { rollingKinds } from "../upgrade/restart-turn.ts";
 import { restartInTurn } from "../upgrade/upgrade.ts";
 import { type ConfigReply, type ConfigRow, configChange, type configReset } from "./contract.ts";
@@ -59,17 +60,24 @@ async function rowsOf(
   const dump = await commandsOf(cluster).run(["config", "dump"], { deadlineMs: callTimeoutMs, signal });
   const rows = configDump
     .parse(dump)
-    .map((one) => ({ key: one.name, value: one.value, section: configuredFor(one) }));
+    .map((one) => ({ key: one.name, value: one.value, section: configuredFor(one) }))
+    .filter(({ key, section }) => key !== publishedOption.key || section !== publishedOption.section);
   return [...rows, ...networkRows(cluster)];
 }
 
-/** Lists the options and hides secret values. Requesting a single option by name shows its value. */
+/** The value of an option as lists and job results show it. The web page and the managers can read job results. */
+export function hideSecret(key: string, value: string): string {
+  return /(?:password|secret|token)$/.test(key) ? "(hidden)" : value;
+}
+
+/** Lists the options. Secret values are hidden unless `withSecrets` is true. */
 export async function listConfig(
   cluster: KnowsMembers & RunsCephCommands & Pick<MemberContext, "addressesOf">,
   signal: AbortSignal,
+  withSecrets = false,
 ): Promise<ConfigRow[]> {
   return (await rowsOf(cluster, signal))
-    .map((row) => (/(?:password|secret|token)$/.test(row.key) ? { ...row, value: "(hidden)" } : row))
+    .map((row) => (withSecrets ? row : { ...row, value: hideSecret(row.key, row.value) }))
     .sort((a, b) => (a.key < b.key ? -1 : a.key > b.key ? 1 : a.section < b.section ? -1 : 1));
 }
 
@@ -165,6 +173,7 @@ export const changeConfigJob = defineJob({
     const { cluster } = tools;
     if (key === clusterNetworkKey) {
       const changed = await changeNetworks({ clusterNetwork: requested, skip_restart }, tools);
+      await publishClusterNetwork(cluster, tools.signal);
       const { restarted, pending, clusterNetwork } = changed;
       return { key, section, value: clusterNetwork, restarted, pending };
     }
@@ -198,7 +207,13 @@ export const changeConfigJob = defineJob({
       needed && !skip_restart
         ? await restartInTurn({ types, all: true, force: false }, tools)
         : { restarted: [] };
-    return { key, section, value, restarted, pending: needed && skip_restart };
+    return {
+      key,
+      section,
+      value: value && hideSecret(key, value),
+      restarted,
+      pending: needed && skip_restart,
+    };
   },
 });
 

@@ -147,6 +147,9 @@ export type EncryptionReply = Shape<typeof encryptionReply>;
 export const configEndpoints = {
   config: {
     summary: "List the Ceph options that are set, with their sections",
+    query: z.strictObject({
+      secrets: z.enum(["true", "false"]).optional().describe("show passwords instead of hiding them"),
+    }),
     reply: z.array(configRow),
   },
   configOption: {

@@ -28,7 +28,7 @@ export const feature: Feature<typeof configEndpoints> = {
     ...narrowCapabilities(member),
   ],
   handlers: {
-    config: (_, { cluster, signal }) => listConfig(cluster, signal),
+    config: ({ secrets }, { cluster, signal }) => listConfig(cluster, signal, secrets === "true"),
     configOption: showOption,
     changeConfig: change,
     resetConfig: change,

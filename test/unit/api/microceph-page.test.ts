@@ -1,7 +1,9 @@
 // Every command and call of docs/reference/microceph.md, through the real CLI and server.
 
 import { describe, expect, test, vi } from "vitest";
+import { managerRoutes } from "../../../src/ceph/orchestrator/manager-routes.ts";
 import { MicrocephError } from "../../../src/errors/microceph-error.ts";
+import { isPageCall } from "../../../src/features/ui/page-calls.ts";
 import { microcephRows } from "../../support/microceph-page.ts";
 import { microceph, TestIo } from "../cli/run-in-process.ts";
 import { type RawReply, type RunningServer, raw, runServer } from "./running-server.ts";
@@ -80,6 +82,41 @@ test("a program that follows `operation` finds the job that it has waited for", 
   const { body } = await send(api, "POST /1.0/disks", '{"path":["/dev/sdb"]}');
   const followed = await send(api, `GET ${body.operation}/wait`);
   expect(followed.body.metadata).toMatchObject({ id: body.metadata.id, state: "success" });
+});
+
+test("a rejected dry run has status 200 only for MicroCeph's clients", async () => {
+  await using api = await runServer();
+  vi.spyOn(api.operations, "addDisks").mockRejectedValue(new MicrocephError("USAGE", "the sets overlap"));
+  const add = (agent: string, dry_run: boolean) =>
+    send(api, "POST /1.0/disks", JSON.stringify({ osd_match: "eq(@type,'sata')", dry_run }), agent);
+  expect(await add("hurl/5.0.1", true)).toMatchObject({
+    status: 200,
+    body: { metadata: { validation_error: "the sets overlap" } },
+  });
+  expect([(await add("hurl/5.0.1", false)).status, (await add("curl/8.5.0", true)).status]).toEqual([
+    400, 400,
+  ]);
+});
+
+test.for([
+  ["python-requests/2.32.3", "", { secrets: "true" }],
+  ["python-requests/2.32.3", "?secrets=false", { secrets: "false" }],
+  ["curl/8.5.0", "", {}],
+] as const)(
+  "the list of options has passwords only for MicroCeph's clients: %s%s",
+  async ([agent, query, input]) => {
+    await using api = await runServer();
+    const config = vi.spyOn(api.operations, "config");
+    await send(api, `GET /1.0/configs${query}`, undefined, agent);
+    expect(config).toHaveBeenCalledWith(input, expect.anything());
+  },
+);
+
+test("neither the web page nor a manager can list the options", () => {
+  expect([isPageCall("config", {}), managerRoutes.filter((route) => route.includes("/configs"))]).toEqual([
+    false,
+    [],
+  ]);
 });
 
 describe("cluster sql", () => {
