@@ -22,6 +22,11 @@ for app in ceph rbd rados radosgw-admin; do
   printf '#!/bin/sh\\nexec %s "$@"\\n' $app >/run/snap/bin/microceph.$app
   chmod +x /run/snap/bin/microceph.$app
 done
+mkdir -p /run/snap/tools/bin /run/snap/tools/lib/microceph-mesh/bin
+ln -s /usr /run/snap/tools/lib/microceph-mesh/runtime
+ln -s "$1/packaging/deb/ceph-tool" /run/snap/tools/lib/microceph-mesh/bin/ceph-tool
+ln -s "$1/snap/local/bin/runtime-program" /run/snap/tools/bin/ceph
+printf '#!/bin/sh\\nexec /run/snap/tools/bin/ceph "$@"\\n' >/run/snap/bin/microceph.ceph
 SNAP=/run/snap SNAP_DATA=/var/snap/microceph/x1 SNAP_COMMON=${snapCommon} "$1/snap/local/bin/metadata"`;
 
 export interface SocketReply<T> {
