@@ -181,10 +181,8 @@ function maintenanceOf(member: NamedMember, { cluster, daemon, signal }: MemberW
   function leaving(): Step[] {
     const memory = maintainedOf(cluster.document, handle);
     const stopped = (memory?.stopped ?? []).filter((osd) => osds.includes(osd));
-    const steps: Step[] = [];
-    if (stopped.length > 0) {
-      steps.push(change(`Start osd service in node '${name}'.`, () => control("start", stopped)));
-    }
+    const which = stopped.length > 0 ? "" : " (maintenance has stopped no OSD)";
+    const steps = [change(`Start osd service in node '${name}'${which}.`, () => control("start", stopped))];
     if (memory === null || memory.noout) steps.push(...nooutSteps("unset"));
     steps.push(
       change(`Mark node '${name}' as no longer being in maintenance mode.`, async () => remember(null)),
@@ -194,10 +192,13 @@ function maintenanceOf(member: NamedMember, { cluster, daemon, signal }: MemberW
 
   function nooutSteps(verb: "set" | "unset"): Step[] {
     return [
-      change(`Run \`ceph osd ${verb}-group noout ${flagged.join(" ")}\`.`, async () => {
-        if (osds.length > 0) await ceph.run(["osd", `${verb}-group`, "noout", ...flagged], call);
-      }),
-      change(`Assert node '${name}' has 'noout' flag ${verb}.`, () => assertNoout(verb === "set")),
+      change(
+        `Run \`ceph osd ${verb} noout\` for this host only (${verb}-group noout ${flagged.join(" ")}).`,
+        async () => {
+          if (osds.length > 0) await ceph.run(["osd", `${verb}-group`, "noout", ...flagged], call);
+        },
+      ),
+      change(`Assert osd has 'noout' flag ${verb} in node '${name}'.`, () => assertNoout(verb === "set")),
     ];
   }
 

@@ -99,9 +99,13 @@ export const commands: CliCommand[] = [
     }),
 
   imageCommand("status rbd", "Show the mirroring status of a pool or an image")
-    .argument("<resource>", "POOL or POOL/IMAGE")
+    .argument("[resource]", "POOL or POOL/IMAGE (default: all mirrored pools)")
     .option(...jsonOption)
     .run(async ({ client, print, printLine }, resource, { json }) => {
+      if (resource === undefined) {
+        const all = await client.replication({});
+        return json ? printLine(all.map(poolData)) : print(all, poolTable);
+      }
       const { pool, image } = resourceOf(resource);
       const pools = (await client.replication({ pool })).map((one) => ({
         ...one,

@@ -125,7 +125,10 @@ export const enableReplication: Handler<"enableReplication"> = async (asked, ask
   const { cluster, signal } = asker;
   const { pool, image, type, schedule } = asked;
   if (type === "snapshot" && image === undefined) {
-    throw new MicrocephError("USAGE", "--type snapshot applies to one image: specify POOL/IMAGE");
+    throw new MicrocephError(
+      "USAGE",
+      "Snapshot-based replication is only supported for individual RBD images: specify POOL/IMAGE",
+    );
   }
   if (type === "journal" && schedule !== undefined) {
     throw new MicrocephError("USAGE", "--schedule requires --type snapshot");
