@@ -119,7 +119,7 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "A pool cannot be restricted to a device class while the existing pools use disks of all classes, unless those pools can safely be restricted too.",
+      "The existing pools use disks of all classes. They need a device class before a new pool can have one, and the cluster cannot choose it for them without a risk to their data. The error also occurs if a member runs an earlier version, and the class is on fewer than three hosts.",
     remedy:
       "Give the existing pools a class, for example with `microceph pool set-class --default --class hdd`, or omit --class. Nothing was changed.",
   },

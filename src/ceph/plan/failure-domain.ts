@@ -129,7 +129,7 @@ export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): Crush
     return (
       late() ??
       stay(
-        `${without.host} has no zone, so its OSDs would receive no data if replicas were spread over racks`,
+        `${without.host} has no zone, and each zone is a rack in Ceph, so its OSDs would receive no data if replicas were spread over racks`,
       )
     );
   if (facts.stableMs < limits.settleMs)

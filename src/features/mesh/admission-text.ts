@@ -4,7 +4,7 @@ import { left } from "../../cli/render/words.ts";
 /** One sentence per line, short enough for `status`. */
 export const openAdmissionWarning: readonly string[] = [
   "Any new machine on this network can join and read all data.",
-  "After your machines join, run: microceph mesh admission approve",
+  "To require your approval, run: microceph mesh admission approve",
 ];
 
 /** What an admission policy means, in one sentence. */

@@ -51,7 +51,7 @@ export function configureCounted(
   if (invalid !== undefined) {
     throw new MicrocephError(
       "USAGE",
-      `Ceph does not accept ${invalid.handle} as the name of a metadata server, and that is the name of ${invalid.name} in Ceph: choose another member`,
+      `${invalid.name} cannot run a metadata server, because Ceph does not accept the name mds.${invalid.handle}; choose another member`,
     );
   }
   if (type === "mon") requireElectable(cluster, members);
