@@ -7,36 +7,38 @@ export interface Tunable {
   readonly minimum: number;
   readonly recommended: number;
   readonly cephDefault: number;
-  /** The memory that the daemon uses for each byte of its target. */
-  readonly overhead: number;
+  /** The memory that the daemon is expected to use with a target. */
+  readonly use: (target: number) => number;
 }
 
 /**
  * Ceph refuses an OSD target below 896 MiB, advises against less than 2 GiB, and asks for 20 % of spare memory. A
  * metadata server's limit covers only its cache, which may grow by half before Ceph warns (mds_health_cache_threshold).
+ * A monitor ignores a target that does not exceed rocksdb_cache_size, 512 MiB (OSDMonitor::_set_cache_ratios). It sets
+ * 768 MiB of its target aside for everything but its cache, which is more than a small cluster's monitor needs.
  */
 const tunables: ReadonlyMap<string, Tunable> = new Map(
-  Object.entries({
+  Object.entries<Tunable>({
     osd: {
       option: "osd_memory_target",
       minimum: 896 * mib,
       recommended: 2 * gib,
       cephDefault: 4 * gib,
-      overhead: 1.2,
+      use: (target) => 1.2 * target,
     },
     mon: {
       option: "mon_memory_target",
-      minimum: 384 * mib,
-      recommended: 512 * mib,
+      minimum: 640 * mib,
+      recommended: 768 * mib,
       cephDefault: 2 * gib,
-      overhead: 1,
+      use: (target) => Math.max(target - 256 * mib, 384 * mib),
     },
     mds: {
       option: "mds_cache_memory_limit",
       minimum: 128 * mib,
       recommended: 512 * mib,
       cephDefault: 4 * gib,
-      overhead: 1.5,
+      use: (target) => 1.5 * target,
     },
   }),
 );
@@ -99,10 +101,10 @@ export function planMemory(budgetBytes: number, daemons: readonly BudgetedDaemon
   const targetAt = ({ type, fixedBytes }: BudgetedDaemon, level: Level): number =>
     fixedBytes ?? tunableOf(type)?.[level] ?? (type === "mgr" ? managerBytes : serviceBytes);
   const useWith = (target: (daemon: BudgetedDaemon, index: number) => number): number =>
-    daemons.reduce(
-      (sum, daemon, index) => sum + target(daemon, index) * (tunableOf(daemon.type)?.overhead ?? 1),
-      ownBytes,
-    );
+    daemons.reduce((sum, daemon, index) => {
+      const bytes = target(daemon, index);
+      return sum + (tunableOf(daemon.type)?.use(bytes) ?? bytes);
+    }, ownBytes);
   const useAt = (level: Level): number => Math.ceil(useWith((daemon) => targetAt(daemon, level)));
 
   const state = memoryState({

@@ -21,9 +21,9 @@ it.each([
 });
 
 it.each([
-  [2048, "overcommitted", [896, 896, 384, 384, 128, 256]],
-  [4096, "tight", [917, 917, 386, 384, 135, 256]],
-  [8192, "ok", [2096, 2096, 548, 384, 597, 256]],
+  [2048, "overcommitted", [896, 896, 640, 384, 128, 256]],
+  [4096, "tight", [917, 917, 642, 384, 135, 256]],
+  [8192, "ok", [2097, 2097, 799, 384, 598, 256]],
   [32_768, "ok", [4096, 4096, 2048, 384, 4096, 256]],
 ])("finds a host with %i MiB, two OSDs and every other daemon %s", (total, state, targets) => {
   expect(planMemory(defaultBudget(total * mib), fullHost)).toMatchObject({
