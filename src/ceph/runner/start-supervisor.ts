@@ -34,6 +34,9 @@ export const startDetached: StartSupervisor = ({ argv: [program, ...args] }) =>
     child.unref();
   });
 
+/** The systemd slice that contains all supervisors. */
+export const daemonSlice = "microceph.slice";
+
 const systemdMs = 20_000;
 /** The service of a supervisor that has just ended keeps its name for a moment. */
 const nameTakenMs = 10_000;
@@ -92,6 +95,8 @@ async function startService(
   const properties = [
     "Type=exec",
     "KillMode=process",
+    // By default systemd would stop the supervisor when the kernel kills its program for lack of memory.
+    "OOMPolicy=continue",
     `TimeoutStopSec=${stopSeconds}`,
     "LimitNOFILE=1048576",
     "TasksMax=infinity",
@@ -101,7 +106,7 @@ async function startService(
     ...extraProperties,
   ];
   const args = [
-    ...["--quiet", "--collect", "--slice=microceph.slice", `--unit=${serviceName(unit)}`],
+    ...["--quiet", "--collect", `--slice=${daemonSlice}`, `--unit=${serviceName(unit)}`],
     `--description=MicroCeph Mesh: ${unit}`,
     ...properties.map((property) => `--property=${property}`),
     ...Object.entries(environment).map(([name, value]) => `--setenv=${name}=${value}`),

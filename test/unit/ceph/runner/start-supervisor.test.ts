@@ -38,6 +38,7 @@ describe("supervisors as services of systemd", () => {
         "--unit=microceph-osd@3.service",
         "--slice=microceph.slice",
         "--property=KillMode=process",
+        "--property=OOMPolicy=continue",
         "--property=TimeoutStopSec=25",
         "--property=Before=microcephd.service",
       ]),
