@@ -26,6 +26,8 @@ export interface GatewayHost {
   readonly lost: boolean;
   /** How often a gateway could not be placed there since one was: others come first. */
   readonly refusals: number;
+  /** The bytes that the host lacks for one more daemon. Hosts that lack fewer come first. Default: 0. */
+  readonly memoryShortfall?: number;
   /** What its own is told, where that is not what the others are. */
   readonly settings?: string;
 }
@@ -131,7 +133,11 @@ function spread(
     const crowding = ({ zone }: GatewayHost): number =>
       zone === null ? 0 : [...taken, ...chosen].filter((other) => other.zone === zone).length;
     left.sort(
-      (a, b) => a.refusals - b.refusals || crowding(a) - crowding(b) || (a.handle < b.handle ? -1 : 1),
+      (a, b) =>
+        a.refusals - b.refusals ||
+        crowding(a) - crowding(b) ||
+        (a.memoryShortfall ?? 0) - (b.memoryShortfall ?? 0) ||
+        (a.handle < b.handle ? -1 : 1),
     );
     const best = left.shift();
     if (best !== undefined) chosen.push(best);

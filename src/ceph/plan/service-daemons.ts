@@ -22,6 +22,8 @@ export interface DaemonFacts {
     readonly away: boolean;
     /** It comes first. */
     readonly preferred: boolean;
+    /** The bytes that the member lacks for one more daemon. Default: 0. */
+    readonly memoryShortfall?: number;
   }[];
   /** Monitors in the monmap, in the order of the map: daemons go there first. */
   readonly monitors: readonly Handle[];
@@ -47,8 +49,8 @@ export interface DaemonStep {
 }
 
 /**
- * Managers and metadata servers still to be placed: where people want them, and up to the limit of each, on monitor
- * hosts first.
+ * Managers and metadata servers still to be placed: where people want them, and up to the limit of each. Hosts with
+ * free memory come first, and among those the monitors' hosts.
  */
 export function planDaemons(facts: DaemonFacts): DaemonStep[] {
   const steps: DaemonStep[] = [];
@@ -59,6 +61,7 @@ export function planDaemons(facts: DaemonFacts): DaemonStep[] {
       member.preferred || facts.monitors.includes(member.handle);
     const isTarget = ({ peer }: { readonly peer: PeerId }): boolean => targets.includes(peer);
     const order = [...members.filter(isFirst), ...members.filter((member) => !isFirst(member))]
+      .sort((a, b) => (a.memoryShortfall ?? 0) - (b.memoryShortfall ?? 0))
       .sort((a, b) => Number(b.preferred) - Number(a.preferred))
       .sort((a, b) => Number(isTarget(b)) - Number(isTarget(a)));
     const have = facts.placed

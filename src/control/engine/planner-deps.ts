@@ -15,6 +15,8 @@ export interface PlannedMember extends QuorumMember {
   readonly addresses: readonly string[];
   /** True if the member has been offline for longer than the grace period of managers and metadata servers. */
   readonly servicesLost: boolean;
+  /** The bytes that the member lacks for one more daemon; 0 or absent if it has enough memory or does not report it. */
+  readonly memoryShortfall?: number;
 }
 
 /** Ceph's networks. Each is a CIDR or a comma-separated list of them. */

@@ -57,7 +57,7 @@ export function servicePlanner(kind: ServiceKind, deps: PlannerDeps): Planner {
         zone: spec.zone,
         offFirst: rules.removeFirst === true,
       },
-      hosts: hosts.map(({ peer, handle, zone, alive, leaving, servicesLost }) => ({
+      hosts: hosts.map(({ peer, handle, zone, alive, leaving, servicesLost, memoryShortfall = 0 }) => ({
         peer,
         handle,
         zone,
@@ -65,6 +65,7 @@ export function servicePlanner(kind: ServiceKind, deps: PlannerDeps): Planner {
         leaving: leaving !== null,
         lost: servicesLost || rules.lost?.has(handle) === true,
         refusals: refusals(handle),
+        memoryShortfall,
         ...(spec === null ? {} : { settings: desiredFingerprint(kind, spec, peer) }),
       })),
       placed,

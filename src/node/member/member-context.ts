@@ -18,7 +18,7 @@ import type { Fellow } from "../../mesh/membership/context.ts";
 import type { Founded } from "../../mesh/membership/lifecycle.ts";
 import type { Membership } from "../../mesh/membership/membership.ts";
 import type { Presence } from "../../mesh/presence/presence.ts";
-import type { FailedProbe } from "../../state/document/cluster-document.ts";
+import type { FailedProbe, MemoryFacts } from "../../state/document/cluster-document.ts";
 import type { DocumentStore } from "../../state/document/document-store.ts";
 import type { DocumentSync } from "../../state/document/document-sync.ts";
 import type { JournalCopy } from "../../state/journal/journal-copy.ts";
@@ -170,6 +170,8 @@ export interface UpkeepContext {
   settleFacts(): Promise<void>;
   /** Publishes that a local service fails its probe; null withdraws that. */
   reportProbe(service: string, failure: Omit<FailedProbe, "service"> | null): void;
+  /** Publishes how this node divides its memory. */
+  reportMemory(memory: MemoryFacts): void;
 }
 
 /** What planners and executors may use of the leader. */

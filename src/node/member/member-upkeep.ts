@@ -8,7 +8,12 @@ import { wholeMaps } from "../../control/monitors/renumber.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
 import { giveMemoryBack } from "../../process/give-memory-back.ts";
 import { sharedLook } from "../../process/shared-look.ts";
-import type { FailedProbe, HeldVirtualIp, NodeFacts } from "../../state/document/cluster-document.ts";
+import type {
+  FailedProbe,
+  HeldVirtualIp,
+  MemoryFacts,
+  NodeFacts,
+} from "../../state/document/cluster-document.ts";
 import { mostOfFacts } from "../../state/document/entry-schemas.ts";
 import { fitFacts } from "../../state/document/fit-facts.ts";
 import { productVersion } from "../../version/version.ts";
@@ -60,6 +65,7 @@ export class MemberUpkeep {
   /** Periods since they were read. */
   #daemonsAge = 0;
   #virtualIps: readonly HeldVirtualIp[] = [];
+  #memory: MemoryFacts | undefined;
   readonly #failedProbes = new Map<string, FailedProbe>();
   readonly #publishSoon = sharedLook(() =>
     this.#gatherFacts().catch((error) =>
@@ -194,6 +200,12 @@ export class MemberUpkeep {
     void this.settleFacts();
   }
 
+  reportMemory(memory: MemoryFacts): void {
+    this.#memory = memory;
+    const isRunning = this.#timer !== undefined && !this.#stop.signal.aborted;
+    if (isRunning) void this.#publishSoon();
+  }
+
   /** ceph.conf follows the monitor map; one question at a time, and none about an epoch that it has followed. */
   followMonMap(seen: number | null = null): void {
     const { commands } = this.#runtime.deps.cephNode;
@@ -226,6 +238,8 @@ export class MemberUpkeep {
     const killed = this.#kills.note(this.#daemons.units, this.#runtime.deps.steadyNow());
     const networks = networksOf(this.#runtime.journal.entries());
     const slow = slowLinks(interfaces(), [networks?.publicNetwork, networks?.clusterNetwork].join());
+    // After a restart, the last published budget stays until the first new one is known.
+    const memory = this.#memory ?? this.#runtime.document.view().nodes[this.#runtime.self]?.memory;
     const facts: NodeFacts = {
       name: settings.name,
       addresses: publishedAddresses(interfaces(), this.#runtime.publicNetwork()),
@@ -243,6 +257,7 @@ export class MemberUpkeep {
       ...(this.#failedProbes.size > 0 && { notAnswering: [...this.#failedProbes.values()] }),
       ...(killed.length > 0 && { killed: killed.slice(0, mostOfFacts.exits) }),
       ...(slow.length > 0 && { slowLinks: slow }),
+      ...(memory && { memory }),
       namesMemory: true,
       knowsOrigin: true,
       cephLinks: cephLinks(interfaces(), this.#runtime.publicNetwork()),

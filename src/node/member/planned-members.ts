@@ -1,5 +1,6 @@
 import type { PlannedMember, PlannerDeps } from "../../control/engine/planner-deps.ts";
 import type { Handle, PeerId } from "../../ids/ids.ts";
+import type { MemoryFacts } from "../../state/document/cluster-document.ts";
 import { lostForGood } from "./cluster-facts.ts";
 import { electorateOf } from "./electorate.ts";
 import { isMaintained } from "./maintained.ts";
@@ -14,7 +15,7 @@ export function plannedMembers(
   member: KnowsMembers & KnowsAddresses & Pick<MemberContext, "losses" | "presence">,
 ): PlannedMember[] {
   const { journal, presence, document, self, losses } = member;
-  const { labels } = document.view();
+  const { labels, nodes } = document.view();
   const states = presence.view();
   const declared = lostForGood(journal.entries());
   const leaving = leavingNow(member);
@@ -41,8 +42,16 @@ export function plannedMembers(
       steady: losses.isSteady(peer),
       address: member.publicAddress(peer),
       addresses: member.addressesOf(peer),
+      memoryShortfall: memoryShortfall(nodes[peer]?.memory),
     };
   });
+}
+
+/** All hosts with this much to spare count as equal, so memory decides a placement only where it is scarce. */
+const spareBytes = 2 ** 30;
+
+function memoryShortfall(memory: MemoryFacts | undefined): number {
+  return memory === undefined ? 0 : Math.max(0, memory.recommendedBytes + spareBytes - memory.budgetBytes);
 }
 
 /** The living member that says that it has this OSD. */

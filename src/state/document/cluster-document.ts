@@ -91,8 +91,31 @@ export interface NodeFacts {
   readonly virtualIps?: readonly HeldVirtualIp[] | undefined;
   /** Absent unless the node has evidence that a monitor or the only voter was rolled back. */
   readonly rollback?: RollbackFacts | undefined;
+  /** Absent from nodes of an earlier version, which do not budget their memory. */
+  readonly memory?: MemoryFacts | undefined;
   /** How many addresses, disks, OSDs and services it has besides, for which there is no room. */
   readonly leftOut?: Readonly<Record<string, number>> | undefined;
+}
+
+/** A node's memory, and how the node divides it among its daemons. */
+export interface MemoryFacts {
+  /** The RAM, or the limit of the control group if that is lower. */
+  readonly totalBytes: number;
+  readonly limitedByCgroup: boolean;
+  /** What Ceph and microcephd may use. */
+  readonly budgetBytes: number;
+  /** What they are expected to use with the present targets, the smallest targets and the recommended targets. */
+  readonly plannedBytes: number;
+  readonly minimumBytes: number;
+  readonly recommendedBytes: number;
+  readonly daemons: readonly {
+    readonly type: string;
+    readonly count: number;
+    /** The target of each of these daemons, or an estimate if they have no target. */
+    readonly bytes: number;
+    /** "default", "budget", "operator" or "estimate". */
+    readonly source: string;
+  }[];
 }
 
 export interface RollbackFacts {

@@ -75,6 +75,7 @@ export const mostOfFacts = {
   devicesOfOsd: 8,
   /** Characters of the problem of a failed probe. */
   probeProblem: 500,
+  memoryGroups: 64,
 } as const;
 
 const osdDevice = z.object({
@@ -84,6 +85,26 @@ const osdDevice = z.object({
   serial: z.string().max(128),
   bytes: z.number(),
   signs: z.array(z.string().max(200)).max(8).optional(),
+});
+
+const byteCount = z.number().min(0);
+const memoryFacts = z.object({
+  totalBytes: byteCount,
+  limitedByCgroup: z.boolean(),
+  budgetBytes: byteCount,
+  plannedBytes: byteCount,
+  minimumBytes: byteCount,
+  recommendedBytes: byteCount,
+  daemons: z
+    .array(
+      z.object({
+        type: z.string().max(128),
+        count: z.int().min(1).max(10_000),
+        bytes: byteCount,
+        source: z.string().max(32),
+      }),
+    )
+    .max(mostOfFacts.memoryGroups),
 });
 
 /** Unknown fields are kept: a later version may say more of itself. */
@@ -161,6 +182,7 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
       journalGeneration: z.int().min(1).optional(),
     })
     .optional(),
+  memory: memoryFacts.optional(),
   leftOut: z.record(z.string().max(32), z.int().min(1)).optional(),
 });
 

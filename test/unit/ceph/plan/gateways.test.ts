@@ -35,6 +35,15 @@ function plan(facts: Partial<GatewayFacts>): { place: string[]; remove: string[]
 }
 
 describe("gateways", () => {
+  it("prefer hosts with free memory, but do not move to them", () => {
+    const hosts = [host(1, { memoryShortfall: 900 }), host(2, { memoryShortfall: 100 }), host(3)];
+    expect(plan({ hosts, spec: spec({ count: 2 }) }).place).toEqual(["n3", "n2"]);
+    expect(plan({ hosts, spec: spec({ count: 1 }), placed: [placed(1)] })).toMatchObject({
+      place: [],
+      remove: [],
+    });
+  });
+
   it("go where they were asked for, and nowhere else", () => {
     expect(plan({ spec: spec({ targets: [peer(2)] }) })).toMatchObject({ place: ["n2"], remove: [] });
     expect(plan({ spec: spec({ targets: [peer(2)] }), placed: [placed(2)] })).toMatchObject({ place: [] });

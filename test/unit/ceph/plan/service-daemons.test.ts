@@ -11,6 +11,15 @@ const members = [1, 2, 3, 4].map((n) => ({
 const open = false;
 
 describe("planDaemons", () => {
+  it("prefers free memory to a monitor's host, but moves no daemon because of memory", () => {
+    const short = members.map((one) => ({ ...one, memoryShortfall: one.handle === "n1" ? 1 : 0 }));
+    const monitors = members.slice(0, 1).map(({ handle }) => handle);
+    const facts = { members: short, monitors, placed: [], limit: { mgr: 1, mds: 0 } };
+    expect(planDaemons(facts).map(({ handle }) => handle)).toEqual(["n3"]);
+    const placed = monitors.map((handle) => ({ type: "mgr" as const, handle, open }));
+    expect([planDaemons({ ...facts, placed }), surplusDaemons({ ...facts, placed })]).toEqual([[], []]);
+  });
+
   it("places up to the limit of each type, monitor hosts first, dead members never", () => {
     const steps = planDaemons({ members, monitors: ["n4" as Handle], placed: [], limit: { mgr: 3, mds: 3 } });
     expect(steps.map((step) => `${step.type}.${step.handle}`)).toEqual([
