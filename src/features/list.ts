@@ -9,6 +9,7 @@ export const list = {
   crashes: { api: await import("./crashes/routes.ts"), words: [] },
   capacity: { api: await import("./capacity/routes.ts"), words: ["capacity"] },
   advise: { api: await import("./advise/routes.ts"), words: ["advise"] },
+  memory: { api: await import("./memory/routes.ts"), words: ["memory"] },
   ui: { api: await import("./ui/routes.ts"), words: ["ui", "disable"] },
   members: { api: await import("./members/routes.ts"), words: ["cluster", "init"] },
   placement: { api: await import("./placement/routes.ts"), words: ["cluster"] },

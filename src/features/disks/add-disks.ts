@@ -33,6 +33,8 @@ export interface AddDisksDeps extends ChooseDeps, CarrierDeps {
    * dry run, and must change nothing then.
    */
   readonly beforeJoining?: (osds: readonly WantedOsd[]) => Promise<string[]>;
+  /** The warnings that apply if this node gets so many more OSDs. */
+  readonly warningsFor?: (newOsds: number) => Promise<string[]>;
 }
 
 export interface AddDisksTools {
@@ -71,8 +73,13 @@ export async function addDisks(
     const support = await encryptionSupport(deps);
     if (!support.supported) throw notSupported(support.reason);
   }
-  if (request.dryRun) {
+  const choose = async (): Promise<Choice> => {
     const choice = await chooseDisks(request, deps);
+    const warnings = (await deps.warningsFor?.(choice.wanted.length)) ?? [];
+    return { ...choice, warnings: [...(choice.warnings ?? []), ...warnings] };
+  };
+  if (request.dryRun) {
+    const choice = await choose();
     const warnings = [...(choice.warnings ?? []), ...(await predictedWarnings(choice, deps, tools.signal))];
     return dryRun({ ...choice, warnings }, request);
   }
@@ -80,7 +87,7 @@ export async function addDisks(
   let joining: Promise<string[]> | undefined;
   return deps
     .exclusive(isAutomatic ? [choiceKey] : [], async () => {
-      const chosen = await storedChoice(tools, () => chooseDisks(request, deps));
+      const chosen = await storedChoice(tools, choose);
       const prepare = async (): Promise<void> => {
         joining ??= deps.beforeJoining?.(chosen.wanted);
         await joining;

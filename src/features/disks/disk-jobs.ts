@@ -17,6 +17,8 @@ import type { MemberContext } from "../../node/member/member-context.ts";
 import type { RunsCephCommands } from "../../node/member/member-roles.ts";
 import { commandsOf, commandsOnceKnown } from "../../node/runtime-of.ts";
 import { runProgram } from "../../process/run-program.ts";
+import { MemoryReconciler } from "../memory/memory-reconciler.ts";
+import { newOsdWarnings } from "../memory/osd-warning.ts";
 import { addDisks } from "./add-disks.ts";
 import { type AddRequestDraft, addRequest } from "./add-request.ts";
 import { keepPoolsInPlace } from "./new-disk-class.ts";
@@ -69,6 +71,15 @@ export const addDisksJob = defineJob({
               signal: tools.signal,
             },
           );
+        },
+        warningsFor: async (newOsds) => {
+          if (newOsds === 0) return [];
+          // The reconciler logs its own failures, and none of them is a reason to refuse a disk.
+          const memory = await daemon
+            .resident(MemoryReconciler)
+            .reconcile()
+            .catch(() => null);
+          return memory === null ? [] : newOsdWarnings(memory, newOsds);
         },
         onUp: () => {
           cluster.upkeep.publishFacts();

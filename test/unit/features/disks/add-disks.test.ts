@@ -142,6 +142,14 @@ describe("adding disks", () => {
     }
   });
 
+  it("asks for warnings before it creates an OSD, and repeats them when the job resumes", async () => {
+    const warningsFor = async (count: number): Promise<string[]> => [
+      `${count} new, ${registered.length} present`,
+    ];
+    expect((await add([loops(2)], false, { warningsFor })).warnings).toEqual(["2 new, 0 present"]);
+    expect((await add([loops(2)], false, { warningsFor })).warnings).toEqual(["2 new, 0 present"]);
+  });
+
   it("makes as many loop files as asked for", async () => {
     const { report } = await add([loops(3)]);
     expect(report).toEqual([success("loop,1G,3"), success("loop,1G,3"), success("loop,1G,3")]);
