@@ -33,7 +33,7 @@ export type Advice = Shape<typeof advice>;
 
 export const adviseEndpoints = {
   advice: {
-    summary: "Recommendations for the members' disks; nothing is changed",
+    summary: "Recommendations for the members' disks and memory; nothing is changed",
     reply: advice,
   },
 } as const satisfies Record<string, Endpoint>;

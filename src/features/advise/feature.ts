@@ -12,13 +12,13 @@ const tib = 2 ** 40;
 /** How long the advice waits for Ceph's newest maps before it uses the last known ones. */
 const mapsTimeoutMs = 1_000;
 
-/** The other members' disks are as each member last published them. */
+/** The other members' disks and memory are as each member last published them. */
 function hardwareOf(
   cluster: KnowsMembers & Pick<MemberContext, "cephView">,
   ownDisks: readonly InventoryDisk[],
 ): Hardware {
   const { pools, rules, osds } = cluster.cephView.maps;
-  const { removals } = cluster.document.view();
+  const { removals, nodes } = cluster.document.view();
   const published = inventories(cluster);
   const hosts = namedMembers(cluster).map(({ id, name, handle }) => {
     const disks =
@@ -32,6 +32,7 @@ function hardwareOf(
           bytes: crushWeight * tib,
         })),
       free: disks.filter(({ available }) => available),
+      memory: nodes[id]?.memory,
     };
   });
   return {
