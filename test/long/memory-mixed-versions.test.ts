@@ -60,7 +60,7 @@ labSuite("memory budgets next to a member of the released version", () => {
   it("shows the older member's memory as unknown, and sets no budget there", async () => {
     expect(await cluster.run("n1", "memory")).toMatch(/n2 +- +- +- +unknown/);
     const refused = await cluster.cli("n1", "memory", "set", "6G", "--target", "n2");
-    process.stdout.write(refused.stderr);
+    expect(refused.stderr).toContain("runs an earlier version");
     expect(refused.exitCode).not.toBe(0);
     const listed = (await lab.get("n1", "/1.0/memory")) as NodeMemory[];
     expect(listed.map(({ configuredBytes }) => configuredBytes)).toEqual([null, null]);
