@@ -20,6 +20,7 @@ const benches: Readonly<Record<string, () => Promise<{ readonly bench: Bench }>>
   growth: () => import("./growth.ts"),
   join: () => import("./join.ts"),
   lease: () => import("./lease.ts"),
+  memory: () => import("./memory.ts"),
   package: () => import("./package.ts"),
   placement: () => import("./placement.ts"),
   probes: () => import("./probes.ts"),
