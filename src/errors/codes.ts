@@ -190,7 +190,7 @@ export const errorCodes = {
     meaning:
       "A daemon cannot move, because you enabled it on the source member or disabled it on the destination member.",
     remedy:
-      "Disable the daemon on the source member or enable it on the destination member (`microceph disable` or `microceph enable` with `mon`, `mgr` or `mds`), or choose another member.",
+      "Withdraw your earlier choice first. If you enabled the daemon on the source member, run `microceph disable` for it. If you disabled it on the destination member, run `microceph enable` for it.",
   },
   NOTHING_TO_MOVE: {
     http: 409,

@@ -33,7 +33,7 @@ export const commands: CliCommand[] = [
 
   command("fs remove", "Remove a file system, its pools and all files")
     .argument("<name>", "file system to remove")
-    .option(confirmOption, "confirm that all files are deleted")
+    .option(confirmOption, "agree to delete all its files")
     .run(({ client, printResult }, name, { yesIReallyMeanIt: confirmed }) =>
       printResult(client.removeFileSystem({ name, confirmed }), () => `Removed file system ${name}.\n`),
     ),

@@ -56,7 +56,7 @@ export const fileSystemEndpoints = {
     summary: "Remove a file system, its pools and all files; the job's result: {name}",
     params: fileSystemParams,
     body: z.strictObject({
-      confirmed: flag("confirm that all files are deleted"),
+      confirmed: flag("agree to delete all its files"),
     }),
   },
 } as const satisfies Record<string, Endpoint>;

@@ -111,7 +111,7 @@ function windowText(mesh: MeshStatus): string {
   const { open, until } = mesh.self.window;
   if (!open) return "closed: no cluster may admit this node; `microceph mesh join` opens the window";
   const rest = until === null ? undefined : left(until, mesh.asOf);
-  return `open: a cluster may admit this node${rest ? ` for another ${rest}` : ""}`;
+  return `open: a cluster may admit this node${rest ? ` within the next ${rest}` : ""}`;
 }
 
 /** How many voters may still fail; two are no better than one, and that is said. */

@@ -66,7 +66,7 @@ export const commands: CliCommand[] = [
 
   command("pool remove", "Remove a pool and all its data")
     .argument("<name>", "pool to remove")
-    .option(confirmOption, "confirm that all its data is deleted")
+    .option(confirmOption, "agree to delete all its data")
     .run(({ client, printResult }, name, { yesIReallyMeanIt: confirmed }) =>
       printResult(client.removePool({ pool: name, confirmed }), () => `Removed pool ${name}.\n`),
     ),
@@ -92,7 +92,7 @@ export const commands: CliCommand[] = [
   command("pool set-rf", "Set the number of replicas (the replication factor) of pools")
     .argument(
       "[pool...]",
-      'pools to change; "*" changes all pools and the default for new pools; with "" or no name, only that default changes',
+      'pools to change, or "*" for all existing and future pools. Give no name, or "", to change only future pools',
     )
     .requiredOption("--size <n>", "number of replicas", numberFromOne)
     .option("--dry-run", "show the effect without changing anything")

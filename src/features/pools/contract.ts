@@ -176,7 +176,7 @@ export const poolEndpoints = {
     summary: "Remove a pool and all its data. Job result: {pool}",
     params: z.strictObject({ pool: poolName }),
     body: z.strictObject({
-      confirmed: flag("confirm that all its data is deleted"),
+      confirmed: flag("agree to delete all its data"),
     }),
   },
   planReplicas: {

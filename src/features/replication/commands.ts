@@ -83,7 +83,7 @@ export const commands: CliCommand[] = [
 
   imageCommand("disable rbd", "Stop mirroring a pool or one image")
     .argument("<resource>", "POOL or POOL/IMAGE")
-    .option("--force", "confirm that the other site deletes its copies")
+    .option("--force", "agree that the other site will delete its copies")
     .run(async ({ client, print }, resource, options) => {
       const reply = await client.disableReplication({ ...resourceOf(resource), confirmed: options.force });
       await print(reply, () => `${resource} is no longer mirrored.\n`);
@@ -138,7 +138,7 @@ export const commands: CliCommand[] = [
     "Replace this site's images with new copies from the remote site, after both sites have changed them (split brain)",
   )
     .argument("<resource>", "POOL or POOL/IMAGE")
-    .option(confirmOption, "confirm that changes written only at this site are lost")
+    .option(confirmOption, "agree to lose the changes that were written only at this site")
     .run(async ({ client, print }, resource, { yesIReallyMeanIt: confirmed }) => {
       const reply = await client.resyncReplication({ ...resourceOf(resource), confirmed });
       await print(reply, ({ images }) => `Started to resynchronize ${images.join(", ")}.\n`);

@@ -202,7 +202,7 @@ export const replicationEndpoints = {
     summary: "Stop mirroring a pool or one image",
     body: z.strictObject({
       ...resource,
-      confirmed: flag("confirm that the other site deletes its copies"),
+      confirmed: flag("agree that the other site will delete its copies"),
     }),
     reply: z.object({ pool: z.string() }),
   },
@@ -215,7 +215,7 @@ export const replicationEndpoints = {
     summary: "Copy images again from the remote site, after a split brain",
     body: z.strictObject({
       ...resource,
-      confirmed: flag("confirm that changes written only at this site are lost"),
+      confirmed: flag("agree to lose the changes that were written only at this site"),
     }),
     reply: z.object({ images: z.array(z.string()) }),
   },

@@ -43,7 +43,7 @@ function soleHost(members: readonly RollbackMember[]): RollbackMember | undefine
 /** The remedy in a cluster that `cluster recover --rolled-back` cannot repair. */
 function undoRollback(members: readonly RollbackMember[]): string {
   const hosts = members.flatMap(({ name, voter, monitor }) => (voter || monitor ? name : []));
-  return `power off the monitors' hosts (${hosts.join(", ")}), and restore each host to its newest state, from before the snapshot was restored`;
+  return `power off the monitors' hosts (${hosts.join(", ")}), and return each host to the state that it had just before the rollback`;
 }
 
 /** `isHalted` is true if the only monitor has been stopped because of the rollback. */

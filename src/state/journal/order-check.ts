@@ -55,5 +55,5 @@ function overtaken({ entry }: GivenOrder): MicrocephError {
 }
 
 function refused({ entry }: GivenOrder, why: string): MicrocephError {
-  return new MicrocephError("USAGE", `a task for decision ${entry} was refused: ${why}`);
+  return new MicrocephError("USAGE", `this node refused the request to carry out decision ${entry}: ${why}`);
 }
