@@ -31,7 +31,7 @@ export interface Choice extends WantedDisks {
 }
 
 /**
- * Chooses the OSDs and partitions to create, without writing anything. Throws USAGE or DISK_FULL if the
+ * Chooses the OSDs and partitions to create, without writing anything. Throws USAGE, DISK_IN_USE or DISK_FULL if the
  * request as a whole cannot be fulfilled.
  */
 export async function chooseDisks(request: AddRequest, deps: ChooseDeps): Promise<Choice> {
@@ -88,7 +88,7 @@ async function chooseMatching(request: AddRequest, osdMatch: string, deps: Choos
   const disks = await deps.survey();
   const usable = ({ reasons, wipeable }: SurveyedDisk, wipe: boolean): boolean =>
     reasons.length === 0 || (wipe && wipeable);
-  const matched = matching(osdMatch, disks, deps);
+  const matched = matching(osdMatch, disks, request.wipe, deps);
   const osds = matched.filter((disk) => usable(disk, request.wipe));
   const wal = await auxSource(request.wal, "wal", disks, osds, deps);
   const db = await auxSource(request.db, "db", disks, osds, deps);
@@ -137,12 +137,26 @@ async function chooseMatching(request: AddRequest, osdMatch: string, deps: Choos
   return { wanted, refused: [], carriers: [...carriers.values()], devices, warnings };
 }
 
-function matching(expression: string, disks: readonly SurveyedDisk[], deps: ChooseDeps): SurveyedDisk[] {
+function matching(
+  expression: string,
+  disks: readonly SurveyedDisk[],
+  wipe: boolean,
+  deps: ChooseDeps,
+): SurveyedDisk[] {
   const parsed = parseMatch(expression);
-  return disks.filter(({ device: { type, vendor, model, bytes, stablePath, path } }) =>
+  return disks.filter(({ device: { type, vendor, model, bytes, stablePath, path }, wipeable }) =>
     matches(
       parsed,
-      { type, vendor, model, size: bytes, devnode: stablePath, kernelPath: path, host: deps.host },
+      {
+        type,
+        vendor,
+        model,
+        size: bytes,
+        devnode: stablePath,
+        kernelPath: path,
+        wouldErase: wipe && wipeable,
+        host: deps.host,
+      },
       deps.patternTest,
     ),
   );
@@ -157,7 +171,7 @@ async function auxSource(
 ): Promise<{ readonly source: AuxSource | null; readonly warnings: readonly string[] }> {
   if (request?.from.kind !== "match") return { source: null, warnings: [] };
   const role = kind.toUpperCase();
-  const found = matching(request.from.expression, disks, deps);
+  const found = matching(request.from.expression, disks, request.wipe, deps);
   const both = found.filter((disk) => osds.includes(disk)).map(({ device }) => device.stablePath);
   if (both.length > 0)
     throw new MicrocephError("USAGE", `OSD and ${role} match sets overlap: ${both.join(", ")}`);
@@ -169,6 +183,17 @@ async function auxSource(
     else carriers.push(carrier);
   }
   if (carriers.length > 0) return { source: { carriers, bytes: request.from.bytes }, warnings: [] };
+  // An OSD never gets its WAL or DB later, so a fault that may be temporary must not decide this.
+  const isTemporary = (reason: string): boolean => /^cannot be read|^is in use by the kernel/.test(reason);
+  if (osds.length > 0 && found.some(({ reasons }) => reasons.some(isTemporary))) {
+    throw new MicrocephError(
+      "DISK_IN_USE",
+      `--${kind}-match matches no disk that can be partitioned now: ${why.join("; ")}`,
+      {
+        data: { kind, why },
+      },
+    );
+  }
   // The OSDs are still created, so that one expression suits hosts with and without a free fast disk.
   const warnings = [
     `${role} match expression resolved to no devices; proceeding without ${role}`,

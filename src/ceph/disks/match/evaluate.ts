@@ -13,6 +13,8 @@ export interface MatchFacts {
   readonly devnode: string;
   /** The kernel's path, such as /dev/sda. `@devnode` stands for both paths. */
   readonly kernelPath: string;
+  /** True if a match would erase the content of the disk. */
+  readonly wouldErase?: boolean;
   /** Short name of the node. */
   readonly host: string;
 }
@@ -63,8 +65,13 @@ function evaluate(expression: Expression, facts: MatchFacts, test: PatternTest):
           return !truth(argument(0));
         case "in":
           return compare(equal);
-        case "re":
-          return compare((pattern, text) => test(textOf(pattern), textOf(text)));
+        case "re": {
+          const pattern = textOf(argument(0));
+          const found = values(1).map((text) => test(pattern, textOf(text)));
+          if (facts.wouldErase && found.includes(true) && found.includes(false))
+            assertNamesOnePath(pattern, facts);
+          return found.includes(true);
+        }
         case "eq":
           return compare(equal);
         case "ne":
@@ -80,6 +87,15 @@ function evaluate(expression: Expression, facts: MatchFacts, test: PatternTest):
       }
     }
   }
+}
+
+/** A pattern such as `[bc]$` is meant for one kind of path, and may match the other kind by accident. Throws USAGE. */
+function assertNamesOnePath(pattern: string, { devnode, kernelPath }: MatchFacts): void {
+  if (/^\^?\/dev\/[a-z]{2}[^|]*$/i.test(pattern)) return;
+  throw new MicrocephError(
+    "USAGE",
+    `the pattern '${pattern}' matches only one of ${kernelPath} and ${devnode}, which are the same disk, and that disk has content; begin the pattern with the kind of path that you mean, such as ^/dev/sd or ^/dev/disk/, and use or() instead of |`,
+  );
 }
 
 function truth(value: Value): boolean {

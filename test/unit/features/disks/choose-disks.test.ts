@@ -15,11 +15,14 @@ function disk(name: string, content?: string): SurveyedDisk {
 
 function choose(disks: SurveyedDisk[], wal: string, wipe = false): Promise<Choice> {
   const from = { kind: "match", expression: `eq(@devnode,'/dev/${wal}')`, bytes: gib };
-  const request = addRequest.parse({
+  return chooseFrom(disks, {
     osdMatch: "eq(@devnode,'/dev/sda')",
     wal: { from, wipe, encrypt: false },
   });
-  return chooseDisks(request, {
+}
+
+function chooseFrom(disks: SurveyedDisk[], request: object): Promise<Choice> {
+  return chooseDisks(addRequest.parse(request), {
     newUuid: () => "uuid",
     inspect: () => Promise.reject(new Error("no disk is named")),
     survey: async () => disks,
@@ -54,6 +57,22 @@ it("says why it creates nothing on a matching disk with content", async () => {
       "/dev/disk/by-id/sda was skipped because it is not pristine: it holds xfs",
     ],
   });
+});
+
+it("refuses to omit the WAL because of a disk that cannot be read now", async () => {
+  const unreadable = { ...disk("sdb"), reasons: ["cannot be read"] };
+  await expect(choose([disk("sda"), unreadable], "sdb")).rejects.toMatchObject({ code: "DISK_IN_USE" });
+});
+
+it("erases no disk of which an unanchored pattern matches only one path", async () => {
+  const used = disk("sdd", "ext4");
+  const disks = [{ ...used, device: { ...used.device, stablePath: "/dev/disk/by-id/wwn-3b" } }];
+  const wipe = (pattern: string) => chooseFrom(disks, { osdMatch: `re('${pattern}',@devnode)`, wipe: true });
+  for (const pattern of ["[bc]$", "^/dev/.*[bc]$", "^/dev/sda|b$", "d$"]) {
+    await expect(wipe(pattern), pattern).rejects.toThrow("matches only one of");
+  }
+  expect((await wipe("^/dev/sd[bc]$")).wanted).toEqual([]);
+  expect((await wipe("^/dev/sdd$")).wanted).toHaveLength(1);
 });
 
 it("refuses a disk that both expressions match", async () => {
