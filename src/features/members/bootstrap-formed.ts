@@ -91,6 +91,11 @@ export const bootstrapFormedJob = defineJob({
       await untilAccepted(request, work);
       tools.remember({ stage: "accepted", networks: null });
     }
+    if ((memory?.networks ?? null) === null) {
+      // Disks may have been added while the job waited for the leader, or before it was resumed.
+      await untilFirstMonitor(work.cluster, tools);
+      await checkEmpty(commandsOf(work.cluster), tools.signal);
+    }
     const result = await applyOptions(request, {
       ...work,
       memory: memory?.networks ?? null,
@@ -171,7 +176,7 @@ function checkOptions(request: BootstrapRequest, tools: MemberWork): void {
     ...(microcephIp === undefined ? [] : [microcephIp]),
     ...cluster.addressesOf(cluster.self),
   ];
-  const address = addressIn(addresses.map(canonicalAddress), networks.publicNetwork);
+  const address = monitorAddressAfter(cluster.deps.cephNode.monAddress(), addresses, networks.publicNetwork);
   const impossible = Object.entries({
     "--defer-ceph": request.deferCeph,
     "--v2-only": request.v2Only,
@@ -186,6 +191,19 @@ function checkOptions(request: BootstrapRequest, tools: MemberWork): void {
     );
   }
   checkNetworksChange(cluster, networks);
+}
+
+/** A monitor keeps an address that is in the new public network, and otherwise moves to its host's first one there. */
+export function monitorAddressAfter(
+  current: string | null,
+  addresses: readonly string[],
+  publicNetwork: string,
+): string | null {
+  if (current === null) return null;
+  const first = addressIn(addresses.map(canonicalAddress), publicNetwork);
+  if (addressIn([current], publicNetwork) === null) return first;
+  // If the two differ, the result depends on whether the other monitors move.
+  return first === current ? current : null;
 }
 
 async function applyOptions(request: BootstrapRequest, tools: MemberWork): Promise<object> {

@@ -77,8 +77,8 @@ async function joinByToken(
     for (const peer of added) staticPeers.remove(peer);
     membership.refreshStaticPeers();
   };
-  if (microcephIp !== undefined) chooseAddress(daemon.store, microcephIp);
   if (membership.lifecycle.state !== "member") {
+    if (microcephIp !== undefined) chooseAddress(daemon.store, microcephIp);
     tools.remember({ added });
     // Until it is a member, where no multicast goes.
     for (const peer of added) staticPeers.add(peer);
@@ -102,6 +102,7 @@ async function joinByToken(
       spendToken(cluster, content, daemon.now()) || hasName(cluster, content.name);
     await waitAtMost(unknownMs, isNamed, tools);
     if (!hasName(cluster, content.name)) throw rejected();
+    if (microcephIp !== undefined) chooseAddress(daemon.store, microcephIp);
   }
   while (membership.lifecycle.state !== "member" || daemon.cluster === null) {
     tools.report(60, "waiting for a member to admit this node");

@@ -1,7 +1,11 @@
 import { describe, expect, it } from "vitest";
 import { foundKind } from "../../../../src/control/monitors/origin.ts";
 import { standbyAddresses } from "../../../../src/control/monitors/standby-monitors.ts";
-import { checkEmpty, checkNeverBootstrapped } from "../../../../src/features/members/bootstrap-formed.ts";
+import {
+  checkEmpty,
+  checkNeverBootstrapped,
+  monitorAddressAfter,
+} from "../../../../src/features/members/bootstrap-formed.ts";
 import { lateBootstrapKind } from "../../../../src/features/members/formed-cluster.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 import { peer } from "../../mesh/membership/fixtures.ts";
@@ -60,3 +64,15 @@ it.each([
     ),
   ).toEqual(addresses);
 });
+
+it.each([
+  ["192.0.2.1", ["192.0.2.1"], "192.0.2.1"],
+  ["198.51.100.1", ["198.51.100.1", "192.0.2.2"], "192.0.2.2"],
+  ["192.0.2.1", ["192.0.2.2", "192.0.2.1"], null],
+  [null, ["192.0.2.1"], null],
+])(
+  "promises only an address that the monitor at %s will have on a host with %s",
+  (current, addresses, after) => {
+    expect(monitorAddressAfter(current, addresses, "192.0.2.0/24")).toBe(after);
+  },
+);

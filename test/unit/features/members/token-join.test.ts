@@ -135,6 +135,15 @@ describe("a node that joins by a token", () => {
     expect(() => checkTokenJoin(daemon(), { token: other })).toThrow(/Database is online/);
   });
 
+  it("keeps its address as a member if the token is refused", async () => {
+    state = "member";
+    const other = writeToken({ v: 1, cluster, name: "n4", secret, at });
+    await expect(
+      tokenJoinJob.run(daemon(), { token: other, microcephIp: "fd00::3" }, tools()),
+    ).rejects.toMatchObject({ code: "TOKEN_REFUSED" });
+    expect([...stored.values()]).toEqual([]);
+  });
+
   it("has the address that it is said to have", () => {
     expect(() => checkTokenJoin(daemon(), { token, microcephIp: "192.0.2.99" })).toThrow(
       /192\.0\.2\.99 is not assigned to any interface of this node/,
