@@ -8,6 +8,7 @@ import type { JobRecord, Jobs } from "./jobs.ts";
 import type { MemberContext } from "./member/member-context.ts";
 import type { NodeContext } from "./node-context.ts";
 import { commandsOf, runtimeOf } from "./runtime-of.ts";
+import { withoutSecret } from "./secret-options.ts";
 
 /** One request, with what its handler needs to answer it. */
 export class Call implements RequestContext {
@@ -58,5 +59,5 @@ export type HandlersOf<Endpoints> = {
 /** A job as callers see it: without what it was asked for, which may be secret, and without its memory. */
 export function shown(job: JobRecord): Job {
   const { id, kind, state, progress, step, result, error, createdAt, updatedAt } = job;
-  return { id, kind, state, progress, step, result, error, createdAt, updatedAt };
+  return { id, kind, state, progress, step, result: withoutSecret(result), error, createdAt, updatedAt };
 }

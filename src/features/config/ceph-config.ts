@@ -11,6 +11,7 @@ import type { Handler } from "../../node/feature.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { KnowsMembers, RunsCephCommands } from "../../node/member/member-roles.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
+import { hideSecret } from "../../node/secret-options.ts";
 import { changeNetworks, checkNetworksChange, showNetworks } from "../networks/ceph-networks.ts";
 import { publishClusterNetwork, publishedOption } from "../networks/publish-cluster-network.ts";
 import { rollingKinds } from "../upgrade/restart-turn.ts";
@@ -63,11 +64,6 @@ async function rowsOf(
     .map((one) => ({ key: one.name, value: one.value, section: configuredFor(one) }))
     .filter(({ key, section }) => key !== publishedOption.key || section !== publishedOption.section);
   return [...rows, ...networkRows(cluster)];
-}
-
-/** The value of an option as lists and job results show it. The web page and the managers can read job results. */
-export function hideSecret(key: string, value: string): string {
-  return /(?:password|secret|token)$/.test(key) ? "(hidden)" : value;
 }
 
 /** Lists the options. Secret values are hidden unless `withSecrets` is true. */

@@ -1,0 +1,15 @@
+import { fieldsOf, type Json } from "../ids/json.ts";
+
+/** The value of a Ceph option as lists and job results show it. */
+export function hideSecret(key: string, value: string): string {
+  return /(?:password|secret|token|encryption_keys?)$/.test(key) ? "(hidden)" : value;
+}
+
+/** Earlier versions stored an option's secret value in the job's result, which the web page can read. */
+export function withoutSecret(result: Json): Json {
+  const fields = fieldsOf(result);
+  const { key, value } = fields;
+  return typeof key === "string" && typeof value === "string"
+    ? { ...fields, value: hideSecret(key, value) }
+    : result;
+}
