@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import { z } from "zod";
 import type { Shape } from "../../api/contract/shape.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import { parseNetworks } from "../../mesh/membership/public-network.ts";
+import { canonicalNetworks, parseNetworks } from "../../mesh/membership/public-network.ts";
 import { untilCephAnswers } from "../../node/ceph-wait.ts";
 import { DecisionWait } from "../../node/decision-wait.ts";
 import { defineJob, type MemberWork } from "../../node/define-job.ts";
@@ -142,7 +142,8 @@ export async function changeNetworks(change: Change, tools: MemberWork): Promise
   if (memory === undefined) {
     const before = networksNow(cluster);
     const after = checkNetworksChange(cluster, change);
-    const needsRestart = !move && after.clusterNetwork !== before.clusterNetwork;
+    const needsRestart =
+      !move && canonicalNetworks(after.clusterNetwork) !== canonicalNetworks(before.clusterNetwork);
     memory = { ...after, wish: randomUUID(), restart: needsRestart, move };
     if (after.publicNetwork === before.publicNetwork && !needsRestart && !move)
       return { ...after, restarted: [], pending: false };

@@ -202,3 +202,11 @@ export function checkNetworks(list: string, own: readonly string[]): void {
     );
   }
 }
+
+/** The subnets without host bits, so that two spellings can be compared. */
+export function canonicalNetworks(list: string | null): string | undefined {
+  return list
+    ?.split(",")
+    .map((part) => subnetOf(part.trim())?.text ?? part)
+    .join(",");
+}

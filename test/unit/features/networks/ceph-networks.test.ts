@@ -120,7 +120,7 @@ describe("Ceph's networks", () => {
     expect(check({ publicNetwork: "10.0.0.0/24,10.5.0.0/24" })).toBeDefined();
   });
 
-  it.each(["10.0.0.1/24", "nonsense", "10.0.0.0/24,fd00::/64"])("are no %s", (publicNetwork) => {
+  it.each(["10.0.0.1", "nonsense", "10.0.0.0/24,fd00::/64"])("are no %s", (publicNetwork) => {
     expect(() => check({ publicNetwork })).toThrow(expect.objectContaining({ code: "USAGE" }));
   });
 
