@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
-import { isOffline } from "../../mesh/presence/presence-member.ts";
+import { isOffline, type PresenceState } from "../../mesh/presence/presence-member.ts";
 import { defineJob, type MemberWork } from "../../node/define-job.ts";
 import type { Handler } from "../../node/feature.ts";
 import { fsidOf, recoveryOf } from "../../node/member/cluster-facts.ts";
@@ -31,7 +31,7 @@ const headReply = z.object({
 
 interface Known extends NamedMember {
   readonly voter: boolean;
-  readonly presence: string;
+  readonly presence: PresenceState;
   readonly last: DecisionNumber | null;
 }
 
