@@ -2,7 +2,7 @@ import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import type { QuorumMember } from "../../ceph/plan/quorum.ts";
 import type { Handle, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
-import type { OsdRemoval } from "../../state/document/cluster-document.ts";
+import type { HeldVirtualIp, OsdRemoval } from "../../state/document/cluster-document.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import type { CrushChange, CrushEstimate } from "../crush/crush-estimate.ts";
 import type { KindRegistry } from "../services/registry.ts";
@@ -17,6 +17,8 @@ export interface PlannedMember extends QuorumMember {
   readonly servicesLost: boolean;
   /** The bytes that the member lacks for one more daemon; 0 or absent if it has enough memory or does not report it. */
   readonly memoryShortfall?: number;
+  /** The virtual IPs that the member held when it last published its facts. */
+  readonly virtualIps?: readonly HeldVirtualIp[] | undefined;
 }
 
 /** Ceph's networks. Each is a CIDR or a comma-separated list of them. */

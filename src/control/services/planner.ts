@@ -62,7 +62,7 @@ export function servicePlanner(kind: ServiceKind, deps: PlannerDeps): Planner {
         handle,
         zone,
         alive,
-        leaving: leaving !== null,
+        leaving: leaving !== null || rules.excluded?.has(handle) === true,
         lost: servicesLost || rules.lost?.has(handle) === true,
         refusals: refusals(handle),
         memoryShortfall,

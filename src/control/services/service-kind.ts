@@ -100,6 +100,8 @@ export interface PlacementRules {
   readonly removeFirst?: boolean;
   /** Offline hosts whose daemon is replaced at once, without the usual grace period. */
   readonly lost?: ReadonlySet<Handle>;
+  /** Hosts that must not run the daemon. One that runs there is removed. */
+  readonly excluded?: ReadonlySet<Handle>;
   /** Further lines for `microceph explain`. */
   readonly reasons?: readonly string[];
   /** Chooses the hosts that are deployed to in this round. The others wait for a later round. */

@@ -43,6 +43,7 @@ export function plannedMembers(
       address: member.publicAddress(peer),
       addresses: member.addressesOf(peer),
       memoryShortfall: memoryShortfall(nodes[peer]?.memory),
+      virtualIps: nodes[peer]?.virtualIps,
     };
   });
 }
