@@ -260,6 +260,7 @@ export class MemberUpkeep {
       ...(memory && { memory }),
       namesMemory: true,
       knowsOrigin: true,
+      serviceKinds: cephNode.kinds.services.map(({ type }) => type),
       cephLinks: cephLinks(interfaces(), this.#runtime.publicNetwork()),
     };
     this.#runtime.document.setFacts(fitFacts(facts));

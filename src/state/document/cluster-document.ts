@@ -83,6 +83,8 @@ export interface NodeFacts {
   readonly namesMemory?: boolean | undefined;
   /** It bootstraps no Ceph where one is adopted or deferred. Absent from nodes of an earlier version. */
   readonly knowsOrigin?: boolean | undefined;
+  /** The types of the services that its version knows. Absent from nodes of an earlier version. */
+  readonly serviceKinds?: readonly string[] | undefined;
   /** Absent from nodes of an earlier version, which cannot move monitors on request. */
   readonly cephLinks?: readonly CephLink[] | undefined;
   /** Network cards in Ceph's networks that have negotiated 100 Mbit/s or less. Absent if there are none. */

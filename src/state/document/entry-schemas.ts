@@ -157,6 +157,7 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
     .optional(),
   namesMemory: z.boolean().optional(),
   knowsOrigin: z.boolean().optional(),
+  serviceKinds: z.array(z.string().max(128)).max(mostOfFacts.services).optional(),
   cephLinks: z
     .array(
       z.object({
