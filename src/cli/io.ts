@@ -17,8 +17,13 @@ export interface CliIo {
   now(): number;
   /** Resolves after so many milliseconds, or at once when the signal aborts. */
   pause(ms: number): Promise<void>;
-  /** Ask a person, or whoever writes to standard input: one line without its end; null when the input has ended. */
-  ask(question: string): Promise<string | null>;
+  /** Whether standard input is a terminal. */
+  readonly isInteractive?: boolean;
+  /**
+   * Reads one line from standard input, without its end; null when the input has ended. If a command's first question
+   * is `secret`, the terminal shows none of the answers.
+   */
+  ask(question: string, options?: { readonly secret?: boolean }): Promise<string | null>;
   /** Call again and again until the result is called. */
   every(ms: number, run: () => void): () => void;
 }

@@ -23,19 +23,22 @@ function interruptSignal(): AbortSignal {
 let lines: AsyncIterator<string> | undefined;
 let reader: { close(): void } | undefined;
 /** The next line of standard input; loaded only by the one command that asks. */
-async function askOnTerminal(question: string, signal: AbortSignal): Promise<string | null> {
-  stderr.write(question);
+async function askOnTerminal(question: string, signal: AbortSignal, secret = false): Promise<string | null> {
+  const isHidden = secret && isatty(0);
   if (lines === undefined) {
     // An `import()` would have Node warn of how programs of ours are loaded, in the middle of the question.
     const { createInterface } = process.getBuiltinModule("node:readline");
-    const input = createInterface({ input: process.stdin, terminal: false });
+    // On a terminal, readline does the echoing itself, and here it has no output to echo to.
+    const input = createInterface({ input: process.stdin, terminal: isHidden, historySize: 0 });
     reader = input;
     lines = input[Symbol.asyncIterator]();
   }
+  stderr.write(question);
   const aborted = new Promise<null>((resolve) => {
     signal.addEventListener("abort", () => resolve(null), { once: true });
   });
   const line = await Promise.race([lines.next().then(({ done, value }) => (done ? null : value)), aborted]);
+  if (isHidden) stderr.write("\n");
   return line ?? null;
 }
 
@@ -72,7 +75,10 @@ runCli(process.argv.slice(2), {
   },
   now: () => performance.now(),
   pause: (ms) => pause(ms, interruptSignal()),
-  ask: (question) => askOnTerminal(question, interruptSignal()),
+  get isInteractive() {
+    return isatty(0);
+  },
+  ask: (question, options) => askOnTerminal(question, interruptSignal(), options?.secret),
   every: (ms, run) => {
     const timer = setInterval(run, ms);
     return () => clearInterval(timer);
