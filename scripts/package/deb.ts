@@ -44,8 +44,8 @@ const selfContainedRelations = [
 const distributionRelations = [
   `Depends: ceph-mon, ceph-mgr, ceph-osd, ceph-mds, ceph-common, etcd-server | etcd, etcd-client | etcd, ${hostTools}, openssl, ${nodeNeeds}`,
   "Recommends: radosgw, haproxy, keepalived, ceph-fuse, ceph-mgr-dashboard, cryptsetup-bin, bash-completion",
-  // The package of nfs-ganesha starts a service of its own.
-  "Suggests: rbd-mirror, cephfs-mirror, nfs-ganesha, nfs-ganesha-ceph, apparmor, smartmontools",
+  // The packages of nfs-ganesha and Samba start services of their own.
+  "Suggests: rbd-mirror, cephfs-mirror, nfs-ganesha, nfs-ganesha-ceph, samba, samba-vfs-ceph, libnss-wrapper, apparmor, smartmontools",
 ];
 
 /** Of `packaging/deb`: what an administrator may change, and keeps. */

@@ -4,7 +4,7 @@ import type { Command } from "commander";
 const sections: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   microceph: {
     "Set up the cluster:": "init advise cluster mesh disk memory",
-    "Provide storage:": "connect fs nfs s3 pool client",
+    "Provide storage:": "share user connect fs nfs s3 pool client",
     "Manage services:": "enable disable restart certificate",
     "Monitor and troubleshoot:":
       "status doctor alert bench capacity ui explain plan history events jobs metrics log",
@@ -19,13 +19,13 @@ const sections: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "Migrate from another Ceph or MicroCeph:": "adopt move-in take-over sql",
   },
   enable: {
-    "Gateways:": "rgw nfs ingress",
+    "Gateways:": "rgw nfs smb ingress",
     "Core daemons:": "mon mgr mds",
     "Replication:": "rbd-mirror cephfs-mirror",
     "Monitoring:": "dashboard prometheus",
   },
   disable: {
-    "Gateways:": "rgw nfs ingress",
+    "Gateways:": "rgw nfs smb ingress",
     "Core daemons:": "mon mgr mds",
     "Replication:": "rbd-mirror cephfs-mirror",
     "Monitoring:": "dashboard prometheus ui",

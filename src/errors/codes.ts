@@ -402,6 +402,29 @@ export const errorCodes = {
     remedy:
       "List the exports with `microceph nfs export list`, and remove each with `microceph nfs export remove PSEUDO-PATH`.",
   },
+  USED_BY_SHARE: {
+    http: 409,
+    exit: 4,
+    meaning: "A share uses this file system or NFS export.",
+    remedy:
+      "Change the share with `microceph share set NAME`, or remove it with `microceph share remove NAME`. Its files are kept.",
+  },
+  SECOND_WRITER: {
+    http: 409,
+    exit: 4,
+    meaning:
+      "A directory would be writable through both SMB and NFS. Neither protocol sees the other's locks and caches, so files could be corrupted.",
+    remedy:
+      "Create the NFS export with --read-only or for another directory, or put the share into another file system with --fs.",
+  },
+  MEMBERS_NOT_UPGRADED: {
+    http: 409,
+    exit: 4,
+    meaning:
+      "Some members run a version that does not know this service, and would stop working if it were enabled.",
+    remedy:
+      "Install the current package on every member, or remove members that are gone for good. Then try again.",
+  },
   NFS_CLIENTS_HIDDEN: {
     http: 409,
     exit: 4,

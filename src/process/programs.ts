@@ -2,7 +2,7 @@
 export const programs = [
   ...["blkid", "cryptsetup", "dmsetup", "flock", "losetup", "modprobe", "partx", "sfdisk", "sync", "wipefs"],
   ...["ceph", "ceph-mon", "crushtool", "monmaptool", "rados", "radosgw-admin", "rbd"],
-  ...["cephfs-mirror", "ganesha.nfsd", "haproxy", "keepalived", "rbd-mirror"],
+  ...["cephfs-mirror", "ganesha.nfsd", "haproxy", "keepalived", "rbd-mirror", "smbcontrol", "smbd"],
   ...["etcd", "etcdctl", "etcdutl"],
   ...["ip", "openssl", "ping", "smartctl", "ss"],
   ...["setpriv", "snapctl", "systemctl", "systemd-run"],

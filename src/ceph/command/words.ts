@@ -11,9 +11,9 @@ const flags = new Set([
   "--key-type=aes",
   "--sticky",
   "--autoscale_mode=off",
-  "--mode=777",
+  "--group_name=microceph-shares",
 ]);
-const numbered = /^--pg_num_min=[0-9]+$/;
+const numbered = /^--(?:pg_num_min|uid|gid|mode)=[0-9]+$/;
 
 /** Words that a line on the standard input of `ceph` cannot carry; they need a process of their own. */
 export function needsOwnProcess(words: readonly string[]): boolean {

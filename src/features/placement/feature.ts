@@ -28,6 +28,7 @@ export const feature: Feature<typeof placementEndpoints> = {
     enableMirror: requireCeph,
     enableFileMirror: requireCeph,
     enableNfs: requireCeph,
+    enableSmb: requireCeph,
   },
   handlers: {
     capabilities: () => ({

@@ -5,7 +5,7 @@ import { disconnectClients } from "../config/contract.ts";
 import { osdParams } from "../disks/contract.ts";
 
 /** The daemons that connect to Ceph. */
-const cephDaemon = z.enum(["mon", "mgr", "mds", "rgw", "rbd-mirror", "cephfs-mirror", "nfs"]);
+const cephDaemon = z.enum(["mon", "mgr", "mds", "rgw", "rbd-mirror", "cephfs-mirror", "nfs", "smb"]);
 export const restartParams = z.strictObject({ service: z.enum([...cephDaemon.options, "ingress"]) });
 /** All monitors share one key, which `cluster rotate-keys` replaces. */
 const rekeyParams = z.strictObject({ service: cephDaemon.exclude(["mon"]) });
@@ -22,7 +22,7 @@ const ownProgram = z
   .nullable()
   .default(null);
 /** The programs of the services that Ceph's maps do not list, by type; null if the service does not run on the node. */
-export const ownPrograms = z.object({ nfs: ownProgram });
+export const ownPrograms = z.object({ nfs: ownProgram, smb: ownProgram });
 
 /** The versions that are installed on a node. Its running daemons may be older. */
 export const installedPrograms = z.object({

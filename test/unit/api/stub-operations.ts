@@ -648,6 +648,7 @@ export class StubOperations implements Partial<Handlers> {
       etcd: "3.5.21",
       product: "0.1.0",
       nfs: null,
+      smb: null,
       missing_packages: [],
       pending_ceph: "",
       outdated_units: [],

@@ -1,0 +1,141 @@
+import { isDeepStrictEqual } from "node:util";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import { shellWord } from "../../ids/shell-word.ts";
+import type { Call } from "../../node/call.ts";
+import type { ReadsDocument } from "../../node/member/member-roles.ts";
+import { specOf, virtualIpOf } from "../../node/services/placed-report.ts";
+import { assertPackages } from "../../node/services/service-packages.ts";
+import { fileSystemsOf } from "../file-systems/file-systems.ts";
+import { nfsKind } from "../nfs/kind.ts";
+import { defaultNfsPort, isBehindVirtualIp, refuseVirtualPort } from "../nfs/spec.ts";
+import { refuseHiddenClients } from "../nfs/stored-exports.ts";
+import { checkSmbGateway } from "../smb/configure.ts";
+import { smbKind } from "../smb/kind.ts";
+import { accountNamed } from "../users/users.ts";
+import type { CreateShareRequest, SetShareRequest } from "./contract.ts";
+import { refuseConflictingExports } from "./guards.ts";
+import type { ShareRemoval } from "./jobs.ts";
+import { changedSettings, chooseFileSystem, newSettings } from "./settings.ts";
+import {
+  findShare,
+  pseudoPathOf,
+  type Share,
+  type ShareSettings,
+  shareSettings,
+  sharesOf,
+} from "./stored-shares.ts";
+import { readSubvolume } from "./subvolumes.ts";
+
+// Everything that can refuse a request about a share, before anything is changed.
+
+const callTimeoutMs = 20_000;
+
+type Request = Pick<Call, "cluster" | "ceph" | "signal">;
+
+/** Throws NOT_FOUND. */
+export function shareNamed(cluster: ReadsDocument, name: string): Share {
+  const share = findShare(cluster.document.view().services, name);
+  if (share !== undefined) return share;
+  throw noSuchShare(name);
+}
+
+function noSuchShare(name: string): MicrocephError {
+  return new MicrocephError("NOT_FOUND", `there is no share ${name}`, {
+    hint: "Run `microceph share list` to see the shares.",
+    data: { name },
+  });
+}
+
+/** Throws NAME_TAKEN if a share with this name has other settings. The same request may be repeated to complete it. */
+export function refuseOtherShare(cluster: ReadsDocument, settings: ShareSettings): void {
+  const existing = findShare(cluster.document.view().services, settings.name);
+  if (existing === undefined || isDeepStrictEqual(shareSettings.parse(existing), settings)) return;
+  throw new MicrocephError("NAME_TAKEN", `the share ${existing.name} already exists with other settings`, {
+    hint: `Change it with \`microceph share set ${shellWord(existing.name)}\`, or choose another name.`,
+    data: { name: existing.name },
+  });
+}
+
+/** @returns the settings of the new share */
+export async function checkCreation(request: CreateShareRequest, call: Request): Promise<ShareSettings> {
+  const { services } = call.cluster.document.view();
+  const fs =
+    request.fs ??
+    findShare(services, request.name)?.fs ??
+    chooseFileSystem(await fileSystemNames(call), sharesOf(services));
+  const settings = newSettings(request, fs);
+  refuseOtherShare(call.cluster, settings);
+  for (const user of [...settings.users, ...settings.readOnlyUsers]) accountNamed(call.cluster, user);
+  await checkServable(settings, settings, call);
+  return settings;
+}
+
+export async function checkChange(name: string, change: SetShareRequest, call: Request): Promise<void> {
+  const before = shareNamed(call.cluster, name);
+  const settings = changedSettings(before, change);
+  for (const user of [...change.add_users, ...change.add_read_only_users]) accountNamed(call.cluster, user);
+  // A misspelt name would otherwise look as if the user had lost access.
+  for (const user of change.remove_users) {
+    if (![...before.users, ...before.readOnlyUsers].includes(user)) accountNamed(call.cluster, user);
+  }
+  await checkServable(settings, change, call);
+}
+
+/** The protocols whose gateways a request enables if necessary. Other changes leave a disabled gateway disabled. */
+export type Enabled = Pick<SetShareRequest, "smb" | "nfs">;
+
+async function checkServable(
+  settings: ShareSettings,
+  enabled: Enabled,
+  { cluster, signal }: Request,
+): Promise<void> {
+  refuseConflictingExports(cluster.document.view().services, settings);
+  if (enabled.smb && specOf(cluster, smbKind) === null) await checkSmbGateway(cluster, {}, signal);
+  if (!settings.nfs) return;
+  const virtualIp = virtualIpOf(cluster);
+  if (isBehindVirtualIp(virtualIp))
+    refuseHiddenClients([{ pseudo: pseudoPathOf(settings), clients: settings.clients }]);
+  if (!enabled.nfs || specOf(cluster, nfsKind) !== null) return;
+  refuseVirtualPort(defaultNfsPort, virtualIp?.ports ?? []);
+  await assertPackages(cluster, nfsKind, { targets: [], count: 1 }, signal);
+}
+
+/** Throws NOT_FOUND, DATA_LOSS_UNCONFIRMED. */
+export async function checkRemoval(
+  request: { readonly name: string; readonly delete_files: boolean; readonly confirmed: boolean },
+  call: Request,
+): Promise<ShareRemoval> {
+  const { name, delete_files: deleteFiles } = request;
+  const share = findShare(call.cluster.document.view().services, name);
+  if (share === undefined && !deleteFiles) throw noSuchShare(name);
+  const fs = share?.fs ?? (await fileSystemWithKeptFiles(name, call));
+  if (deleteFiles && !request.confirmed) {
+    throw new MicrocephError("DATA_LOSS_UNCONFIRMED", `this would delete all files of the share ${name}`, {
+      data: { name },
+    });
+  }
+  return { name: share?.name ?? name, fs, createdAt: share?.createdAt ?? null, deleteFiles };
+}
+
+/** The file system in which a removed share has left its files. Throws NOT_FOUND, USAGE. */
+async function fileSystemWithKeptFiles(name: string, call: Request): Promise<string> {
+  const found: string[] = [];
+  for (const fs of await fileSystemNames(call)) {
+    const options = { deadlineMs: callTimeoutMs, signal: call.signal };
+    if ((await readSubvolume(call.ceph, { name, fs }, options)) !== null) found.push(fs);
+  }
+  const [fs, ...others] = found;
+  if (fs === undefined) throw noSuchShare(name);
+  if (others.length === 0) return fs;
+  throw new MicrocephError(
+    "USAGE",
+    `removed shares named ${name} have left files in ${found.join(" and ")}`,
+    {
+      hint: "Create the share again with --fs, and then remove it with --delete-files.",
+    },
+  );
+}
+
+async function fileSystemNames({ ceph, signal }: Request): Promise<string[]> {
+  return (await fileSystemsOf(ceph, { deadlineMs: callTimeoutMs, signal })).map(({ name }) => name);
+}

@@ -1,0 +1,117 @@
+import type { Job } from "../../api/contract/jobs.ts";
+import { type CliCommand, command } from "../../cli/command.ts";
+import { collect, confirmOption, truth } from "../../cli/option-values.ts";
+import type { Session } from "../../cli/session.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import { byteSize } from "../../ids/byte-size.ts";
+import { shellWord } from "../../ids/shell-word.ts";
+import { remindOfAdmission } from "../mesh/admission-reminder.ts";
+import type { ShareChange } from "./contract.ts";
+import { shareTable, shareText } from "./share-text.ts";
+
+const pending = "The SMB gateway has not confirmed the change yet. Check `microceph status`.\n";
+const clientHelp = "address or network that may connect, such as 192.0.2.0/24, or '*' for all; repeatable";
+
+export const commands: CliCommand[] = [
+  command("share", "Share directories with Windows, macOS and Linux"),
+
+  command("share create", "Create a share, and the file system and gateways that it needs")
+    .argument("<name>", "name under which clients see the share")
+    .option("--smb", "offer the share by SMB (default, unless --nfs is given)")
+    .option("--nfs", "offer the share by NFS; requires --client")
+    .option("--writer <protocol>", "protocol that may change files if both are offered (default: smb)", [
+      "smb",
+      "nfs",
+    ])
+    .preset(
+      "--user <name>",
+      "user who may read and write; repeatable (default: all users, unless --read-only is given)",
+      collect,
+      [],
+    )
+    .preset("--read-only <name>", "user who may only read; repeatable", collect, [])
+    .preset("--client <address>", clientHelp, collect, [])
+    .option("--quota <size>", "most data that the share may hold, such as 500G or 2T", quota)
+    .option("--time-machine", "offer the share to macOS as a backup target")
+    .option("--fs <name>", "file system to use or create (default: the only one, or a new one named shares)")
+    .run(async (session, name, options) => {
+      const job = session.client.createShare({
+        name,
+        smb: options.smb,
+        nfs: options.nfs,
+        writer: options.writer,
+        fs: options.fs,
+        users: options.user,
+        read_only_users: options.readOnly,
+        clients: options.client,
+        quota_bytes: options.quota || undefined,
+        time_machine: options.timeMachine,
+      });
+      await showChanged(session, await job);
+      await remindOfAdmission(session);
+    }),
+
+  command("share list", "List the shares, their usage, and whether they are served")
+    .alias("ls")
+    .list(({ client, print }) => print(client.shares(), shareTable)),
+
+  command("share show", "Show a share's settings, and how to connect to it")
+    .argument("<name>", "share to show")
+    .run(({ client, print }, name) => print(client.share({ name }), shareText)),
+
+  command("share set", "Change a share; if anybody loses access, its SMB clients have to reconnect")
+    .argument("<name>", "share to change")
+    .preset("--user <name>", "let this user read and write; repeatable", collect, [])
+    .preset("--read-only <name>", "let this user only read; repeatable", collect, [])
+    .preset("--remove-user <name>", "remove this user from the share; repeatable", collect, [])
+    .option("--all-users <bool>", "whether users who are not named may read and write", truth)
+    .preset("--client <address>", `${clientHelp}; replaces the current list`, collect, [])
+    .option("--quota <size>", "most data that the share may hold, such as 2T, or 'none'", quota)
+    .option("--smb <bool>", "whether the share is offered by SMB", truth)
+    .option("--nfs <bool>", "whether the share is offered by NFS", truth)
+    .option("--time-machine <bool>", "whether the share is offered to macOS as a backup target", truth)
+    .run(async (session, name, options) => {
+      const job = session.client.setShare({
+        name,
+        smb: options.smb,
+        nfs: options.nfs,
+        all_users: options.allUsers,
+        add_users: options.user,
+        add_read_only_users: options.readOnly,
+        remove_users: options.removeUser,
+        clients: options.client.length === 0 ? undefined : options.client,
+        quota_bytes: options.quota === 0 ? null : options.quota,
+        time_machine: options.timeMachine,
+      });
+      await showChanged(session, await job);
+    }),
+
+  command("share remove", "Remove a share; its files are kept unless you add --delete-files")
+    .argument("<name>", "share to remove")
+    .option("--delete-files", "also delete all files of the share, or those that a removed share has left")
+    .option(confirmOption, "confirm that all files are deleted")
+    .run(({ client, printResult }, name, { deleteFiles = false, yesIReallyMeanIt: confirmed }) =>
+      printResult<ShareChange>(
+        client.removeShare({ name, delete_files: deleteFiles, confirmed }),
+        (removed) => `${removedText(removed.name, deleteFiles)}${removed.applied ? "" : pending}`,
+      ),
+    ),
+];
+
+async function showChanged({ client, finish, print, tell }: Session, job: Job): Promise<void> {
+  const { name, applied } = (await finish(job)).result as unknown as ShareChange;
+  await print(client.share({ name }), shareText);
+  if (!applied) tell(pending, () => pending);
+}
+
+function removedText(name: string, deleteFiles: boolean): string {
+  if (deleteFiles) return `Removed the share ${name} and deleted its files.\n`;
+  return `Removed the share ${name}. Its files are kept, and a new share with this name will contain them. To delete them, run:\n  microceph share remove ${shellWord(name)} --delete-files\n`;
+}
+
+/** Bytes; 0 means no quota. */
+function quota(text: string): number {
+  const bytes = text === "none" ? 0 : byteSize(text);
+  if (bytes !== undefined) return bytes;
+  throw new MicrocephError("USAGE", `--quota takes a size such as 500G or 2T, not "${text.slice(0, 40)}"`);
+}

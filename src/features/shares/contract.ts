@@ -1,0 +1,110 @@
+import { z } from "zod";
+import type { Endpoint } from "../../api/contract/endpoint.ts";
+import { flag, type Shape, text } from "../../api/contract/shape.ts";
+import { typedNfsClient } from "../nfs/names.ts";
+import { newPoolName } from "../pools/contract.ts";
+import { userName } from "../users/names.ts";
+import { protocol, shareName } from "./names.ts";
+
+const userNames = z.array(userName).max(500).default([]);
+const clients = z.array(typedNfsClient).max(64);
+const quota = z.int().min(1024 ** 2, "must be at least 1 MiB");
+const fileSystem = newPoolName.max(48);
+
+const shareEndpoint = z.object({
+  protocol,
+  read_only: z.boolean(),
+  address: z.string().nullable().describe("where clients connect; null if no gateway is placed"),
+  port: z.int().nullable(),
+  problem: text.nullable().describe("why the share is not served by this protocol; null if it is"),
+});
+export type ShareEndpoint = Shape<typeof shareEndpoint>;
+
+const shareRow = z.object({
+  name: z.string(),
+  fs: z.string(),
+  path: z.string().describe("the share's directory in the file system"),
+  writer: protocol.describe("the only protocol through which files can be changed"),
+  all_users: z.boolean().describe("whether users that neither list names may read and write through SMB"),
+  users: z.array(z.string()),
+  read_only_users: z.array(z.string()),
+  clients: z.array(z.string()).describe("addresses and networks that may connect; empty: all"),
+  quota_bytes: z.number().nullable(),
+  used_bytes: z.number().nullable().describe("null if Ceph did not answer"),
+  time_machine: z.boolean(),
+  endpoints: z.array(shareEndpoint),
+  gateways_fail_over: z
+    .boolean()
+    .describe("whether another host takes over at the same address if a gateway fails"),
+});
+export type ShareRow = Shape<typeof shareRow>;
+
+export const createShareRequest = z.strictObject({
+  name: shareName,
+  smb: flag("offer the share by SMB; this is the default if nfs is not set either"),
+  nfs: flag("offer the share by NFS"),
+  writer: protocol
+    .optional()
+    .describe("the protocol that may change files if both are offered (default: smb)"),
+  fs: fileSystem.optional().describe("the file system, which is created if necessary"),
+  users: userNames.describe("users who may read and write; if both lists are empty, all users may"),
+  read_only_users: userNames,
+  clients: clients.default([]).describe("allowed clients; `*`: all. NFS requires this field."),
+  quota_bytes: quota.optional(),
+  time_machine: flag("offer the share to macOS as a backup target"),
+});
+export type CreateShareRequest = Shape<typeof createShareRequest>;
+
+export const setShareRequest = z.strictObject({
+  smb: z.boolean().optional(),
+  nfs: z.boolean().optional(),
+  all_users: z.boolean().optional(),
+  add_users: userNames.describe("users who may read and write from now on"),
+  add_read_only_users: userNames.describe("users who may only read from now on"),
+  remove_users: userNames.describe("users who are removed from both lists"),
+  clients: clients.min(1).optional().describe("replaces the allowed clients; `*`: all"),
+  quota_bytes: quota.nullable().optional().describe("null removes the quota"),
+  time_machine: z.boolean().optional(),
+});
+export type SetShareRequest = Shape<typeof setShareRequest>;
+
+export const removeShareRequest = z.strictObject({
+  delete_files: flag("also delete all files of the share, or those that a removed share has left"),
+  confirmed: flag("confirm that all files are deleted"),
+});
+
+/** The result of the jobs that change a share. */
+export interface ShareChange {
+  readonly name: string;
+  /** False if the SMB gateway has not confirmed the change yet. */
+  readonly applied: boolean;
+}
+
+const shareParams = z.strictObject({ name: shareName });
+
+export const shareEndpoints = {
+  shares: {
+    summary: "The shares, with their usage and whether they are served",
+    reply: z.array(shareRow),
+  },
+  share: {
+    summary: "One share, with its usage and whether it is served",
+    params: shareParams,
+    reply: shareRow,
+  },
+  createShare: {
+    summary:
+      "Create a share, and the file system and gateways that it needs; the job's result: {name, applied}",
+    body: createShareRequest,
+  },
+  setShare: {
+    summary: "Change a share; omitted fields are unchanged; the job's result: {name, applied}",
+    params: shareParams,
+    body: setShareRequest,
+  },
+  removeShare: {
+    summary: "Remove a share; its files are kept by default; the job's result: {name, applied}",
+    params: shareParams,
+    body: removeShareRequest,
+  },
+} as const satisfies Record<string, Endpoint>;

@@ -1,0 +1,35 @@
+import type { Feature } from "../../node/feature.ts";
+import { checkChange, checkCreation, checkRemoval, shareNamed } from "./checks.ts";
+import { shareEndpoints } from "./contract.ts";
+import { refuseSecondWriter, refuseSharedFileSystem, refuseShareExport } from "./guards.ts";
+import { createShareJob, removeShareJob, setShareJob } from "./jobs.ts";
+import { reportShare } from "./report.ts";
+import { sharesOf } from "./stored-shares.ts";
+
+/** Directories that are offered to Windows, macOS and Linux by SMB and NFS. */
+export const feature: Feature<typeof shareEndpoints> = {
+  endpoints: shareEndpoints,
+  jobs: [createShareJob, setShareJob, removeShareJob],
+  guards: {
+    createExport: ({ pseudo_path: pseudo, fs, path, read_only: readOnly }, { cluster }) => {
+      const { services } = cluster.document.view();
+      refuseShareExport(services, pseudo);
+      refuseSecondWriter(services, { pseudo, fs, path, readOnly });
+    },
+    removeExport: ({ pseudo_path }, { cluster }) =>
+      refuseShareExport(cluster.document.view().services, pseudo_path),
+    removeFileSystem: ({ name }, { cluster }) =>
+      refuseSharedFileSystem(cluster.document.view().services, name),
+  },
+  handlers: {
+    shares: (_, { cluster, signal }) =>
+      Promise.all(sharesOf(cluster.document.view().services).map((one) => reportShare(cluster, one, signal))),
+    share: ({ name }, { cluster, signal }) => reportShare(cluster, shareNamed(cluster, name), signal),
+    createShare: async (request, call) => call.join(createShareJob, await checkCreation(request, call)),
+    setShare: async ({ name, ...change }, call) => {
+      await checkChange(name, change, call);
+      return call.start(setShareJob, { name, change });
+    },
+    removeShare: async (request, call) => call.join(removeShareJob, await checkRemoval(request, call)),
+  },
+};

@@ -1,0 +1,147 @@
+import { z } from "zod";
+import type { Shape } from "../../api/contract/shape.ts";
+import { waitUntil } from "../../ceph/daemons/wait-until.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import { type CephWork, defineJob } from "../../node/define-job.ts";
+import type { WritesDocument } from "../../node/member/member-roles.ts";
+import { followService } from "../../node/services/follow-service.ts";
+import { specOf } from "../../node/services/placed-report.ts";
+import { fileSystemRequest } from "../file-systems/contract.ts";
+import { createFileSystem, fileSystemsOf } from "../file-systems/file-systems.ts";
+import { nfsKind } from "../nfs/kind.ts";
+import { configureNfsGateways, createExport } from "../nfs/nfs.ts";
+import { exportKey, exportsOf } from "../nfs/stored-exports.ts";
+import { untilApplied } from "../smb/applied.ts";
+import { configureSmbGateway } from "../smb/configure.ts";
+import { smbKind } from "../smb/kind.ts";
+import { type Enabled, refuseOtherShare, shareNamed } from "./checks.ts";
+import { type ShareChange, setShareRequest } from "./contract.ts";
+import { refuseConflictingExports } from "./guards.ts";
+import { changedSettings } from "./settings.ts";
+import { findShare, pseudoPathOf, type Share, share, shareKey, shareSettings } from "./stored-shares.ts";
+import { deleteSubvolume, ensureSubvolume, setQuota } from "./subvolumes.ts";
+
+const callTimeoutMs = 30_000;
+const mdsTimeoutMs = 180_000;
+/** The name of the NFS cluster, if a share has to create one. */
+const nfsClusterName = "shares";
+
+/** Every step does nothing if its result exists, so the job can run again from the start. */
+export const createShareJob = defineJob({
+  kind: "share.create",
+  request: shareSettings,
+  needs: "ceph",
+  run: async (request, work) => {
+    const { cluster, ceph, report, signal } = work;
+    const settings = shareSettings.parse(request);
+    refuseOtherShare(cluster, settings);
+    await ensureFileSystem(settings.fs, work);
+    report(15, "creating the share's directory");
+    const path = await ensureSubvolume(ceph, settings, signal);
+    // The steps above may have taken minutes.
+    refuseOtherShare(cluster, settings);
+    const { services } = cluster.document.view();
+    refuseConflictingExports(services, settings);
+    const createdAt = findShare(services, settings.name)?.createdAt ?? new Date().toISOString();
+    return publish(share.parse({ ...settings, path, createdAt }), settings, work);
+  },
+});
+
+export const setShareJob = defineJob({
+  kind: "share.set",
+  request: z.object({ name: z.string(), change: setShareRequest }),
+  needs: "ceph",
+  run: async ({ name, change }, work) => {
+    const changed = (): Share => changedSettings(shareNamed(work.cluster, name), change);
+    if (change.quota_bytes !== undefined) await setQuota(work.ceph, changed(), work.signal);
+    return publish(changed(), change, work);
+  },
+});
+
+const shareRemoval = z.object({
+  name: z.string(),
+  fs: z.string(),
+  /** Null if only the files of a removed share are left. */
+  createdAt: z.string().nullable(),
+  deleteFiles: z.boolean(),
+});
+export type ShareRemoval = Shape<typeof shareRemoval>;
+
+export const removeShareJob = defineJob({
+  kind: "share.remove",
+  request: shareRemoval,
+  needs: "ceph",
+  run: async (removal, { cluster, ceph, report, signal }): Promise<ShareChange> => {
+    const { name } = removal;
+    const existing = shareToRemove(cluster, removal);
+    if (existing !== undefined) {
+      removeExportOf(cluster, existing);
+      cluster.document.setService(shareKey(name), null);
+    }
+    report(30, "disconnecting the share's clients");
+    const applied = await untilApplied(cluster, signal);
+    if (removal.deleteFiles) {
+      shareToRemove(cluster, removal);
+      report(60, "deleting the share's files");
+      await deleteSubvolume(ceph, removal, signal);
+    }
+    return { name, applied };
+  },
+});
+
+/** Throws NAME_TAKEN if the share was created again after this removal had been requested, for example before a crash. */
+export function shareToRemove(
+  cluster: Pick<WritesDocument, "document">,
+  { name, createdAt }: ShareRemoval,
+): Share | undefined {
+  const existing = findShare(cluster.document.view().services, name);
+  if (existing === undefined || existing.createdAt === createdAt) return existing;
+  throw new MicrocephError(
+    "NAME_TAKEN",
+    `the share ${name} was created again in the meantime, so it and its files are kept`,
+    { hint: "To remove the new share, run the command again.", data: { name } },
+  );
+}
+
+async function ensureFileSystem(name: string, { cluster, ceph, report, signal }: CephWork): Promise<void> {
+  const find = async () =>
+    (await fileSystemsOf(ceph, { deadlineMs: callTimeoutMs, signal })).find((one) => one.name === name);
+  if ((await find()) === undefined) {
+    report(5, `creating the file system ${name}`);
+    await createFileSystem(cluster, fileSystemRequest.parse({ name }), signal);
+  }
+  report(10, `waiting for a metadata server to serve ${name}`);
+  await waitUntil(`a metadata server to serve ${name}`, async () => (await find())?.active[0], {
+    deadlineMs: mdsTimeoutMs,
+    intervalMs: 500,
+    signal,
+  });
+}
+
+/** Stores a share, and enables the gateways that it needs. */
+async function publish(stored: Share, enabled: Enabled, work: CephWork): Promise<ShareChange> {
+  const { cluster, daemon, signal } = work;
+  // No export may outlive the setting that it belongs to.
+  if (!stored.nfs) removeExportOf(cluster, stored);
+  cluster.document.setService(shareKey(stored.name), stored);
+  if (stored.nfs) {
+    const { fs, path, clients, writer } = stored;
+    const access = { read_only: writer !== "nfs", squash: "root", clients, update: true } as const;
+    await createExport(cluster, { pseudo_path: pseudoPathOf(stored), fs, path, ...access }, signal);
+  }
+  const after = cluster.journal.head()?.revision ?? 0;
+  if (enabled.smb && specOf(cluster, smbKind) === null) configureSmbGateway(cluster, {});
+  if (enabled.nfs && specOf(cluster, nfsKind) === null)
+    configureNfsGateways(daemon, { cluster_id: nfsClusterName, targets: [], count: 1 });
+  if (enabled.smb) await followService({ service: smbKind.type, after }, work);
+  if (enabled.nfs) await followService({ service: nfsKind.type, after }, work);
+  return { name: stored.name, applied: await untilApplied(cluster, signal) };
+}
+
+function removeExportOf(cluster: Pick<WritesDocument, "document">, stored: Share): void {
+  const pseudo = pseudoPathOf(stored);
+  const isOwn = exportsOf(cluster.document.view().services).some(
+    (one) => one.pseudo === pseudo && one.fs === stored.fs && one.path === stored.path,
+  );
+  if (isOwn) cluster.document.setService(exportKey(pseudo), null);
+}

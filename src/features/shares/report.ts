@@ -1,0 +1,122 @@
+import type { PlacedReport } from "../../api/contract/services.ts";
+import type { CephCommands } from "../../ceph/command/commands.ts";
+import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers, KnowsServices, RunsCephCommands } from "../../node/member/member-roles.ts";
+import { activeVirtualIp, clusterState, placedReport, specOf } from "../../node/services/placed-report.ts";
+import { ingressKind } from "../ingress/kind.ts";
+import { nfsKind } from "../nfs/kind.ts";
+import { shownExports } from "../nfs/stored-exports.ts";
+import { smbAddress } from "../smb/address.ts";
+import { smbKind } from "../smb/kind.ts";
+import { servedShares } from "../smb/served.ts";
+import { accountsOf, usableAccounts } from "../users/accounts.ts";
+import type { ShareEndpoint, ShareRow } from "./contract.ts";
+import { pseudoPathOf, type Share } from "./stored-shares.ts";
+import { readSubvolume } from "./subvolumes.ts";
+
+const callTimeoutMs = 8_000;
+
+type Member = KnowsMembers & KnowsServices & Pick<MemberContext, "cephView" | "publicAddress">;
+type Gateway = Pick<ShareEndpoint, "address" | "port" | "problem"> & { readonly failsOver: boolean };
+
+interface Storage {
+  readonly usedBytes: number | null;
+  readonly problem: string | null;
+}
+
+/** A share counts as served only if its directory can be read, and its gateway answers the probes. */
+export async function reportShare(
+  cluster: Member & RunsCephCommands,
+  share: Share,
+  signal: AbortSignal,
+): Promise<ShareRow> {
+  const { usedBytes, problem } = await readStorage(cluster.deps.cephNode.commands, share, signal);
+  const gateways = [
+    ...(share.smb ? [{ protocol: "smb", ...smbGateway(cluster, share) } as const] : []),
+    ...(share.nfs ? [{ protocol: "nfs", ...nfsGateway(cluster, share) } as const] : []),
+  ];
+  return {
+    name: share.name,
+    fs: share.fs,
+    path: share.path,
+    writer: share.writer,
+    all_users: share.allUsers,
+    users: share.users,
+    read_only_users: share.readOnlyUsers,
+    clients: share.clients,
+    quota_bytes: share.quotaBytes,
+    used_bytes: usedBytes,
+    time_machine: share.timeMachine,
+    endpoints: gateways.map((gateway) => ({
+      protocol: gateway.protocol,
+      read_only: gateway.protocol !== share.writer,
+      address: gateway.address,
+      port: gateway.port,
+      problem: gateway.problem ?? problem,
+    })),
+    gateways_fail_over: gateways.every(({ failsOver }) => failsOver),
+  };
+}
+
+async function readStorage(
+  ceph: Pick<CephCommands, "run"> | null,
+  share: Share,
+  signal: AbortSignal,
+): Promise<Storage> {
+  const call = { deadlineMs: callTimeoutMs, signal };
+  const subvolume = ceph === null ? undefined : await readSubvolume(ceph, share, call).catch(() => undefined);
+  if (subvolume === undefined)
+    return { usedBytes: null, problem: `the file system ${share.fs} could not be checked` };
+  if (subvolume?.path !== share.path) return { usedBytes: null, problem: "its directory no longer exists" };
+  return { usedBytes: subvolume.usedBytes, problem: null };
+}
+
+function gatewayProblem({ wanted, nodes }: PlacedReport, title: string): string | null {
+  if (wanted === null) return `the ${title} is disabled`;
+  return nodes.some(({ state }) => state === "placed") ? null : `no ${title} is answering`;
+}
+
+/** Whether another member is ready to take over the virtual IP. */
+function hasSpareHolder(cluster: Member): boolean {
+  return (activeVirtualIp(cluster)?.nodes.length ?? 0) > 1;
+}
+
+function smbGateway(cluster: Member, share: Share): Gateway {
+  const accounts = usableAccounts(accountsOf(cluster.document.view().services));
+  const hasUsers = servedShares([share], accounts).length > 0;
+  const { address, port, isVirtual, problem } = smbAddress(cluster);
+  return {
+    address,
+    port,
+    failsOver: isVirtual && hasSpareHolder(cluster),
+    problem:
+      gatewayProblem(placedReport(cluster, smbKind), smbKind.title) ??
+      problem ??
+      (hasUsers ? null : "no user has access"),
+  };
+}
+
+function nfsGateway(cluster: Member, share: Share): Gateway {
+  const report = placedReport(cluster, nfsKind);
+  const pseudo = pseudoPathOf(share);
+  const isExported =
+    shownExports(clusterState(cluster)).some((one) => one.pseudo === pseudo) &&
+    !Object.values(cluster.document.view().nodes).some((node) => node.missingExports?.includes(pseudo));
+  const problem =
+    gatewayProblem(report, nfsKind.title) ?? (isExported ? null : "the NFS gateway does not export it");
+  const ingress = specOf(cluster, ingressKind);
+  if (ingress?.nfsPort !== undefined) {
+    const isMovable =
+      report.wanted?.targets.length === 0 && report.nodes.length < cluster.journal.members().size;
+    return {
+      address: ingress.vip,
+      port: ingress.nfsPort,
+      failsOver: isMovable && hasSpareHolder(cluster),
+      problem: problem ?? (activeVirtualIp(cluster) === null ? "no member holds the virtual IP" : null),
+    };
+  }
+  const gateway = report.nodes.find(({ state }) => state === "placed") ?? report.nodes[0];
+  const url = URL.parse(gateway?.url ?? "");
+  const address = url?.hostname.replace(/^\[|\]$/g, "") ?? null;
+  return { address, port: url && Number(url.port), failsOver: false, problem };
+}

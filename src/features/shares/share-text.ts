@@ -1,0 +1,89 @@
+import type { Table } from "../../cli/render/table.ts";
+import { formatBytes } from "../../ids/byte-size.ts";
+import { hostPort } from "../../ids/host-port.ts";
+import { shellWord } from "../../ids/shell-word.ts";
+import { mountCommand } from "../nfs/mount-command.ts";
+import type { ShareEndpoint, ShareRow } from "./contract.ts";
+
+const smbPort = 445;
+
+export function shareTable(shares: readonly ShareRow[]): Table {
+  return {
+    header: ["NAME", "PROTOCOLS", "USED", "QUOTA", "STATE"],
+    rows: shares.map((share) => [
+      share.name,
+      share.endpoints.map(protocolText).join(", "),
+      usedText(share),
+      quotaText(share),
+      stateText(share),
+    ]),
+  };
+}
+
+/** The settings of a share, and how to connect to it. */
+export function shareText(share: ShareRow): string {
+  const fields = [
+    ["Share", share.name],
+    ["State", stateText(share)],
+    ["Protocols", share.endpoints.map(protocolText).join(", ")],
+    ...(share.endpoints.some(({ protocol }) => protocol === "smb") ? [["SMB users", usersText(share)]] : []),
+    ["Clients", share.clients.join(", ") || "all"],
+    ["Used", usedText(share)],
+    ["Quota", quotaText(share)],
+    ...(share.time_machine ? [["Time Machine", "yes"]] : []),
+    ["Directory", `${share.path} in the file system ${share.fs}`],
+  ];
+  const connections = share.endpoints.flatMap((endpoint) => connectionFields(share, endpoint));
+  const connect = connections.length === 0 ? "" : `\nConnect from:\n${aligned(connections, "  ")}`;
+  return `${aligned(fields, "")}${connect}${share.gateways_fail_over ? "" : `\n${noFailover}`}`;
+}
+
+const noFailover =
+  "If the gateway's host fails, this share becomes unavailable at this address. To prevent that, serve it at a virtual IP that two members can hold: see `microceph enable ingress --help`.\n";
+
+function aligned(fields: readonly (readonly string[])[], indent: string): string {
+  return fields.map(([label, value]) => `${indent}${`${label}:`.padEnd(14)}${value}\n`).join("");
+}
+
+function connectionFields(share: ShareRow, { protocol, address, port }: ShareEndpoint): string[][] {
+  if (address === null || port === null) return [];
+  const { name } = share;
+  if (protocol === "nfs")
+    return [["Linux (NFS)", mountCommand(`nfs://${hostPort(address, port)}`, `/${name}`)]];
+  const isDefault = port === smbPort;
+  const urlHost = isDefault ? hostPort(address, port).replace(/:\d+$/, "") : hostPort(address, port);
+  // A UNC path cannot contain colons.
+  const uncHost = address.includes(":") ? `${address.replaceAll(":", "-")}.ipv6-literal.net` : address;
+  const unc = `\\\\${uncHost}\\${name}`;
+  const user = share.users[0] ?? share.read_only_users[0] ?? "USER";
+  const options = `username=${user}${isDefault ? "" : `,port=${port}`}`;
+  return [
+    ["Windows", isDefault ? unc : `net use * "${unc}" /TCPPORT:${port}`],
+    ["macOS", `smb://${urlHost}/${encodeURIComponent(name)}`],
+    ["Linux", `mount -t cifs -o ${options} ${shellWord(`//${address}/${name}`)} /mnt`],
+  ];
+}
+
+function protocolText({ protocol, read_only }: ShareEndpoint): string {
+  return `${protocol.toUpperCase()}${read_only ? " (read only)" : ""}`;
+}
+
+function usersText({ all_users, users, read_only_users }: ShareRow): string {
+  const readers = read_only_users.map((name) => `${name} (read only)`);
+  return [...(all_users ? ["all users"] : users), ...readers].join(", ") || "none";
+}
+
+function usedText({ used_bytes }: ShareRow): string {
+  return used_bytes === null ? "unknown" : formatBytes(used_bytes);
+}
+
+function quotaText({ quota_bytes }: ShareRow): string {
+  return quota_bytes === null ? "none" : formatBytes(quota_bytes);
+}
+
+function stateText({ endpoints }: ShareRow): string {
+  const problems = endpoints.flatMap(({ protocol, problem }) =>
+    problem === null ? [] : `${protocol.toUpperCase()}: ${problem}`,
+  );
+  return problems.join("; ") || "served";
+}

@@ -1,0 +1,68 @@
+import { z } from "zod";
+import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
+import { parseAnswer } from "../../ceph/command/schemas.ts";
+import { whileLoading } from "../../ceph/command/while-refused.ts";
+import { tolerate } from "../../ceph/command/words.ts";
+import { fileOwnerId, type ShareSettings, shareId } from "./stored-shares.ts";
+
+// Each share is a CephFS subvolume. The manager then provides quotas, usage, snapshots and deletion in the background,
+// and no host has to mount anything.
+
+const group = "microceph-shares";
+/** The directory that contains all shares of a file system. */
+export const sharesDirectory = `/volumes/${group}`;
+
+/** The manager mounts the file system first, and may have to wait for a metadata server. */
+const changeTimeoutMs = 120_000;
+
+type Ceph = Pick<CephCommands, "run">;
+type Located = Pick<ShareSettings, "name" | "fs">;
+
+const infoSchema = z.object({ path: z.string(), bytes_used: z.number() });
+
+export interface Subvolume {
+  readonly path: string;
+  readonly usedBytes: number;
+}
+
+function words(verb: string, { name, fs }: Located, ...more: string[]): string[] {
+  return ["fs", "subvolume", verb, fs, shareId(name), ...more, `--group_name=${group}`];
+}
+
+/** Null if the share has no subvolume. */
+export async function readSubvolume(
+  ceph: Ceph,
+  share: Located,
+  call: CallOptions,
+): Promise<Subvolume | null> {
+  const answer = await ceph.run(words("info", share), call).catch(tolerate("ENOENT"));
+  if (answer === undefined) return null;
+  const { path, bytes_used: usedBytes } = parseAnswer("fs subvolume info", infoSchema, answer);
+  return { path, usedBytes };
+}
+
+/** Creates the subvolume of a share, or takes over the one that a removed share has left. Idempotent. */
+export async function ensureSubvolume(
+  ceph: Ceph,
+  share: ShareSettings,
+  signal: AbortSignal,
+): Promise<string> {
+  const call = { deadlineMs: changeTimeoutMs, signal };
+  await whileLoading(() => ceph.run(["fs", "subvolumegroup", "create", share.fs, group], call), signal);
+  // NFS clients write under their own numbers, which nobody here knows.
+  const mode = share.writer === "nfs" ? "777" : "755";
+  const owner = [`--uid=${fileOwnerId}`, `--gid=${fileOwnerId}`, `--mode=${mode}`];
+  await ceph.run(words("create", share, ...owner), call);
+  await setQuota(ceph, share, signal);
+  return parseAnswer("fs subvolume info", infoSchema, await ceph.run(words("info", share), call)).path;
+}
+
+export async function setQuota(ceph: Ceph, share: ShareSettings, signal: AbortSignal): Promise<void> {
+  const size = String(share.quotaBytes ?? "infinite");
+  await ceph.run(words("resize", share, size), { deadlineMs: changeTimeoutMs, signal });
+}
+
+/** Deletes all files of a share. Ceph frees their space in the background. Idempotent. */
+export async function deleteSubvolume(ceph: Ceph, share: Located, signal: AbortSignal): Promise<void> {
+  await ceph.run(words("rm", share), { deadlineMs: changeTimeoutMs, signal }).catch(tolerate("ENOENT"));
+}

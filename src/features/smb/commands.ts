@@ -1,0 +1,28 @@
+import { type CliCommand, command } from "../../cli/command.ts";
+import { portNumber } from "../../cli/option-values.ts";
+import { changeService, type ServiceView, waitOption } from "../../cli/service-commands.ts";
+
+const view: ServiceView = { read: (client) => client.smb(), none: "No SMB gateway configured." };
+
+export const commands: CliCommand[] = [
+  command("enable smb", "Enable or move the SMB gateway; `share create` enables it when it is needed")
+    .option(
+      "--target <node>",
+      "member to pin the gateway to (default: the holder of the virtual IP, or else any member)",
+    )
+    .option(
+      "--port <port>",
+      "port that the gateway listens on (default: unchanged, initially 445)",
+      portNumber,
+    )
+    .preset(...waitOption("the service is running"))
+    .run(
+      changeService(view, (client, { target, port }) =>
+        client.enableSmb({ target, port: port || undefined }),
+      ),
+    ),
+
+  command("disable smb", "Stop the SMB gateway; shares and users are kept")
+    .preset(...waitOption("the service has stopped"))
+    .run(changeService(view, (client) => client.disableSmb())),
+];

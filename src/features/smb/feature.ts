@@ -1,0 +1,34 @@
+import type { Feature } from "../../node/feature.ts";
+import { placedReport } from "../../node/services/placed-report.ts";
+import { disablePlaced, refuseOwnPorts } from "../../node/services/placed-services.ts";
+import { serviceJob } from "../../node/services/service-job.ts";
+import { warning } from "../status/condition.ts";
+import { smbAddress } from "./address.ts";
+import { checkSmbGateway, configureSmbGateway } from "./configure.ts";
+import { smbEndpoints } from "./contract.ts";
+import { smbKind } from "./kind.ts";
+import { smbUpkeep } from "./upkeep.ts";
+
+/** The SMB gateway, which serves the shares. */
+export const feature: Feature<typeof smbEndpoints> = {
+  endpoints: smbEndpoints,
+  services: [smbKind],
+  upkeep: smbUpkeep,
+  conditions: ({ cluster }) => {
+    const problem = cluster === null ? null : smbAddress(cluster).problem;
+    return problem === null
+      ? []
+      : [warning("SMB_UNREACHABLE", `SMB shares are offline: ${problem}; see \`microceph explain smb\``)];
+  },
+  handlers: {
+    smb: (_, { cluster }) => placedReport(cluster, smbKind),
+    enableSmb: async (request, { cluster, daemon, signal, start }) => {
+      refuseOwnPorts(daemon, request.port);
+      await checkSmbGateway(cluster, request, signal);
+      return start(serviceJob, configureSmbGateway(cluster, request));
+    },
+    disableSmb: (_, { daemon, start }) =>
+      start(serviceJob, disablePlaced(daemon, smbKind, { all: true, targets: [] })),
+    smbApplied: (_, { cluster }) => ({ digest: cluster.deps.cephNode.daemons.of(smbKind).applied }),
+  },
+};

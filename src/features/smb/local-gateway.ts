@@ -1,0 +1,219 @@
+import { entityOf, keptKey, prepareKeyedDaemon } from "../../ceph/daemons/keyed-daemon.ts";
+import { waitUntil } from "../../ceph/daemons/wait-until.ts";
+import type {
+  Deployment,
+  LocalDaemon,
+  LocalNode,
+  ProbeFailure,
+  Restart,
+} from "../../control/services/daemon-kind.ts";
+import { assertPortFreeOn } from "../../control/services/free-port-of.ts";
+import { PlacedHere } from "../../control/services/placed-here.ts";
+import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import type { DecisionNumber } from "../../state/journal/types.ts";
+import { sharesOf } from "../shares/stored-shares.ts";
+import { evictGateways } from "./fence.ts";
+import { readLogins } from "./logins.ts";
+import { probeSmb } from "./probe.ts";
+import {
+  checkSamba,
+  configureSamba,
+  readStored,
+  reloadSamba,
+  removeSamba,
+  type StoredSamba,
+  sambaPid,
+  sambaProgram,
+  startSamba,
+  stopSamba,
+  writeStored,
+} from "./samba.ts";
+import { type Desired, desiredDigest, desiredOf, servedShares, sharesToClose } from "./served.ts";
+import { type SmbConfig, smbFingerprint, smbSettings, smbUser } from "./spec.ts";
+
+/** The time that metadata servers get to serve the shares. After a boot, the whole cluster may be starting. */
+const mdsTimeoutMs = { placed: 180_000, booted: 600_000 };
+const startTimeoutMs = 60_000;
+const pollIntervalMs = 500;
+
+/** This node's SMB gateway. */
+export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
+  readonly #node: LocalNode;
+  readonly #here: PlacedHere;
+  #applied: string | null = null;
+
+  constructor(node: LocalNode) {
+    this.#node = node;
+    this.#here = new PlacedHere(node.memory, "ceph/smb-decision");
+  }
+
+  /** Whether this node has the gateway. */
+  get isHere(): boolean {
+    return this.#here.isHere;
+  }
+
+  /** The digest of the shares and accounts that the gateway has applied in full; null if there is none. */
+  get applied(): string | null {
+    return this.#applied;
+  }
+
+  /** Throws MISSING_PROGRAM and PORT_IN_USE before anything is changed, and DEADLINE_EXCEEDED. */
+  deploy({ key, config, cluster, by, confirm, signal }: Deployment<SmbConfig>): Promise<void> {
+    return this.#here.inOrder(async () => {
+      const node = this.#node;
+      const settings = smbSettings.parse(config);
+      checkSamba(node);
+      const ownPort = (await sambaPid(node)) === null ? null : (await readStored(node))?.settings.port;
+      if (settings.port !== ownPort) await assertPortFreeOn(node.handle, settings.port);
+      await confirm();
+      this.#applied = null;
+      // A gateway with another key belongs to a decision that has been superseded, and has been fenced.
+      if ((await keptKey(node, "smb", node.handle)) !== key) await removeSamba(node);
+      const fileSystems = sharesOf(cluster.services).map(({ fs }) => fs);
+      const predecessors = (config.predecessors ?? []).map(smbUser);
+      await waitUntil(
+        "the previous SMB gateway to be fenced",
+        async () => {
+          await confirm();
+          return (await this.#evict(predecessors, fileSystems)) || undefined;
+        },
+        { deadlineMs: mdsTimeoutMs.placed, intervalMs: pollIntervalMs, signal },
+      );
+      const desired = desiredOf(cluster.services);
+      const { logins } = await readLogins(node.commands(), desired.accounts, []);
+      const stored = { settings, logins, shares: servedShares(desired.shares, logins) };
+      await confirm();
+      this.#here.placed(by);
+      await prepareKeyedDaemon(node, "smb", { handle: node.handle, key });
+      const wasRunning = (await sambaPid(node)) !== null;
+      await stopSamba(node);
+      if (wasRunning) await this.#evictOwn(stored);
+      await writeStored(node, stored);
+      await startSamba(node, stored);
+      await this.#untilAnswering(stored, signal);
+    });
+  }
+
+  /** A deployment has taken effect as soon as it has stored its settings, which it does only after the fencing. */
+  undo(config: SmbConfig): Promise<boolean> {
+    return this.#here.inOrder(async () => {
+      const stored = await readStored(this.#node);
+      if (stored === null) {
+        await removeSamba(this.#node);
+        this.forget();
+        return true;
+      }
+      await startSamba(this.#node, stored);
+      return smbFingerprint(stored.settings) !== smbFingerprint(config);
+    });
+  }
+
+  /**
+   * Applies the current shares and accounts. Throws NOT_READY if a password could not be read. Everything else has been
+   * applied then, and that user cannot sign in.
+   */
+  update(desired: Desired): Promise<void> {
+    return this.#here.inOrder(async () => {
+      const node = this.#node;
+      const digest = desiredDigest(desired);
+      const before = digest === this.#applied ? null : await readStored(node);
+      if (before === null) return;
+      const { logins, missing } = await readLogins(node.commands(), desired.accounts, before.logins);
+      const stored = { settings: before.settings, logins, shares: servedShares(desired.shares, logins) };
+      await configureSamba(node, stored);
+      if ((await sambaPid(node)) !== null)
+        await reloadSamba(node, sharesToClose(before.shares, stored.shares));
+      // This is stored last, so that the connections are closed again after a crash.
+      await writeStored(node, stored);
+      this.#applied = missing.length === 0 ? digest : null;
+      if (missing.length > 0)
+        throw new MicrocephError("NOT_READY", `could not read the password of ${missing.join(", ")}`);
+    });
+  }
+
+  /**
+   * Adopts the gateway at boot, or starts it once its former sessions are evicted. If another host has taken over in
+   * the meantime, this gateway's key no longer exists, so it cannot reach any file.
+   */
+  async start(signal: AbortSignal): Promise<void> {
+    const tryStart = (isLastTry: boolean): Promise<true | undefined> =>
+      this.#here.inOrder(async () => {
+        const stored = await readStored(this.#node);
+        if (stored === null) return true;
+        const isReady = isLastTry || (await sambaPid(this.#node)) !== null || (await this.#evictOwn(stored));
+        if (!isReady) return undefined;
+        await startSamba(this.#node, stored);
+        return true;
+      });
+    const wait = { deadlineMs: mdsTimeoutMs.booted, intervalMs: 4 * pollIntervalMs, signal };
+    await waitUntil("metadata servers to serve the shares", () => tryStart(false), wait).catch(
+      async (error: unknown) => {
+        if (signal.aborted) return;
+        this.#node.log.warn(
+          { error: messageOf(error) },
+          "stopped waiting for the file systems of the shares",
+        );
+        await tryStart(true);
+      },
+    );
+  }
+
+  /** Throws NOT_FOUND, DEADLINE_EXCEEDED. */
+  restart({ signal }: Restart): Promise<void> {
+    return this.#here.inOrder(async () => {
+      const stored = await readStored(this.#node);
+      if (stored === null) throw new MicrocephError("NOT_FOUND", `${this.#node.handle} has no SMB gateway`);
+      await stopSamba(this.#node);
+      await this.#evictOwn(stored);
+      await startSamba(this.#node, stored);
+      await this.#untilAnswering(stored, signal);
+    });
+  }
+
+  remove(by: DecisionNumber): Promise<boolean> {
+    return this.#here.drop(by, async () => {
+      this.#applied = null;
+      await removeSamba(this.#node);
+    });
+  }
+
+  forget(): void {
+    this.#applied = null;
+    this.#here.forget();
+  }
+
+  async storedKey(): ReturnType<LocalDaemon["storedKey"]> {
+    const key = await keptKey(this.#node, "smb", this.#node.handle);
+    return key === undefined ? undefined : { entity: entityOf("smb", this.#node.handle), key };
+  }
+
+  async probe(signal: AbortSignal): Promise<ProbeFailure | null> {
+    const stored = await readStored(this.#node);
+    return stored && probeSmb("127.0.0.1", stored.settings.port, signal);
+  }
+
+  program(): ReturnType<typeof sambaProgram> {
+    return sambaProgram(this.#node);
+  }
+
+  async #evict(users: readonly string[], fileSystems: readonly string[]): Promise<boolean> {
+    const ceph = this.#node.commands();
+    return ceph !== null && evictGateways(ceph, users, fileSystems);
+  }
+
+  /** Sessions of processes that were killed or that hang would block their files for a minute. smbd must not be running. */
+  #evictOwn({ shares }: StoredSamba): Promise<boolean> {
+    return this.#evict(
+      [smbUser(this.#node.handle)],
+      shares.map(({ fs }) => fs),
+    );
+  }
+
+  async #untilAnswering({ settings }: StoredSamba, signal: AbortSignal): Promise<void> {
+    await waitUntil(
+      `the SMB gateway of ${this.#node.handle} to answer on port ${settings.port}`,
+      async () => (await probeSmb("127.0.0.1", settings.port, signal)) === null || undefined,
+      { deadlineMs: startTimeoutMs, intervalMs: 200, signal },
+    );
+  }
+}

@@ -1,0 +1,183 @@
+import { mkdir, readFile, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { z } from "zod";
+import { checkSocketLengths } from "../../ceph/config/ceph-paths.ts";
+import { type DaemonDeps, daemonEnvironment, unitName } from "../../ceph/daemons/deps.ts";
+import { orDiskFull } from "../../ceph/daemons/disk-full.ts";
+import { readKept } from "../../ceph/daemons/kept-settings.ts";
+import { removeKeyedDaemon } from "../../ceph/daemons/keyed-daemon.ts";
+import type { UnitSpec } from "../../ceph/runner/runner.ts";
+import type { Package } from "../../control/services/service-kind.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
+import type { Handle } from "../../ids/ids.ts";
+import { missingPackages } from "../../node/services/service-packages.ts";
+import { account } from "../users/accounts.ts";
+import { groupFile, passwdFile, sambaConfig, smbpasswdFile } from "./samba-config.ts";
+import { servedShare } from "./served.ts";
+import { smbSettings, smbUser } from "./spec.ts";
+
+const programTimeoutMs = 20_000;
+
+const inLibraries = (file: string): string[] =>
+  ["lib/x86_64-linux-gnu", "lib/aarch64-linux-gnu", "lib", "lib64"].map((path) => `${path}/${file}`);
+
+export const sambaPackages: readonly Package[] = [
+  { name: "samba", binary: "smbd" },
+  { name: "samba-vfs-ceph", files: inLibraries("samba/vfs/ceph_new.so") },
+  { name: "libnss-wrapper", files: inLibraries("libnss_wrapper.so") },
+];
+
+export const ntHashText = z.string().regex(/^[0-9A-F]{32}$/);
+
+/** What the gateway needs to start at boot from the local disk alone. */
+const storedSchema = z.object({
+  settings: smbSettings,
+  shares: z.array(servedShare),
+  logins: z.array(account.extend({ hash: ntHashText })),
+});
+export type StoredSamba = z.output<typeof storedSchema>;
+
+export type SambaNode = DaemonDeps & { readonly handle: Handle };
+type Located = Pick<SambaNode, "paths" | "handle">;
+
+function files({ paths, handle }: Located) {
+  const home = paths.dataDir("smb", handle);
+  // smbd reads the users while it acts as one of them, so they cannot be in `home`, which only root can enter.
+  const work = join(paths.data, "smb", "samba");
+  return {
+    stored: join(home, "server.json"),
+    keyring: join(home, "keyring"),
+    smbpasswd: join(home, "smbpasswd"),
+    work,
+    config: join(work, "smb.conf"),
+    passwd: join(work, "passwd"),
+    group: join(work, "group"),
+  };
+}
+
+/** Throws MISSING_PROGRAM in the snap, whose confinement does not let smbd change its user. */
+export function refuseSnap(): void {
+  if (process.env.SNAP_NAME !== "microceph") return;
+  throw new MicrocephError("MISSING_PROGRAM", "the snap cannot run the SMB gateway", {
+    hint: "Use the Debian package on the members, or offer the share only by NFS.",
+  });
+}
+
+/** Throws MISSING_PROGRAM or PATH_TOO_LONG if this node cannot run the gateway. */
+export function checkSamba(node: Located): void {
+  refuseSnap();
+  const missing = missingPackages([{ type: "smb", packages: sambaPackages }]).filter((name) =>
+    sambaPackages.some((one) => one.name === name),
+  );
+  if (missing.length > 0) {
+    throw new MicrocephError(
+      "MISSING_PROGRAM",
+      `${node.handle} cannot run smb yet. Install there: apt-get install ${missing.join(" ")}`,
+    );
+  }
+  checkSocketLengths([join(files(node).work, "private/msg.sock/4194304")]);
+}
+
+/** Null if this node has no gateway. Throws STATE_CORRUPT. */
+export function readStored(node: Located): Promise<StoredSamba | null> {
+  return readKept(files(node).stored, storedSchema);
+}
+
+export function writeStored(node: Located, stored: StoredSamba): Promise<void> {
+  return writeIfChanged(files(node).stored, `${JSON.stringify(stored)}\n`, 0o600);
+}
+
+/** Writes the files that Samba reads. */
+export async function configureSamba(
+  node: Located,
+  { settings, shares, logins }: StoredSamba,
+): Promise<void> {
+  const { work, config, passwd, group, smbpasswd } = files(node);
+  for (const name of ["", "lock", "state", "cache", "pid", "rpc"])
+    await mkdir(join(work, name), { recursive: true, mode: 0o755 });
+  await mkdir(join(work, "private"), { recursive: true, mode: 0o700 });
+  const host = { cephUser: smbUser(node.handle), cephConf: node.paths.cephConf, work, smbpasswd };
+  await writeIfChanged(group, groupFile, 0o644);
+  await writeIfChanged(passwd, passwdFile(logins), 0o644);
+  await writeIfChanged(smbpasswd, smbpasswdFile(logins), 0o600);
+  await writeIfChanged(config, sambaConfig(settings, shares, host), 0o644);
+}
+
+async function writeIfChanged(path: string, text: string, mode: number): Promise<void> {
+  if ((await readFileIfPresent(path)) !== text) await writeFileAtomic(path, text, mode);
+}
+
+/** Starts the gateway, or adopts the running one. Idempotent. */
+export async function startSamba(node: SambaNode, stored: StoredSamba): Promise<void> {
+  await configureSamba(node, stored);
+  const unit = unitName("smb", node.handle);
+  await orDiskFull(unit, () => node.runner.ensure(unit, unitSpec(node)));
+}
+
+/** smbd runs as root, because it changes its user for each connection. */
+function unitSpec(node: Located): UnitSpec {
+  const { config, keyring, passwd, group } = files(node);
+  return {
+    argv: ["smbd", "--foreground", "--debug-stdout", `--configfile=${config}`],
+    env: {
+      ...daemonEnvironment(),
+      // Samba requires a Unix user for each account. This library provides them without touching the host's users.
+      LD_PRELOAD: "libnss_wrapper.so",
+      NSS_WRAPPER_PASSWD: passwd,
+      NSS_WRAPPER_GROUP: group,
+      // A winbindd of the host's own Samba must not answer for this one.
+      _NO_WINBINDD: "1",
+      CEPH_KEYRING: keyring,
+      // Without the object cache, a write is acknowledged only when the OSDs have stored it.
+      CEPH_ARGS: "--client-oc=false",
+    },
+  };
+}
+
+/** The process ID of the gateway; null if it is not running. */
+export async function sambaPid({
+  runner,
+  handle,
+}: Pick<SambaNode, "runner" | "handle">): Promise<number | null> {
+  return (await runner.status(unitName("smb", handle)))?.pid ?? null;
+}
+
+/** Makes all of the gateway's processes read their configuration again, and closes the connections to some shares. */
+export async function reloadSamba(node: SambaNode, closed: readonly string[]): Promise<void> {
+  const control = (...args: string[]): Promise<unknown> =>
+    node.run("smbcontrol", [`--configfile=${files(node).config}`, ...args], { deadlineMs: programTimeoutMs });
+  await control("all", "reload-config");
+  for (const name of closed) await control("smbd", "close-share", name);
+  // A process keeps the definition of a removed share for as long as its client is connected to that share.
+  if (closed.length > 0) await control("all", "reload-config");
+}
+
+export function stopSamba({ runner, handle }: Pick<SambaNode, "runner" | "handle">): Promise<void> {
+  return runner.stop(unitName("smb", handle));
+}
+
+/** Stops the gateway and deletes its files, but not its key in the monitors. Idempotent. */
+export async function removeSamba(node: SambaNode): Promise<void> {
+  // Without this file the gateway does not start at boot, whatever else a crash leaves behind.
+  await rm(files(node).stored, { force: true });
+  await removeKeyedDaemon(node, "smb", node.handle);
+  await rm(files(node).work, { recursive: true, force: true, maxRetries: 3 });
+}
+
+/** The installed version of Samba, and whether the running gateway was started before it; null if none runs. */
+export async function sambaProgram(
+  node: SambaNode,
+): Promise<{ readonly installed: string; readonly replaced: boolean } | null> {
+  const pid = await sambaPid(node);
+  if (pid === null) return null;
+  const [version, maps] = await Promise.all([
+    node.run("smbd", ["--version"], { deadlineMs: programTimeoutMs }).catch(() => null),
+    readFile(`/proc/${pid}/maps`, "utf8").catch(() => null),
+  ]);
+  if (version === null || maps === null) return null;
+  return {
+    installed: `samba ${/\d[\d.]*/.exec(version.stdout)?.[0] ?? ""}`.trim(),
+    replaced: /\/(?:smbd|[^/\n]*-samba\.so[^/\n]*) \(deleted\)$/m.test(maps),
+  };
+}

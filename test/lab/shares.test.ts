@@ -1,0 +1,50 @@
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { LabCluster } from "./support/cluster.ts";
+import { Lab } from "./support/lab.ts";
+import { labSuite } from "./support/lab-suite.ts";
+import { shownLines, typeLines } from "./support/manual.ts";
+import { passwordOf, SmbClient } from "./support/smb-client.ts";
+
+labSuite("shares on one host", () => {
+  let lab: Lab;
+  let smb: SmbClient;
+
+  beforeAll(async () => {
+    lab = await Lab.up("share", { nodes: 1 });
+    const cluster = new LabCluster(lab);
+    await cluster.run("n1", "cluster", "bootstrap");
+    await cluster.run("n1", "disk", "add", "loop,1G,3");
+    smb = new SmbClient(lab, "n1", (await lab.node("n1")).ip);
+  });
+  afterAll(() => lab?.down());
+
+  // Gate: shares
+  it("creates a share as the manual shows", async () => {
+    const typed = (user: string) => ({ as: `echo '${passwordOf(user)}' | microceph user add ${user}` });
+    const prompts = { "microceph user add alice": typed("alice"), "microceph user add bob": typed("bob") };
+    expect(await typeLines(lab, shownLines("shares.md", "Create a share"), prompts)).toEqual([]);
+  });
+
+  // Gate: smb
+  it("stores a file through Samba", async () => {
+    await smb.write("alice", "photos", "note", "from alice");
+    expect(await smb.read("bob", "photos", "note")).toBe("from alice");
+  });
+
+  // Gate: users
+  it("refuses a wrong password, and a write by a user who may only read", async () => {
+    expect(await smb.try("alice", "photos", "ls", "wrong password")).toContain("NT_STATUS_LOGON_FAILURE");
+    expect(await smb.try("bob", "photos", "mkdir new")).toContain("NT_STATUS_ACCESS_DENIED");
+  });
+
+  it("changes and removes shares and users as the manual shows", async () => {
+    const lines = ["Change or remove a share", "Users"].flatMap((heading) =>
+      shownLines("shares.md", heading),
+    );
+    const prompt = {
+      "microceph user passwd alice": { as: "echo 'a new password' | microceph user passwd alice" },
+    };
+    expect(await typeLines(lab, lines, prompt)).toEqual([]);
+    expect(await smb.try("alice", "photos", "ls", "a new password")).toContain("NT_STATUS_BAD_NETWORK_NAME");
+  });
+});

@@ -1,0 +1,122 @@
+// An SMB share at the virtual IP of three hosts, whose gateway loses its network and then its power.
+import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import type { PlacedReport } from "../../src/api/contract/services.ts";
+import { type LabCluster, minutes } from "../lab/support/cluster.ts";
+import { healthyTrio, trio } from "../lab/support/healthy-trio.ts";
+import type { Lab } from "../lab/support/lab.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
+import { addUser, gatewayLog, SmbClient } from "../lab/support/smb-client.ts";
+
+labSuite("an SMB share at the virtual IP", () => {
+  let lab: Lab;
+  let cluster: LabCluster;
+  let smb: SmbClient;
+
+  async function gatewayHost(): Promise<string> {
+    const { nodes } = (await lab.get("n1", "/1.0/services/smb")) as PlacedReport;
+    expect(nodes).toHaveLength(1);
+    return nodes[0]?.node ?? "";
+  }
+
+  async function untilWritable(): Promise<void> {
+    const began = performance.now();
+    const write = ["timeout", "10", ...smb.command("alice", "work"), "-c", "put /etc/hostname probe"];
+    await lab.waitFor("the share to accept a file", () => lab.run("n4", write), {
+      ...minutes(2),
+      everyMs: 500,
+    });
+    process.stderr.write(`The share accepted a file after ${Math.round(performance.now() - began)} ms.\n`);
+  }
+
+  beforeAll(async () => {
+    ({ lab, cluster } = await healthyTrio("smbha"));
+    await lab.add("n4", { bare: true });
+    const vip = (await lab.node("n1")).ip.replace(/\.\d+$/, ".100");
+    smb = new SmbClient(lab, "n4", vip);
+    await addUser(lab, "n2", "alice");
+    await cluster.run("n3", "share", "create", "work", "--client", (await lab.node("n4")).ip);
+    // The gateway starts on n1, which cannot hold the address, so it has to move.
+    await cluster.run("n1", "enable", "ingress", "--vip", `${vip}/24`, "--target", "n2", "--target", "n3");
+  });
+  afterEach(async ({ task }) => {
+    if (task.result?.state !== "fail") return;
+    for (const node of trio) process.stderr.write(await gatewayLog(lab, node).catch(String));
+    process.stderr.write(await cluster.run("n1", "history").catch(String));
+  });
+  afterAll(() => lab?.down());
+
+  it("moves to the holder of the virtual IP, where its client list applies", async () => {
+    await untilWritable();
+    expect(await gatewayHost()).not.toBe("n1");
+    await expect
+      .poll(() => lab.get("n1", "/1.0/shares/work"), { timeout: 30_000, interval: 1000 })
+      .toMatchObject({ gateways_fail_over: true, endpoints: [{ problem: null }] });
+    const vip = (await lab.node("n1")).ip.replace(/\.\d+$/, ".100");
+    expect(await new SmbClient(lab, "n1", vip).try("alice", "work", "ls")).toContain("ACCESS_DENIED");
+  });
+
+  it("fences a gateway that is cut off before its successor serves", async () => {
+    const host = await gatewayHost();
+    const address = (await lab.node(host)).ip;
+    // This client runs on the gateway's host, so its connection survives the cut.
+    const local = new SmbClient(lab, host, "127.0.0.1");
+    const session = await local.connect("alice", "work");
+    expect(await session("open probe")).not.toContain("NT_STATUS_");
+    const sessionsOfHost = async (): Promise<string[]> => {
+      type Session = { inst: string; client_metadata: { entity_id?: string } };
+      const all = await cluster.cephJson<Session[]>("n1", "tell", "mds.shares:0", "client", "ls");
+      return all.filter((one) => one.client_metadata.entity_id === `smb.${host}`).map(({ inst }) => inst);
+    };
+    const sessions = await sessionsOfHost();
+    expect(sessions).not.toEqual([]);
+    const samba = (): number[] =>
+      lab.processes(host).flatMap(({ pid, args }) => (args[0]?.includes("smbd") ? pid : []));
+    const fenced = samba();
+    await lab.cut(host);
+    await untilWritable();
+    expect(await sessionsOfHost()).toEqual([]);
+    const { blocklist } = await cluster.cephJson<{ blocklist: object }>("n1", "osd", "dump");
+    const nonces = sessions.map((inst) => `${address}:0/${inst.split("/").at(-1)}`);
+    expect(Object.keys(blocklist)).toEqual(expect.arrayContaining(nonces));
+    expect(await cluster.ceph("n1", "auth", "ls")).not.toContain(`client.smb.${host}`);
+    await lab.heal(host);
+    await lab.waitFor(
+      "the fenced gateway to stop",
+      async () => samba().every((pid) => !fenced.includes(pid)),
+      minutes(2),
+    );
+    await cluster.formed(trio);
+    await cluster.healthy("n1");
+    await untilWritable();
+  });
+
+  it("keeps every acknowledged file when the gateway and the metadata server lose power together", async () => {
+    const host = await gatewayHost();
+    await cluster.run("n1", "enable", "mds", "--target", host);
+    await cluster.ceph("n1", "config", "set", `mds.${host}`, "mds_join_fs", "shares");
+    await lab.waitFor(
+      `${host} to run the active metadata server`,
+      async () => (await cluster.ceph("n1", "mds", "stat")).includes(`${host}=up:active`),
+      { ...minutes(2), everyMs: 1000 },
+    );
+    // Each file is saved as an editor does it. smbclient lists a file only after its renaming was acknowledged.
+    const saves = Array.from(
+      { length: 5000 },
+      (_, n) => `put /tmp/data new\nrename new file${n}\nls file${n}\n`,
+    );
+    const start =
+      'head -c 300001 /dev/urandom >/tmp/data; cat >/tmp/saves; setsid "$@" </tmp/saves >/tmp/saved 2>&1 &';
+    const writer = ["stdbuf", "-o0", ...smb.command("alice", "work")];
+    await lab.run("n4", ["sh", "-ec", start, "sh", ...writer], { input: saves.join("") });
+    const saved = async (): Promise<string[]> =>
+      (await lab.run("n4", ["cat", "/tmp/saved"])).match(/(?<=^ {2})file\d+(?= .* 300001 )/gm) ?? [];
+    await lab.waitFor("twenty saved files", async () => (await saved()).length >= 20, minutes(1));
+    await lab.kill(host, "all");
+    await untilWritable();
+    const files = await saved();
+    await smb.run("alice", "work", "lcd /tmp; prompt; mget file*");
+    const check = 'cd /tmp; for file; do cmp -s data "$file" || echo "$file"; done';
+    expect(await lab.run("n4", ["sh", "-c", check, "sh", ...files])).toBe("");
+    expect(await gatewayHost()).not.toBe(host);
+  });
+});
