@@ -1,6 +1,7 @@
 import { existsSync, globSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { hostTools, runtimePrograms } from "./contents.ts";
+import { sambaHelpersLink } from "./relocate.ts";
 import { loaderIn } from "./tools.ts";
 
 /**
@@ -42,11 +43,17 @@ export function writeLaunchers(tree: string, prefix: string): void {
       const lines = [
         "#!/bin/sh",
         ...variables.map((variable) => `export ${variable}`),
+        ...(name === "smbd" ? [linkSambaHelpers(prefix)] : []),
         `exec ${interpreter}${prefix}/${program} "$@"`,
       ];
       writeFileSync(join(tree, directory, name), `${lines.join("\n")}\n`, { mode: 0o755 });
     }
   }
+}
+
+/** Only the server itself moves the link, because `smbd --version` may come from a runtime that is not active yet. */
+function linkSambaHelpers(prefix: string): string {
+  return `[ "$1" != --foreground ] || ln -sfT ${prefix}/usr/libexec/samba ${sambaHelpersLink}`;
 }
 
 function programPath(tree: string, name: string): string {

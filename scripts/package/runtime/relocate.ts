@@ -25,7 +25,9 @@ export function normalize(tree: string): void {
 export function relocate(tree: string, prefix: string, elves: readonly Elf[], runTool: RunTool): void {
   const loader = loaderIn(tree);
   const libraries = dirname(loader);
-  const searchPath = [libraries, `${libraries}/ceph`, `${libraries}/libnfsidmap`, "usr/lib/ganesha"]
+  const searchPath = ["", "/ceph", "/libnfsidmap", "/samba"]
+    .map((directory) => `${libraries}${directory}`)
+    .concat("usr/lib/ganesha")
     .map((directory) => join(prefix, directory))
     .join(":");
   for (const { path, interpreter, soname, hasSearchPath } of elves) {
@@ -50,6 +52,24 @@ export function relocate(tree: string, prefix: string, elves: readonly Elf[], ru
     "/etc/keepalived/keepalived.config-opts",
     join(prefix, "vrrp.opts"),
   );
+  relocateSamba(tree, prefix, libraries);
+}
+
+/** The path of Samba's helpers is too short to be replaced by one below the prefix, so smbd's launcher creates this link. */
+export const sambaHelpersLink = "/run/microceph-smb";
+
+/** Samba's directories for modules and helpers are compiled in as well. */
+function relocateSamba(tree: string, prefix: string, libraries: string): void {
+  const [library = "libsamba-util.so"] = globSync(`${libraries}/libsamba-util.so.*.*`, { cwd: tree });
+  const path = join(tree, library);
+  const modules = `/${libraries}/samba`;
+  symlinkSync(`${libraries}/samba`, join(tree, "samba"));
+  // The library's former search path is the same string, and comes first in the file.
+  const binary = readFileSync(path);
+  const last = binary.lastIndexOf(`${modules}\0`);
+  const rest = replaceString(binary.subarray(last), modules, join(prefix, "samba"));
+  writeFileSync(path, Buffer.concat([binary.subarray(0, last), rest]));
+  patchString(path, "/usr/libexec/samba", sambaHelpersLink);
 }
 
 function patchString(path: string, from: string, to: string): void {
