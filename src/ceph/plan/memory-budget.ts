@@ -141,7 +141,7 @@ export function memoryState({
 export function daemonsOf(facts: { readonly daemons: readonly DaemonGroup[] }): BudgetedDaemon[] {
   return facts.daemons.flatMap(({ type, count, bytes, source }) =>
     Array.from({ length: count }, () =>
-      source === "budget" || source === "default" ? { type } : { type, fixedBytes: bytes },
+      ["budget", "default", "pending"].includes(source) ? { type } : { type, fixedBytes: bytes },
     ),
   );
 }

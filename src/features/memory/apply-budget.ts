@@ -49,13 +49,33 @@ export async function applyBudget(input: BudgetInput, deps: BudgetDeps): Promise
   const applied = await Promise.all(
     daemons.map((daemon, index) => apply(daemon, plan.targets[index] ?? 0, deps)),
   );
+  const reported = daemons.map((daemon, index) => ({
+    ...daemon,
+    pendingAtBytes: applied[index]?.pendingAtBytes,
+  }));
   return {
-    facts: memoryFacts(input.host, budgetBytes, daemons, plan),
+    facts: memoryFacts(input.host, budgetBytes, reported, plan),
     operatorValues: new Map(
       daemons.flatMap(({ unit, fixedBytes }) => (fixedBytes === undefined ? [] : [[unit, fixedBytes]])),
     ),
-    isComplete: !applied.includes(false),
+    isComplete: applied.every(({ isDone }) => isDone),
   };
+}
+
+/**
+ * The operator's values by unit, from the facts that this member published before it restarted. The facts name no units,
+ * so a value is restored only if all daemons of its type had it.
+ */
+export function publishedOperatorValues(
+  groups: MemoryFacts["daemons"],
+  units: readonly Pick<UnitStatus, "unit">[],
+): Map<string, number> {
+  const values = new Map<string, number>();
+  for (const { unit } of units) {
+    const [group, other] = groups.filter(({ type }) => unit.startsWith(`${type}.`));
+    if (group?.source === "operator" && other === undefined) values.set(unit, group.bytes);
+  }
+  return values;
 }
 
 async function inspect(
@@ -78,18 +98,25 @@ async function inspect(
   }
 }
 
-/** Resolves with false if the daemon has to be tried again soon. */
-async function apply(daemon: LocalDaemon, bytes: number, { log }: BudgetDeps): Promise<boolean> {
+interface Applied {
+  /** False if the daemon has to be tried again soon. */
+  readonly isDone: boolean;
+  /** The value that a daemon still has because it cannot take its target yet. */
+  readonly pendingAtBytes?: number;
+}
+
+async function apply(daemon: LocalDaemon, bytes: number, { log }: BudgetDeps): Promise<Applied> {
   const { unit, type, socket, fixedBytes, isSilent } = daemon;
   const tunable = tunableOf(type);
-  if (tunable === undefined || socket === undefined || fixedBytes !== undefined) return isSilent !== true;
+  if (tunable === undefined || socket === undefined || fixedBytes !== undefined)
+    return { isDone: isSilent !== true };
   try {
     const outcome = await applyTarget(socket, tunable, bytes);
     if (outcome === "changed")
       log.info({ unit, option: tunable.option, bytes }, "set a daemon's memory target");
-    return outcome !== "too-early";
+    return typeof outcome === "string" ? { isDone: true } : { isDone: false, ...outcome };
   } catch (error) {
     log.debug({ unit, error: messageOf(error) }, "could not set a daemon's memory target");
-    return false;
+    return { isDone: false };
   }
 }

@@ -17,7 +17,7 @@ const budget = z.object({
       type: text,
       count: z.int(),
       bytes: bytes.describe("the target of each of these daemons, or an estimate if they have no target"),
-      source: text.describe("default (Ceph's), budget, operator or estimate"),
+      source: text.describe("default (Ceph's), budget, pending, operator or estimate"),
     }),
   ),
 });

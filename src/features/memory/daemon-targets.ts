@@ -26,11 +26,11 @@ export async function applyTarget(
   socket: string,
   { option, cephDefault }: Tunable,
   bytes: number,
-): Promise<"changed" | "unchanged" | "too-early"> {
+): Promise<"changed" | "unchanged" | { readonly pendingAtBytes: number }> {
   const reply = await askAdminSocket(socket, { prefix: "config get", var: option }, call);
   const current = z.record(z.string(), size).parse(reply)[option] ?? cephDefault;
   if (Math.min(current, cephDefault) === bytes) return "unchanged";
-  if (option === "mon_memory_target" && !(await tunesItsCache(socket))) return "too-early";
+  if (option === "mon_memory_target" && !(await tunesItsCache(socket))) return { pendingAtBytes: current };
   await askAdminSocket(
     socket,
     { prefix: "injectargs", injected_args: [`--default-${option}=${bytes}`] },

@@ -12,13 +12,13 @@ import type { HostMemory } from "./host-memory.ts";
 export function memoryFacts(
   host: HostMemory,
   budgetBytes: number,
-  daemons: readonly BudgetedDaemon[],
+  daemons: readonly (BudgetedDaemon & { readonly pendingAtBytes?: number | undefined })[],
   { targets, plannedBytes, minimumBytes, recommendedBytes }: MemoryPlan,
 ): MemoryFacts {
   const groups = new Map<string, DaemonGroup>();
   for (const [index, daemon] of daemons.entries()) {
-    const bytes = targets[index] ?? 0;
-    const source = sourceOf(daemon, bytes);
+    const bytes = daemon.pendingAtBytes ?? targets[index] ?? 0;
+    const source = daemon.pendingAtBytes === undefined ? sourceOf(daemon, bytes) : "pending";
     const key = `${daemon.type} ${bytes} ${source}`;
     groups.set(key, { type: daemon.type, count: (groups.get(key)?.count ?? 0) + 1, bytes, source });
   }

@@ -5,8 +5,8 @@ import { messageOf } from "../../errors/microceph-error.ts";
 import type { MemberContext, UpkeepContext } from "../../node/member/member-context.ts";
 import type { NodeContext, Resident } from "../../node/node-context.ts";
 import { sharedLook } from "../../process/shared-look.ts";
-import type { MemoryFacts } from "../../state/document/cluster-document.ts";
-import { applyBudget, type BudgetDeps, type BudgetResult } from "./apply-budget.ts";
+import type { MemoryFacts, NodeFacts } from "../../state/document/cluster-document.ts";
+import { applyBudget, type BudgetDeps, type BudgetResult, publishedOperatorValues } from "./apply-budget.ts";
 import { configuredBudget } from "./budget-setting.ts";
 import { readHostMemory } from "./host-memory.ts";
 import { oomPenalty, raiseOomScore } from "./oom-scores.ts";
@@ -19,7 +19,13 @@ const firstRetryMs = 1_000;
 const gatherMs = 200;
 
 interface Member extends Pick<MemberContext, "handle"> {
-  readonly document: { view(): { readonly settings: Readonly<Record<string, string>> } };
+  readonly self: string;
+  readonly document: {
+    view(): {
+      readonly settings: Readonly<Record<string, string>>;
+      readonly nodes: Readonly<Record<string, Pick<NodeFacts, "memory">>>;
+    };
+  };
   readonly upkeep: Pick<UpkeepContext, "reportMemory">;
   readonly deps: {
     readonly cephNode: {
@@ -102,7 +108,9 @@ export class MemoryReconciler implements Resident {
       runner.list(),
     ]);
     await Promise.all(units.map((unit) => this.#raiseScore(unit)));
-    const operatorValues = this.#last?.operatorValues ?? new Map<string, number>();
+    const operatorValues =
+      this.#last?.operatorValues ??
+      publishedOperatorValues(member.document.view().nodes[member.self]?.memory?.daemons ?? [], units);
     const result = await applyBudget({ host, configuredBytes, units, operatorValues }, { kinds, paths, log });
     if (member !== this.#member) return null;
 

@@ -8,6 +8,7 @@ const stateStyles = { ok: "green", tight: "yellow", overcommitted: "red" } as co
 const sourceTexts: Readonly<Record<string, string>> = {
   default: "Ceph's default",
   budget: "lowered to fit the budget",
+  pending: "pending; the daemon has not taken its new target yet",
   operator: "set in Ceph's configuration",
   estimate: "estimate; the daemon has no target",
 };

@@ -115,7 +115,7 @@ export interface MemoryFacts {
     readonly count: number;
     /** The target of each of these daemons, or an estimate if they have no target. */
     readonly bytes: number;
-    /** "default", "budget", "operator" or "estimate". */
+    /** "default", "budget", "pending", "operator" or "estimate". */
     readonly source: string;
   }[];
 }

@@ -14,7 +14,7 @@ export function gate(shared: SharedCluster): void {
       const groupOf = (type: string) => memory?.daemons.find((group) => group.type === type);
       expect(memory?.plannedBytes).toBeLessThanOrEqual(3072 * mib);
       expect(groupOf("osd")).toMatchObject({ bytes: 896 * mib, source: "operator" });
-      expect(groupOf("mon")?.source).toBe("budget");
+      expect(groupOf("mon")?.source).toMatch(/^(budget|pending)$/);
       await lab.waitFor(
         "n3 to list the budget of n2",
         async () => {

@@ -94,6 +94,9 @@ it("keeps counting the operator's value of a daemon that has stopped answering",
 it("holds a monitor's target back until the monitor would honour it", async () => {
   const monitor = startDaemon("mon.n1", "mon_memory_target", 2048);
   expect([(await round(1024, ["mon.n1"])).isComplete, monitor.injections]).toEqual([false, 0]);
+  expect((await round(1024, ["mon.n1"])).facts.daemons).toEqual([
+    { type: "mon", count: 1, bytes: 2048 * mib, source: "pending" },
+  ]);
   monitor.tunesCache = true;
   expect([(await round(1024, ["mon.n1"])).isComplete, monitor.defaultMib]).toEqual([true, 1024]);
 });

@@ -12,7 +12,10 @@ function gateway(state: UnitState): UnitStatus {
 }
 
 /** Starts a reconciler for a member whose units the test can change, and collects what it publishes. */
-function start(units: UnitStatus[]): { reconciler: MemoryReconciler; reports: MemoryFacts[] } {
+function start(
+  units: UnitStatus[],
+  memory?: MemoryFacts,
+): { reconciler: MemoryReconciler; reports: MemoryFacts[] } {
   const reports: MemoryFacts[] = [];
   const runner = { list: async () => [...units], onChange: () => () => undefined };
   const reconciler = new MemoryReconciler({
@@ -21,7 +24,8 @@ function start(units: UnitStatus[]): { reconciler: MemoryReconciler; reports: Me
     log: pino({ level: "silent" }),
     cluster: {
       handle: handle("n1"),
-      document: { view: () => ({ settings: {} }) },
+      document: { view: () => ({ settings: {}, nodes: { own: { memory } } }) },
+      self: "own",
       upkeep: { reportMemory: (facts) => void reports.push(facts) },
       deps: { cephNode: { deps: { runner, paths: { adminSocket: () => "" } } } },
     },
@@ -44,4 +48,15 @@ it("notices the removal of a stopped unit without waiting for the next poll", as
   await vi.waitFor(() => expect(reports.at(-1)?.daemons).toHaveLength(1), 10_000);
   units.pop();
   await vi.waitFor(() => expect(reports.at(-1)?.daemons).toEqual([]), 10_000);
+});
+
+it("remembers the operator's value of a stopped daemon across a restart", async () => {
+  const daemons = [{ type: "osd", count: 1, bytes: 3 * 2 ** 30, source: "operator" }];
+  const sizes = { totalBytes: 0, budgetBytes: 0, plannedBytes: 0, minimumBytes: 0, recommendedBytes: 0 };
+  const { reconciler } = start([{ ...gateway("stopped"), unit: "osd.1" }], {
+    ...sizes,
+    limitedByCgroup: false,
+    daemons,
+  });
+  expect((await reconciler.reconcile())?.daemons).toEqual(daemons);
 });
