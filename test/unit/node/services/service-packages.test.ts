@@ -25,7 +25,9 @@ it("is content with as many hosts as are wanted, wherever they are", async () =>
   await assertInstalled(s3Kind, { members, ask, count: 2 });
   await assertInstalled(s3Kind, { members, ask: lacking({}), count: 9 });
   await assertInstalled(s3Kind, { members, ask: lacking({ n1: ["haproxy"] }) });
-  await expect(assertInstalled(s3Kind, { members, ask, count: 3 })).rejects.toThrow(/^n1 cannot run rgw until/);
+  await expect(assertInstalled(s3Kind, { members, ask, count: 3 })).rejects.toThrow(
+    /^n1 cannot run rgw until/,
+  );
 });
 
 it("lists what is not there, by Debian's names", () => {
