@@ -12,7 +12,8 @@ const pending: Names = async (client) => (await client.mesh()).pending.map(({ na
 const osds: Names = async (client) => (await client.disks()).map(({ osd }) => `${osd}`);
 const pools: Names = async (client) => (await client.pools()).map(({ pool }) => pool);
 const s3Users: Names = async (client) => (await client.s3Users()).map(({ name }) => name);
-const s3Buckets: Names = async (client) => (await client.s3Buckets()).map(({ name }) => name);
+const s3Buckets: Names = async (client) =>
+  (await client.s3Buckets()).map(({ name, tenant }) => (tenant ? `${tenant}/${name}` : name));
 const things: Names = async (client) => [
   ...(await members(client)),
   ...(await osds(client)).map((osd) => `osd.${osd}`),

@@ -101,6 +101,7 @@ labSuite("S3 buckets", () => {
       versioning: "enabled",
       quota_bytes: 2 ** 31,
     });
+    expect((await bucket("list", "--format", "csv")).stdout).toMatch(/^acme\/small,/m);
     await json("remove", "acme/small", "--purge-data");
     expect(await tina("GET", "small")).toContain("NoSuchBucket");
     expect(await json("show", "small")).toMatchObject({

@@ -5,6 +5,7 @@ import { bytes as bytesText } from "../../cli/render/words.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { byteSize } from "../../ids/byte-size.ts";
 import { remindOfAdmission } from "../mesh/admission-reminder.ts";
+import { qualifiedName } from "./bucket-name.ts";
 import type { S3Bucket, S3BucketDetails } from "./contract.ts";
 
 const nameHelp = "bucket name; for a bucket of a tenant, write TENANT/NAME";
@@ -87,7 +88,7 @@ function bucketText(bucket: S3BucketDetails): string {
   const { objects, bytes, quota_bytes, quota_objects } = bucket;
   const isFull = bytes >= (quota_bytes ?? Infinity) || objects >= (quota_objects ?? Infinity);
   const lines = [
-    `Bucket:      ${bucket.name}`,
+    `Bucket:      ${qualifiedName(bucket)}`,
     `Owner:       ${bucket.owner}`,
     `Size:        ${bytesText(bytes)} (${quota_bytes === null ? "no quota" : `quota ${bytesText(quota_bytes)}`})`,
     `Objects:     ${objects} (${quota_objects === null ? "no limit" : `limit ${quota_objects}`})`,
@@ -100,6 +101,11 @@ function bucketText(bucket: S3BucketDetails): string {
 function bucketTable(buckets: readonly S3Bucket[]): Table {
   return {
     header: ["BUCKET", "OWNER", "OBJECTS", "SIZE"],
-    rows: buckets.map(({ name, owner, objects, bytes }) => [name, owner, String(objects), bytesText(bytes)]),
+    rows: buckets.map((bucket) => [
+      qualifiedName(bucket),
+      bucket.owner,
+      String(bucket.objects),
+      bytesText(bucket.bytes),
+    ]),
   };
 }

@@ -18,7 +18,8 @@ export const bucketStats = z.object({
   versioning: z.enum(["off", "enabled", "suspended"]).optional().catch(undefined),
   versioned: z.boolean().optional(),
   versioning_enabled: z.boolean().optional(),
-  object_lock_enabled: z.boolean().default(false),
+  /** Ceph 16 does not report this. */
+  object_lock_enabled: z.boolean().optional(),
   /** A negative limit means that there is none. */
   bucket_quota: z
     .object({ enabled: z.boolean(), max_size: z.number(), max_objects: z.number() })
@@ -26,10 +27,11 @@ export const bucketStats = z.object({
 });
 export type BucketStats = z.output<typeof bucketStats>;
 
-export function bucketRow({ bucket, owner, usage }: BucketStats): S3Bucket {
+export function bucketRow({ bucket, tenant, owner, usage }: BucketStats): S3Bucket {
   const sum = (field: "num_objects" | "size_actual"): number =>
     Object.values(usage).reduce((total, part) => total + part[field], 0);
-  return { name: bucket, owner, objects: sum("num_objects"), bytes: sum("size_actual") };
+  const row = { name: bucket, owner, objects: sum("num_objects"), bytes: sum("size_actual") };
+  return tenant === "" ? row : { ...row, tenant };
 }
 
 export function bucketDetails(stats: BucketStats): S3BucketDetails {

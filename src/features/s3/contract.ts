@@ -40,7 +40,13 @@ export type S3User = Shape<typeof s3User>;
 const s3UserRow = z.object({ name: text });
 export type S3UserRow = Shape<typeof s3UserRow>;
 
-const s3Bucket = z.object({ name: text, owner: text, objects: z.int(), bytes: z.int() });
+const s3Bucket = z.object({
+  name: text,
+  tenant: text.optional().describe("omitted if the owner belongs to no tenant"),
+  owner: text,
+  objects: z.int(),
+  bytes: z.int(),
+});
 export type S3Bucket = Shape<typeof s3Bucket>;
 const s3BucketDetails = s3Bucket.extend({
   versioning: z.enum(["off", "enabled", "suspended", "unknown"]),

@@ -66,7 +66,7 @@ export async function removeBucket(
 
 /** `radosgw-admin` ignores object lock, whose purpose is that not even the owner can delete an object early. */
 const mayPurge = ({ purgeData }: BucketRemoval, stats: BucketStats): boolean =>
-  purgeData && !stats.object_lock_enabled;
+  purgeData && stats.object_lock_enabled === false;
 
 function notEmpty(name: string, stats: BucketStats): MicrocephError {
   const { objects, bytes } = bucketRow(stats);
@@ -75,10 +75,16 @@ function notEmpty(name: string, stats: BucketStats): MicrocephError {
     objects === 0
       ? "the markers of deleted objects"
       : `${counted(objects, "object")} (${formatBytes(bytes)}), including earlier versions`;
-  const hint = stats.object_lock_enabled
+  const message = `the bucket ${name} of ${stats.owner} still holds ${contents}`;
+  return new MicrocephError("BUCKET_NOT_EMPTY", message, { hint: emptyingHint(name, stats) });
+}
+
+function emptyingHint(name: string, { object_lock_enabled: isLocked }: BucketStats): string {
+  if (isLocked === undefined)
+    return "This release of Ceph does not report whether the bucket uses object lock, so --purge-data does not apply. Delete the objects with an S3 client.";
+  return isLocked
     ? "The bucket uses object lock, so --purge-data does not apply. Delete the objects with an S3 client when their retention has ended."
     : `To delete the bucket with everything in it, run: microceph s3 bucket remove ${shellWord(name)} --purge-data`;
-  return new MicrocephError("BUCKET_NOT_EMPTY", `the bucket ${name} still holds ${contents}`, { hint });
 }
 
 /** The job of `s3 bucket remove`. */

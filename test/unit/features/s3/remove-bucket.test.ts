@@ -4,7 +4,7 @@ import type { RadosgwAdmin } from "../../../../src/features/s3/radosgw-admin.ts"
 import { checkBucketRemoval, removeBucket } from "../../../../src/features/s3/remove-bucket.ts";
 
 /** One bucket named photos. Like the real `bucket rm`, the fake succeeds even if it removes nothing. */
-function gateways(objects: number) {
+function gateways(objects: number, lock: object = { object_lock_enabled: false }) {
   const state: { bucket?: { marker: string; objects: number }; before: (command: string) => void } = {
     bucket: { marker: "first", objects },
     before: () => {},
@@ -16,7 +16,12 @@ function gateways(objects: number) {
     if (command === "metadata list") return bucket === undefined ? [] : ["photos"];
     if (command === "bucket stats") {
       if (bucket === undefined) throw new MicrocephError("PROGRAM_FAILED", "failure: (2002)");
-      return { bucket: "photos", marker: bucket.marker, usage: { main: { num_objects: bucket.objects } } };
+      return {
+        bucket: "photos",
+        marker: bucket.marker,
+        ...lock,
+        usage: { main: { num_objects: bucket.objects } },
+      };
     }
     if (bucket !== undefined && args.includes("--purge-objects")) {
       bucket.objects = Math.max(0, bucket.objects - 2);
@@ -73,6 +78,11 @@ describe("the removal of a bucket", () => {
     state.bucket = { marker: "first", objects: 1 };
     await expect(removeBucket(run, removal, () => {})).rejects.toMatchObject({ code: "BUCKET_NOT_EMPTY" });
     expect(state.bucket.objects).toBe(1);
+  });
+
+  it.each([{ object_lock_enabled: true }, {}])("deletes no object that may be locked (%j)", async (lock) => {
+    const { run } = gateways(1, lock);
+    await expect(checkBucketRemoval(run, "photos", true)).rejects.toMatchObject({ code: "BUCKET_NOT_EMPTY" });
   });
 
   it("does not mistake a bucket that cannot be read for a removed one", async () => {
