@@ -6,5 +6,10 @@ ports=5353/udp|3300,6789,7443:7445,6800:7568/tcp
 
 [microceph-gateways]
 title=MicroCeph Mesh gateways
-description=S3, SMB, NFS, Ceph's dashboard and Prometheus metrics on their default ports
-ports=80,443,445,2049,8443,8444,9283,9284/tcp
+description=S3, NFS, Ceph's dashboard and Prometheus metrics on their default ports
+ports=80,443,2049,8443,8444,9283,9284/tcp
+
+[microceph-smb]
+title=MicroCeph Mesh SMB gateway
+description=SMB shares on their default port
+ports=445/tcp

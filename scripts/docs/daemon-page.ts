@@ -24,15 +24,15 @@ export function daemonPage(): string {
         ["3300, 6789/tcp", "Ceph's monitors"],
         ["6800 to 7568/tcp", "Ceph's other daemons"],
         ["IP protocol 112", "VRRP (multicast) between the members that can hold the virtual IP"],
-        ["80, 443/tcp", "S3 gateways, and S3 at the virtual IP (`--port`, `--ssl-port`)"],
         ["445/tcp", "the SMB gateway, also at the virtual IP (`--port`)"],
+        ["80, 443/tcp", "S3 gateways, and S3 at the virtual IP (`--port`, `--ssl-port`)"],
         ["2049/tcp", "NFS gateways (`--bind-port`), and NFS at the virtual IP"],
         ["8443, 8444/tcp", "Ceph's dashboard on a manager, and at the virtual IP"],
         ["9283, 9284/tcp", "Prometheus metrics on a manager, and at the virtual IP"],
       ],
     ),
-    "The Debian package has two profiles for ufw and firewalld. `microceph-mesh` opens what the cluster and Ceph's " +
-      "clients need, including the web page. `microceph-gateways` opens the last five rows. If you choose other ports, " +
+    "The Debian package has three profiles for ufw and firewalld. `microceph-mesh` opens what the cluster and Ceph's " +
+      "clients need, including the web page. `microceph-gateways` opens the last four rows, and `microceph-smb` opens SMB. If you choose other ports, " +
       "such as one for NFS gateways behind the virtual IP, open those as well. A ufw profile cannot contain VRRP, so " +
       "ufw needs one more rule (with `ff02::12` for an IPv6 virtual IP):",
     [

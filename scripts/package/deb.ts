@@ -87,7 +87,7 @@ export function buildDeb(options: DebOptions): void {
   copy("packaging/deb/before-shutdown", join(lib, "before-shutdown"), 0o755);
   copy("packaging/deb/microceph.sysusers", "usr/lib/sysusers.d/microceph-mesh.conf");
   copy("packaging/deb/microcephd.default", join(lib, "microcephd.default"));
-  for (const name of ["mesh", "gateways"]) {
+  for (const name of ["mesh", "gateways", "smb"]) {
     copy(`packaging/deb/firewalld-${name}.xml`, `usr/lib/firewalld/services/microceph-${name}.xml`);
   }
   for (const [name, path] of conffiles) copy(`packaging/deb/${name}`, path);

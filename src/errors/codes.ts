@@ -409,6 +409,14 @@ export const errorCodes = {
     remedy:
       "Change the share with `microceph share set NAME`, or remove it with `microceph share remove NAME`. Its files are kept.",
   },
+  SHARE_EXPOSED: {
+    http: 409,
+    exit: 4,
+    meaning:
+      "An NFS export covers the directory of the new share, so its clients could read the share's files without a password.",
+    remedy:
+      "Put the share into another file system with --fs, or remove the export with `microceph nfs export remove`. Nothing was changed.",
+  },
   SECOND_WRITER: {
     http: 409,
     exit: 4,

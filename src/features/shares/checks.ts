@@ -13,7 +13,7 @@ import { checkSmbGateway } from "../smb/configure.ts";
 import { smbKind } from "../smb/kind.ts";
 import { accountNamed } from "../users/users.ts";
 import type { CreateShareRequest, SetShareRequest } from "./contract.ts";
-import { refuseConflictingExports } from "./guards.ts";
+import { refuseConflictingExports, refuseExposure } from "./guards.ts";
 import type { ShareRemoval } from "./jobs.ts";
 import { changedSettings, chooseFileSystem, newSettings } from "./settings.ts";
 import {
@@ -67,6 +67,7 @@ export async function checkCreation(request: CreateShareRequest, call: Request):
   refuseOtherShare(call.cluster, settings);
   for (const user of [...settings.users, ...settings.readOnlyUsers]) accountNamed(call.cluster, user);
   await checkServable(settings, settings, call);
+  if (findShare(services, request.name) === undefined) refuseExposure(services, settings);
   return settings;
 }
 

@@ -42,6 +42,19 @@ export function refuseConflictingExports(services: DesiredServices, share: Share
   }
 }
 
+/** Throws SHARE_EXPOSED if an existing NFS export, even a read-only one, would bypass a new share's users and clients. */
+export function refuseExposure(services: DesiredServices, share: ShareSettings): void {
+  const covering = exportsOf(services).find(
+    ({ fs, path }) => fs === share.fs && contains(path, directoryOf(share)),
+  );
+  if (covering === undefined) return;
+  throw new MicrocephError(
+    "SHARE_EXPOSED",
+    `NFS clients could read the files of ${share.name} through the export ${covering.pseudo}, which covers ${covering.path} of the file system ${covering.fs}`,
+    { data: { share: share.name, pseudo_path: covering.pseudo } },
+  );
+}
+
 /** Throws SECOND_WRITER if a new NFS export could change the files of a share that is written through SMB. */
 export function refuseSecondWriter(services: DesiredServices, requested: Exported): void {
   const share = sharesOf(services).find((one) => isSecondWriter(requested, one));

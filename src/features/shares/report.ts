@@ -1,12 +1,18 @@
 import type { PlacedReport } from "../../api/contract/services.ts";
 import type { CephCommands } from "../../ceph/command/commands.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
-import type { KnowsMembers, KnowsServices, RunsCephCommands } from "../../node/member/member-roles.ts";
+import type {
+  CallsMembers,
+  KnowsMembers,
+  KnowsServices,
+  RunsCephCommands,
+} from "../../node/member/member-roles.ts";
 import { activeVirtualIp, clusterState, placedReport, specOf } from "../../node/services/placed-report.ts";
 import { ingressKind } from "../ingress/kind.ts";
 import { nfsKind } from "../nfs/kind.ts";
 import { shownExports } from "../nfs/stored-exports.ts";
 import { smbAddress } from "../smb/address.ts";
+import { isApplied } from "../smb/applied.ts";
 import { smbKind } from "../smb/kind.ts";
 import { servedShares } from "../smb/served.ts";
 import { accountsOf, usableAccounts } from "../users/accounts.ts";
@@ -24,15 +30,18 @@ interface Storage {
   readonly problem: string | null;
 }
 
-/** A share counts as served only if its directory can be read, and its gateway answers the probes. */
+/** A share counts as served only if its directory can be read, and its gateway answers and has its current settings. */
 export async function reportShare(
-  cluster: Member & RunsCephCommands,
+  cluster: Member & CallsMembers & RunsCephCommands,
   share: Share,
   signal: AbortSignal,
 ): Promise<ShareRow> {
-  const { usedBytes, problem } = await readStorage(cluster.deps.cephNode.commands, share, signal);
+  const [{ usedBytes, problem }, isCurrent] = await Promise.all([
+    readStorage(cluster.deps.cephNode.commands, share, signal),
+    !share.smb || isApplied(cluster, signal),
+  ]);
   const gateways = [
-    ...(share.smb ? [{ protocol: "smb", ...smbGateway(cluster, share) } as const] : []),
+    ...(share.smb ? [{ protocol: "smb", ...smbGateway(cluster, share, isCurrent) } as const] : []),
     ...(share.nfs ? [{ protocol: "nfs", ...nfsGateway(cluster, share) } as const] : []),
   ];
   return {
@@ -81,7 +90,7 @@ function hasSpareHolder(cluster: Member): boolean {
   return (activeVirtualIp(cluster)?.nodes.length ?? 0) > 1;
 }
 
-function smbGateway(cluster: Member, share: Share): Gateway {
+function smbGateway(cluster: Member, share: Share, isCurrent: boolean): Gateway {
   const accounts = usableAccounts(accountsOf(cluster.document.view().services));
   const hasUsers = servedShares([share], accounts).length > 0;
   const { address, port, isVirtual, problem } = smbAddress(cluster);
@@ -92,7 +101,8 @@ function smbGateway(cluster: Member, share: Share): Gateway {
     problem:
       gatewayProblem(placedReport(cluster, smbKind), smbKind.title) ??
       problem ??
-      (hasUsers ? null : "no user has access"),
+      (hasUsers ? null : "no user has access") ??
+      (isCurrent ? null : "the SMB gateway has not confirmed the current shares and users"),
   };
 }
 

@@ -2,8 +2,7 @@ import type { Feature } from "../../node/feature.ts";
 import { placedReport } from "../../node/services/placed-report.ts";
 import { disablePlaced, refuseOwnPorts } from "../../node/services/placed-services.ts";
 import { serviceJob } from "../../node/services/service-job.ts";
-import { warning } from "../status/condition.ts";
-import { smbAddress } from "./address.ts";
+import { olderMemberConditions, unreachableConditions } from "./conditions.ts";
 import { checkSmbGateway, configureSmbGateway } from "./configure.ts";
 import { smbEndpoints } from "./contract.ts";
 import { smbKind } from "./kind.ts";
@@ -14,12 +13,8 @@ export const feature: Feature<typeof smbEndpoints> = {
   endpoints: smbEndpoints,
   services: [smbKind],
   upkeep: smbUpkeep,
-  conditions: ({ cluster }) => {
-    const problem = cluster === null ? null : smbAddress(cluster).problem;
-    return problem === null
-      ? []
-      : [warning("SMB_UNREACHABLE", `SMB shares are offline: ${problem}; see \`microceph explain smb\``)];
-  },
+  conditions: ({ cluster }) =>
+    cluster === null ? [] : [...unreachableConditions(cluster), ...olderMemberConditions(cluster)],
   handlers: {
     smb: (_, { cluster }) => placedReport(cluster, smbKind),
     enableSmb: async (request, { cluster, daemon, signal, start }) => {

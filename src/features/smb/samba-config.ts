@@ -56,6 +56,8 @@ function globalParameters({ serverName, port }: SmbSettings, { work, smbpasswd }
     "restrict anonymous": 2,
     "access based share enum": "yes",
     "passdb backend": `smbpasswd:${smbpasswd}`,
+    // A password that a client changed would be lost at the next update, so every new password is rejected.
+    "check password script": "/bin/false",
     "load printers": "no",
     "disable spoolss": "yes",
     "printcap name": "/dev/null",

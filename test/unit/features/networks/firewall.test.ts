@@ -23,7 +23,7 @@ it("the ufw profiles open the ports of the manual's table, and no others", () =>
 });
 
 it("the firewalld services open the ports of the manual's table and VRRP, and no others", () => {
-  const services = packaged("firewalld-mesh.xml") + packaged("firewalld-gateways.xml");
+  const services = ["mesh", "gateways", "smb"].map((name) => packaged(`firewalld-${name}.xml`)).join("");
   const ports = [...services.matchAll(/<port protocol="(\w+)" port="([\d-]+)"/g)];
   expect(new Set(ports.flatMap(([, protocol = "", range = ""]) => expand(protocol, [range])))).toEqual(
     documented,

@@ -2,6 +2,7 @@ import { expect, it } from "vitest";
 import { exportKey } from "../../../../src/features/nfs/stored-exports.ts";
 import {
   refuseConflictingExports,
+  refuseExposure,
   refuseSecondWriter,
   refuseSharedFileSystem,
 } from "../../../../src/features/shares/guards.ts";
@@ -27,6 +28,12 @@ it.each([
   { path: "/volumes/microceph-shares/photos-old" },
 ])("allows the export %j beside an SMB share", (changes) => {
   expect(() => refuseSecondWriter(servicesWith(photos), { ...writable, ...changes })).not.toThrow();
+});
+
+it("refuses a new share that a read-only export of the whole file system would expose", () => {
+  const exporting = (path: string) => ({ [exportKey("/x")]: { ...writable, path, readOnly: true } });
+  expect(() => refuseExposure(exporting("/"), photos)).toThrow("could read the files of photos");
+  expect(() => refuseExposure(exporting("/public"), photos)).not.toThrow();
 });
 
 it("does not take over another export with the share's name", () => {

@@ -2,6 +2,7 @@ import { expect, it } from "vitest";
 import { kinds } from "../../../../src/control/decisions.ts";
 import type { PlannedMember } from "../../../../src/control/engine/planner-deps.ts";
 import { deployedDaemons } from "../../../../src/control/services/placed-daemons.ts";
+import { olderMemberConditions } from "../../../../src/features/smb/conditions.ts";
 import { smbKind } from "../../../../src/features/smb/kind.ts";
 import { smbPlacement } from "../../../../src/features/smb/placement.ts";
 import { handle, type PeerId } from "../../../../src/ids/ids.ts";
@@ -76,15 +77,19 @@ it("also fences a host whose deployment was abandoned, but not one that was fenc
   expect(rules([], entries).deploymentFields?.(handle("n2"))).toEqual({ predecessors: ["n1", "n3"] });
 });
 
-it("is refused while a member runs a version that does not know SMB", () => {
+it("is refused while a member runs a version that does not know SMB, and warns if one joins later", () => {
+  const services: Record<string, unknown> = {};
   const names = ["n1", "n2", "n3"];
   const nodes = { n1: { name: "n1" }, n2: { name: "n2", serviceKinds: ["smb"] }, n3: { name: "n3" } };
   const cluster = partialMember({
     self: "n1",
-    document: { view: () => ({ nodes, labels: {} }) },
+    document: { view: () => ({ nodes, labels: {}, services }) },
     journal: { members: () => new Map(names.map((name) => [name, { handle: name }])), entries: () => [] },
     presence: { stateOf: () => undefined },
     voters: () => [],
   });
   expect(() => refuseUnawareMembers(cluster, smbKind)).toThrow(/ on n3$/);
+  expect(olderMemberConditions(cluster)).toEqual([]);
+  services.smb = { ...settings, targets: [], count: 1 };
+  expect(olderMemberConditions(cluster)).toMatchObject([{ text: expect.stringMatching(/^n3 runs/) }]);
 });
