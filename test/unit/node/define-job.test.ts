@@ -24,6 +24,7 @@ describe("a job", () => {
     ({
       cluster: null,
       duplicates: { stage: "running" },
+      membership: { lifecycle: { state: "fresh" } },
       async settled() {
         steps.push("settled");
         Object.assign(this, { cluster });
