@@ -410,7 +410,9 @@ describe.skipIf(reason !== undefined)(`the parts of Ceph${reason ? ` (skipped: $
       await truncate(file, gib);
       const loop = execFileSync("losetup", ["-f", "--show", file], { encoding: "utf8" }).trim();
       loops.push(loop);
-      const seen = async () => (await surveyDisks()).find(({ device }) => device.path === loop);
+      // On a busy machine, a read can take longer than the second that the list of disks allows.
+      const seen = async () =>
+        (await surveyDisks([], undefined, 30_000)).find(({ device }) => device.path === loop);
       expect(await seen()).toMatchObject({ device: { bytes: gib, type: "loop" }, reasons: [] });
       execFileSync("mkfs.ext4", ["-q", loop]);
       expect(await seen()).toMatchObject({
