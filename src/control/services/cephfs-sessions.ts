@@ -13,6 +13,9 @@ const sessionsSchema = z.array(
   }),
 );
 
+/** How long a gateway waits for its file systems to be served. After a boot, the whole cluster may be starting. */
+export const mdsTimeoutMs = { placed: 180_000, booted: 600_000 };
+
 const call = { deadlineMs: 10_000 };
 const pollIntervalMs = 500;
 

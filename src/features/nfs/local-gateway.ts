@@ -1,6 +1,6 @@
 import { unitName } from "../../ceph/daemons/deps.ts";
 import type { WaitOptions } from "../../ceph/daemons/wait-until.ts";
-import { endSessions, untilServed } from "../../control/services/cephfs-sessions.ts";
+import { endSessions, mdsTimeoutMs, untilServed } from "../../control/services/cephfs-sessions.ts";
 import type {
   Deployment,
   LocalDaemon,
@@ -36,12 +36,7 @@ import { probeNfs } from "./probe.ts";
 import { type NfsConfig, nfsFingerprint } from "./spec.ts";
 import { shownExports } from "./stored-exports.ts";
 
-/**
- * The time that metadata servers get to serve the exported file systems. After a boot, the whole cluster may be
- * starting.
- */
-const mdsTimeoutMs = { placed: 180_000, booted: 600_000 };
-/** The time that the gateway then gets to mount its exports and to listen. */
+/** The time that the gateway gets to mount its exports and to listen, once their file systems are served. */
 const startTimeoutMs = 120_000;
 /** ganesha itself ends its grace period after 90 seconds. */
 const reclaimTimeoutMs = 150_000;

@@ -1,5 +1,6 @@
 import { entityOf, keptKey, prepareKeyedDaemon } from "../../ceph/daemons/keyed-daemon.ts";
 import { waitUntil } from "../../ceph/daemons/wait-until.ts";
+import { mdsTimeoutMs } from "../../control/services/cephfs-sessions.ts";
 import type {
   Deployment,
   LocalDaemon,
@@ -31,8 +32,6 @@ import {
 import { type Desired, desiredDigest, desiredOf, servedShares, sharesToClose } from "./served.ts";
 import { type SmbConfig, smbFingerprint, smbSettings, smbUser } from "./spec.ts";
 
-/** The time that metadata servers get to serve the shares. After a boot, the whole cluster may be starting. */
-const mdsTimeoutMs = { placed: 180_000, booted: 600_000 };
 const startTimeoutMs = 60_000;
 const pollIntervalMs = 500;
 

@@ -2,6 +2,7 @@ import { mkdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
 import { checkSocketLengths } from "../../ceph/config/ceph-paths.ts";
+import { writeIfChanged } from "../../ceph/config/write-conf.ts";
 import { type DaemonDeps, daemonEnvironment, unitName } from "../../ceph/daemons/deps.ts";
 import { orDiskFull } from "../../ceph/daemons/disk-full.ts";
 import { readKept } from "../../ceph/daemons/kept-settings.ts";
@@ -9,7 +10,6 @@ import { removeKeyedDaemon } from "../../ceph/daemons/keyed-daemon.ts";
 import type { UnitSpec } from "../../ceph/runner/runner.ts";
 import type { Package } from "../../control/services/service-kind.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
 import type { Handle } from "../../ids/ids.ts";
 import { missingPackages } from "../../node/services/service-packages.ts";
 import { account } from "../users/accounts.ts";
@@ -84,8 +84,8 @@ export function readStored(node: Located): Promise<StoredSamba | null> {
   return readKept(files(node).stored, storedSchema);
 }
 
-export function writeStored(node: Located, stored: StoredSamba): Promise<void> {
-  return writeIfChanged(files(node).stored, `${JSON.stringify(stored)}\n`, 0o600);
+export async function writeStored(node: Located, stored: StoredSamba): Promise<void> {
+  await writeIfChanged(files(node).stored, `${JSON.stringify(stored)}\n`, 0o600);
 }
 
 /** Writes the files that Samba reads. */
@@ -102,10 +102,6 @@ export async function configureSamba(
   await writeIfChanged(passwd, passwdFile(logins), 0o644);
   await writeIfChanged(smbpasswd, smbpasswdFile(logins), 0o600);
   await writeIfChanged(config, sambaConfig(settings, shares, host), 0o644);
-}
-
-async function writeIfChanged(path: string, text: string, mode: number): Promise<void> {
-  if ((await readFileIfPresent(path)) !== text) await writeFileAtomic(path, text, mode);
 }
 
 /** Starts the gateway, or adopts the running one. Idempotent. */

@@ -2,6 +2,7 @@ import type { PeerId } from "../../ids/ids.ts";
 import { lineOf } from "../../mesh/identity/succession.ts";
 import type { Fellow } from "../../mesh/membership/context.ts";
 import { Overlay } from "../../mesh/overlay/overlay.ts";
+import { isOffline } from "../../mesh/presence/presence-member.ts";
 import { keyInUse, votersToBe } from "./cluster-facts.ts";
 import { Introductions } from "./introductions.ts";
 import type { MemberContext } from "./member-context.ts";
@@ -83,8 +84,7 @@ export class MemberLinks {
     queueMicrotask(() => {
       this.#linking = false;
       const { journal, mesh, presence } = this.#member;
-      const gone = ["failed", "left"];
-      const down = [...presence.view()].filter(([, { state }]) => gone.includes(state));
+      const down = [...presence.view()].filter(([, { state }]) => isOffline(state));
       const voters = votersToBe(journal.entries());
       const facts = { members: this.#members, voters, down: new Set(down.map(([peer]) => peer)) };
       const named = [facts.members, facts.voters, facts.down].map((peers) => [...peers].sort().join(" "));
