@@ -3,7 +3,7 @@ import { checkChange, checkCreation, checkRemoval, shareNamed } from "./checks.t
 import { shareEndpoints } from "./contract.ts";
 import { refuseSecondWriter, refuseSharedFileSystem, refuseShareExport } from "./guards.ts";
 import { createShareJob, removeShareJob, setShareJob } from "./jobs.ts";
-import { reportShare } from "./report.ts";
+import { reportShare, reportShares } from "./report.ts";
 import { sharesOf } from "./stored-shares.ts";
 
 /** Directories that are offered to Windows, macOS and Linux by SMB and NFS. */
@@ -23,7 +23,7 @@ export const feature: Feature<typeof shareEndpoints> = {
   },
   handlers: {
     shares: (_, { cluster, signal }) =>
-      Promise.all(sharesOf(cluster.document.view().services).map((one) => reportShare(cluster, one, signal))),
+      reportShares(cluster, sharesOf(cluster.document.view().services), signal),
     share: ({ name }, { cluster, signal }) => reportShare(cluster, shareNamed(cluster, name), signal),
     createShare: async (request, call) => call.join(createShareJob, await checkCreation(request, call)),
     setShare: async ({ name, ...change }, call) => {

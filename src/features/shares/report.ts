@@ -30,15 +30,26 @@ interface Storage {
   readonly problem: string | null;
 }
 
+export function reportShares(
+  cluster: Member & CallsMembers & RunsCephCommands,
+  shares: readonly Share[],
+  signal: AbortSignal,
+): Promise<ShareRow[]> {
+  // The SMB gateway confirms all shares with one answer.
+  const applied = !shares.some(({ smb }) => smb) || isApplied(cluster, signal);
+  return Promise.all(shares.map((share) => reportShare(cluster, share, signal, applied)));
+}
+
 /** A share counts as served only if its directory can be read, and its gateway answers and has its current settings. */
 export async function reportShare(
   cluster: Member & CallsMembers & RunsCephCommands,
   share: Share,
   signal: AbortSignal,
+  applied: boolean | Promise<boolean> = !share.smb || isApplied(cluster, signal),
 ): Promise<ShareRow> {
   const [{ usedBytes, problem }, isCurrent] = await Promise.all([
     readStorage(cluster.deps.cephNode.commands, share, signal),
-    !share.smb || isApplied(cluster, signal),
+    applied,
   ]);
   const gateways = [
     ...(share.smb ? [{ protocol: "smb", ...smbGateway(cluster, share, isCurrent) } as const] : []),
