@@ -530,7 +530,7 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "The Ceph version on this member and the version that the monitors run are more than two major releases apart.",
+      "This member's Ceph is more than two major releases older or newer than the Ceph that the monitors run.",
     remedy:
       "Upgrade the members with the older Ceph, by at most two releases at a time, with `microceph cluster upgrade run`, or install the cluster's release on this member.",
   },

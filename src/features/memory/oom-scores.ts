@@ -16,8 +16,8 @@ export function oomPenalty(type: string, service: Pick<ServiceKind, "cephx"> | u
 }
 
 /**
- * Raises the score of a unit's program above that of its supervisor, which has to survive to restart the program. A
- * score that somebody has already changed is kept.
+ * Raises a daemon's OOM score above its supervisor's, because the supervisor must survive to restart the daemon. A score
+ * that somebody has already changed is not overwritten.
  */
 export async function raiseOomScore(
   { pid, supervisorPid }: Pick<UnitStatus, "pid" | "supervisorPid">,

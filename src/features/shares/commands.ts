@@ -7,9 +7,8 @@ import { byteSize } from "../../ids/byte-size.ts";
 import { shellWord } from "../../ids/shell-word.ts";
 import { remindOfAdmission } from "../mesh/admission-reminder.ts";
 import type { ShareChange } from "./contract.ts";
-import { shareTable, shareText } from "./share-text.ts";
+import { shareTable, shareText, unconfirmedText } from "./share-text.ts";
 
-const pending = "The SMB gateway has not confirmed the change yet. Check `microceph status`.\n";
 const clientHelp = "address or network that may connect, such as 192.0.2.0/24, or '*' for all; repeatable";
 
 export const commands: CliCommand[] = [
@@ -89,11 +88,11 @@ export const commands: CliCommand[] = [
   command("share remove", "Remove a share; its files are kept unless you add --delete-files")
     .argument("<name>", "share to remove")
     .option("--delete-files", "also delete all files of the share, or those that a removed share has left")
-    .option(confirmOption, "confirm that all files are deleted")
+    .option(confirmOption, "agree to delete all its files")
     .run(({ client, printResult }, name, { deleteFiles = false, yesIReallyMeanIt: confirmed }) =>
       printResult<ShareChange>(
         client.removeShare({ name, delete_files: deleteFiles, confirmed }),
-        (removed) => `${removedText(removed.name, deleteFiles)}${removed.applied ? "" : pending}`,
+        (removed) => `${removedText(removed.name, deleteFiles)}${removed.applied ? "" : unconfirmedText}`,
       ),
     ),
 ];
@@ -101,7 +100,7 @@ export const commands: CliCommand[] = [
 async function showChanged({ client, finish, print, tell }: Session, job: Job): Promise<void> {
   const { name, applied } = (await finish(job)).result as unknown as ShareChange;
   await print(client.share({ name }), shareText);
-  if (!applied) tell(pending, () => pending);
+  if (!applied) tell(unconfirmedText, () => unconfirmedText);
 }
 
 function removedText(name: string, deleteFiles: boolean): string {

@@ -70,7 +70,7 @@ export type SetShareRequest = Shape<typeof setShareRequest>;
 
 export const removeShareRequest = z.strictObject({
   delete_files: flag("also delete all files of the share, or those that a removed share has left"),
-  confirmed: flag("confirm that all files are deleted"),
+  confirmed: flag("agree to delete all its files"),
 });
 
 /** The result of the jobs that change a share. */

@@ -87,3 +87,6 @@ function stateText({ endpoints }: ShareRow): string {
   );
   return problems.join("; ") || "served";
 }
+
+export const unconfirmedText =
+  "The SMB gateway has not confirmed the change yet. Check `microceph share list`.\n";

@@ -50,8 +50,9 @@ function holderOfVirtualIp({ members, deployed, virtualIp }: Round): Handle | un
 }
 
 /**
- * The other hosts on which a gateway may still be running: that of the last completed deployment, which has fenced all
- * earlier ones, and those of later deployments, which may have started a gateway before they were abandoned.
+ * The other hosts on which a gateway may still be running. One is the host of the last completed deployment, which has
+ * fenced all earlier gateways. Any later deployment counts too, because it may have started a gateway before it was
+ * abandoned.
  */
 function predecessorsOf(successor: Handle, entries: readonly Entry[]): Handle[] {
   const hosts = new Set<Handle>();

@@ -3,6 +3,7 @@ import { type CliCommand, command } from "../../cli/command.ts";
 import type { CliIo } from "../../cli/io.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { savedText } from "../../files/saved-text.ts";
+import { unconfirmedText } from "../shares/share-text.ts";
 import type { ChangedUser } from "./contract.ts";
 
 const passwordOption = [
@@ -48,8 +49,7 @@ export const commands: CliCommand[] = [
 ];
 
 function changedText(what: string): (user: ChangedUser) => string {
-  const pending = "The SMB gateway has not confirmed the change yet. Check `microceph status`.\n";
-  return ({ name, applied }) => `${what} ${name}.\n${applied ? "" : pending}`;
+  return ({ name, applied }) => `${what} ${name}.\n${applied ? "" : unconfirmedText}`;
 }
 
 /** A password is never an argument, because every user of the host can see arguments. Throws USAGE. */
