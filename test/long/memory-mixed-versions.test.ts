@@ -1,10 +1,9 @@
 // Two members of the released version, of which n1 is upgraded on a host with 4 GiB of memory.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { isRootless } from "../../scripts/lab/machine.ts";
 import type { NodeMemory } from "../../src/features/memory/contract.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import { rootSuite } from "../lab/support/lab-suite.ts";
 import { MemoryLimits } from "../lab/support/memory-limits.ts";
 import { targetInEffect, useCephsOsdTarget } from "../lab/support/memory-targets.ts";
 import { useVersion } from "../lab/support/released.ts";
@@ -14,8 +13,7 @@ const gib = 2 ** 30;
 const soon = { deadlineMs: 30_000 };
 const nodes = ["n1", "n2"];
 
-labSuite("memory budgets next to a member of the released version", () => {
-  if (isRootless()) return void it.skip("needs root for its control groups");
+rootSuite("memory budgets next to a member of the released version", "control groups", () => {
   let settings: Disposable;
   let lab: Lab;
   let cluster: LabCluster;

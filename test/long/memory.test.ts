@@ -1,11 +1,10 @@
 import { readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { isRootless } from "../../scripts/lab/machine.ts";
 import type { NodeMemory } from "../../src/features/memory/contract.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import { rootSuite } from "../lab/support/lab-suite.ts";
 import { MemoryLimits } from "../lab/support/memory-limits.ts";
 import { targetInEffect, useCephsOsdTarget } from "../lab/support/memory-targets.ts";
 
@@ -13,8 +12,7 @@ const mib = 2 ** 20;
 const gib = 2 ** 30;
 const soon = { deadlineMs: 30_000 };
 
-labSuite("a host with 4 GiB of memory", () => {
-  if (isRootless()) return void it.skip("needs root for its control groups");
+rootSuite("a host with 4 GiB of memory", "control groups", () => {
   let settings: Disposable;
   let lab: Lab;
   let cluster: LabCluster;

@@ -17,6 +17,12 @@ export function labSuite(name: string, tests: () => void): void {
   );
 }
 
+/** A suite that needs something that only root of the whole machine has; rootless it is skipped and its name says why. */
+export function rootSuite(name: string, needed: string, tests: () => void): void {
+  if (isRootless()) describe.skip(`${name} (skipped: ${needed} need root)`, tests);
+  else labSuite(name, tests);
+}
+
 /** A test of something that only root of the whole machine has; rootless it is skipped and its name says why. */
 export function rootTest(name: string, needed: string, test: () => Promise<void>, timeoutMs?: number): void {
   const rootless = isRootless();
