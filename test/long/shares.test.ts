@@ -131,6 +131,26 @@ labSuite("shares", () => {
     expect(await refusal("nfs", "export", "remove", "/photos")).toContain("USED_BY_SHARE");
   });
 
+  it("refuses a new share that a read-only export of the file system would expose", async () => {
+    await run("nfs", "export", "create", "/all", "--fs", "shares", "--read-only");
+    expect(await refusal("share", "create", "private", "--user", "alice")).toContain("[SHARE_EXPOSED]");
+    await run("nfs", "export", "remove", "/all");
+    expect(await run("share", "list")).not.toContain("private");
+  });
+
+  it("does not count a share as served while the gateway cannot apply a change", async () => {
+    const config = "/var/lib/microceph/data/smb/samba/smb.conf";
+    const problem = async () =>
+      (await show("photos")).endpoints.find(({ protocol }) => protocol === "smb")?.problem;
+    await lab.run("n1", ["sh", "-ec", `mv ${config} ${config}.aside; mkdir ${config}`]);
+    expect(await refusal("share", "set", "photos", "--quota", "7T")).toContain(
+      "has not confirmed the change",
+    );
+    expect(await problem()).toContain("has not confirmed the current shares");
+    await lab.run("n1", ["sh", "-ec", `rmdir ${config}; mv ${config}.aside ${config}`]);
+    await expect.poll(problem, { timeout: 60_000, interval: 1_000 }).toBeNull();
+  });
+
   it("keeps the files of a removed share until their deletion is confirmed", async () => {
     const session = await smb.connect("alice", "photos");
     expect(await session("ls")).toContain("album");
