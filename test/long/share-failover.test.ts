@@ -1,5 +1,6 @@
 // An SMB share at the virtual IP of three hosts, whose gateway loses its network and then its power.
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import { nodeStateDir } from "../../scripts/lab/layout.ts";
 import type { PlacedReport } from "../../src/api/contract/services.ts";
 import { occupyPort } from "../lab/support/busy-port.ts";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
@@ -31,6 +32,28 @@ labSuite("an SMB share at the virtual IP", () => {
       everyMs: 500,
     });
     process.stderr.write(`The share accepted a file after ${Math.round(performance.now() - began)} ms.\n`);
+  }
+
+  /** Leaves a session with the name of an active manager that survives `failingHost`. Returns the session's ID. */
+  async function abandonManagerSession(failingHost: string): Promise<string> {
+    const activeManager = async (): Promise<string> =>
+      (await cluster.cephJson<{ active_name: string }>("n1", "mgr", "stat")).active_name;
+    if ((await activeManager()) === failingHost) await cluster.ceph("n1", "mgr", "fail", failingHost);
+    const manager = await lab.waitFor(
+      "another manager to be active",
+      async () => {
+        const name = await activeManager();
+        return name !== "" && name !== failingHost && name;
+      },
+      minutes(1),
+    );
+    const mount = `import cephfs, os
+fs = cephfs.LibCephFS(conffile="${nodeStateDir}/conf/ceph.conf")
+fs.conf_set("client_metadata", "entity_id=${manager}")
+fs.mount()
+print(fs.get_instance_id(), flush=True)
+os._exit(0)`;
+    return (await lab.run(manager, ["python3", "-c", mount])).trim();
   }
 
   beforeAll(async () => {
@@ -122,6 +145,7 @@ labSuite("an SMB share at the virtual IP", () => {
       async () => (await cluster.ceph("n1", "mds", "stat")).includes(`${host}=up:active`),
       { ...minutes(2), everyMs: 1000 },
     );
+    const abandoned = await abandonManagerSession(host);
     // Each file is saved as an editor does it. smbclient lists a file only after its renaming was acknowledged.
     const saves = Array.from(
       { length: 5000 },
@@ -141,5 +165,9 @@ labSuite("an SMB share at the virtual IP", () => {
     const check = 'cd /tmp; for file; do cmp -s data "$file" || echo "$file"; done';
     expect(await lab.run("n4", ["sh", "-c", check, "sh", ...files])).toBe("");
     expect(await gatewayHost()).not.toBe(host);
+    // Ceph's own eviction, after 45 s, calls the client unresponsive.
+    const log = await cluster.ceph("n1", "log", "last", "1000");
+    expect(log).toContain(`Evicting (and blocklisting) client session ${abandoned} `);
+    expect(log).not.toContain(`(${abandoned}), after waiting`);
   });
 });

@@ -8,7 +8,7 @@ import type { Planner } from "../engine/controller.ts";
 import type { PlannedMember, PlannerDeps } from "../engine/planner-deps.ts";
 import { evictAll } from "./cephfs-sessions.ts";
 import { failOver } from "./fail-over.ts";
-import { evictManager, reconnectMs } from "./manager-mounts.ts";
+import { evictAbandonedSessions, evictManager, reconnectMs } from "./manager-mounts.ts";
 import { deployedDaemons } from "./placed-daemons.ts";
 
 const callTimeoutMs = 10_000;
@@ -18,6 +18,8 @@ const pollIntervalMs = 1_000;
  * days.
  */
 const recheckIntervalMs = 300_000;
+/** A client that is alive reconnects at once, or as soon as it has replaced a monitor that failed with the host. */
+const reconnectGraceMs = 4_000;
 
 const addresses = z
   .object({ addrvec: z.array(z.object({ addr: z.string().max(64) })).max(8) })
@@ -57,6 +59,8 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
   const reports = new Map<Handle, string>();
   /** The time until which a metadata server may be waiting for the CephFS sessions of a host's failed manager. */
   const evictUntil = new Map<Handle, number>();
+  /** The takeover from a failed metadata server, and the time from which its successor has waited for clients. */
+  let takeover: { readonly until: number; waitingSince?: number } | undefined;
 
   /** True if there is at least one address, and no daemon answers at any of them. */
   async function isGone(addresses: readonly string[]): Promise<boolean> {
@@ -108,6 +112,7 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
     const servers = await probing;
     // Ceph blocklists only the CephFS sessions that the manager had reported, so the others are evicted below.
     if (servers.includes("mgr")) evictUntil.set(handle, deps.now() + reconnectMs);
+    if (servers.includes("mds")) takeover = { until: deps.now() + reconnectMs };
     for (const type of servers) await failOver(ceph, type, handle, call);
     const lost = [...osds.map(({ osd }) => `osd.${osd}`), ...servers.map((type) => `${type}.${handle}`)];
     nextCheck.set(handle, deps.now() + recheckIntervalMs);
@@ -117,6 +122,19 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
       `${handle} has failed, so its daemons were marked as down in Ceph: ${lost.join(", ")}`,
     );
     deps.explain("hosts", [...reports.values()]);
+  }
+
+  async function endStalledTakeover(
+    waiting: readonly string[],
+    ceph: CephCommands,
+    call: CallOptions,
+  ): Promise<void> {
+    if (takeover === undefined || waiting.length === 0) return;
+    takeover.waitingSince ??= deps.now();
+    if (deps.now() - takeover.waitingSince < reconnectGraceMs) return;
+    const { active_name: manager } = managerSchema.parse(await ceph.run(["mgr", "dump"], call));
+    if (manager !== "") await evictAbandonedSessions(ceph, waiting, manager, call);
+    takeover = undefined;
   }
 
   return async (signal) => {
@@ -133,15 +151,20 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
     for (const host of offline) await reportFailure(host, ceph, call);
     const gateways = fileGatewaysOn(offline, deps);
     const managers = [...evictUntil].filter(([, until]) => deps.now() < until).map(([host]) => host);
-    if (gateways.length + managers.length === 0) return [];
+    if (takeover !== undefined && deps.now() >= takeover.until) takeover = undefined;
+    if (gateways.length + managers.length === 0 && takeover === undefined) return [];
     // The clients of an evicted gateway reclaim their locks from the gateway's next run.
-    const { waiting, unserved } = await ceph.mdsStat({ ...call, urgent: managers.length > 0 });
+    const { waiting, unserved } = await ceph.mdsStat({
+      ...call,
+      urgent: managers.length > 0 || takeover !== undefined,
+    });
     for (const { user, address, port } of waiting.length === 0 ? [] : gateways) {
       // A gateway that answers reconnects by itself. Eviction would blocklist it.
       if (address && (await answersAt(`${address}:${port}`, deps.listens))) continue;
       for (const server of waiting) await evictAll(ceph, server, user);
     }
     for (const handle of managers) await evictManager(ceph, waiting, { handle }, call);
+    await endStalledTakeover(waiting, ceph, call);
     if (unserved.length > 0) deps.later(pollIntervalMs);
     return [];
   };

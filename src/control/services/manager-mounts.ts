@@ -22,13 +22,32 @@ export async function evictManager(
   { handle, livingPid }: { readonly handle: Handle; readonly livingPid?: number },
   call: CallOptions,
 ): Promise<void> {
-  if (servers.length === 0) return;
-  // The sessions of mgr.NAME cannot be distinguished from those of client.NAME.
-  const namesake = await ceph.run(["auth", "get", `client.${handle}`], call).catch(tolerate("ENOENT"));
-  if (namesake !== undefined) return;
+  if (servers.length === 0 || (await hasNamesake(ceph, handle, call))) return;
   const isDead = (_inst: string, pid?: string): boolean =>
     livingPid === undefined || (pid !== undefined && pid !== String(livingPid));
   for (const server of servers) await evict(ceph, server, handle, isDead);
+}
+
+/**
+ * Evicts those sessions of a running manager that have not reconnected to metadata servers that take over. A manager
+ * abandons a session if the metadata server fails while the manager closes it. Such a session remains for five minutes,
+ * and would delay every takeover in that time by 45 s.
+ */
+export async function evictAbandonedSessions(
+  ceph: CephCommands,
+  servers: readonly string[],
+  manager: string,
+  call: CallOptions,
+): Promise<void> {
+  if (await hasNamesake(ceph, manager, call)) return;
+  const filters = [`client_metadata.entity_id=${manager}`, "reconnecting=true"];
+  for (const server of servers)
+    await ceph.run(["tell", `mds.${server}`, "client", "evict", ...filters], call);
+}
+
+/** The sessions of mgr.NAME cannot be distinguished from those of client.NAME. */
+async function hasNamesake(ceph: CephCommands, manager: string, call: CallOptions): Promise<boolean> {
+  return (await ceph.run(["auth", "get", `client.${manager}`], call).catch(tolerate("ENOENT"))) !== undefined;
 }
 
 export interface FormerMountsDeps {

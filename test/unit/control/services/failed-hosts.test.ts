@@ -125,7 +125,7 @@ describe("a host that has failed", () => {
     up = new Set([1, 2, 4, 5]);
     living = ["192.0.2.1:6900"];
     await plan();
-    expect(commands).toEqual(["mds stat", "mds fail n1"]);
+    expect(commands).toEqual(["mds stat", "mds fail n1", "mds stat"]);
   });
 
   it("is told of each time that it fails again", async () => {
@@ -200,4 +200,21 @@ it.each([
   [hasNamesake, living, waiting] = [namesake, answering, ["n2"]];
   await plan();
   expect(commands.filter((command) => command.includes("evict"))).toEqual(evicted);
+});
+
+it.each([
+  ["are evicted once, after the others had time to reconnect", false, 1],
+  ["stay where they might be those of a client with the manager's name", true, 0],
+])("the sessions that a running manager has abandoned %s", async (_, namesake, evictions) => {
+  [hasNamesake, living, waiting] = [namesake, ["192.0.2.1:6900"], ["n2"]];
+  const made = planner();
+  const evictedAfter = async (ms: number) => {
+    now += ms;
+    await plan(made);
+    return commands.filter((command) => command.includes("evict"));
+  };
+  const eviction = "tell mds.n2 client evict client_metadata.entity_id=n1 reconnecting=true";
+  expect([await evictedAfter(0), await evictedAfter(3999)]).toEqual([[], []]);
+  expect(await evictedAfter(1)).toEqual(Array(evictions).fill(eviction));
+  expect(await evictedAfter(1000)).toHaveLength(evictions);
 });
