@@ -6,6 +6,7 @@ import { headroomRows } from "../capacity/headroom-text.ts";
 import { protectionRows } from "../data-backup/backup-text.ts";
 import { incidentLines } from "../incidents/incident-lines.ts";
 import { besidesIncidents } from "../incidents/incident-text.ts";
+import { isOnlySlow } from "../incidents/overdue.ts";
 import { admissionText, openAdmissionWarning } from "../mesh/admission-text.ts";
 import { decisionsText, labelled, memberTable, quorumAlarm } from "../mesh/status-text.ts";
 import type { StatusReport } from "./contract.ts";
@@ -31,10 +32,11 @@ const stateStyles: Readonly<Record<string, Style>> = {
 
 /** `microceph status` on a terminal: health first, then who and what carries it. */
 export function statusOverview(report: StatusReport, paint: Paint): string {
+  const isSlow = report.health !== null && isOnlySlow(report);
   return [
     quorumAlarm(report, paint),
-    heading(report, paint),
-    incidentLines(report.incidents ?? [], paint),
+    heading(report, isSlow, paint),
+    incidentLines(isSlow ? [] : (report.incidents ?? []), paint),
     notes(report, paint),
     members(report, paint),
     disks(report, paint),
@@ -43,12 +45,15 @@ export function statusOverview(report: StatusReport, paint: Paint): string {
     .join("\n");
 }
 
-function heading(report: StatusReport, paint: Paint): string {
+function heading(report: StatusReport, isSlow: boolean, paint: Paint): string {
   const { cluster, health, self } = report;
   const rows: [string, string][] = [];
   if (cluster) rows.push(["Cluster", paint("bold", cluster.name)]);
   else rows.push(["Cluster", `${paint("yellow", "none yet")}: ${self.name} is ${self.state}`]);
-  if (health) {
+  if (isSlow) {
+    rows.push(["Health", paint("yellow", `unknown, because Ceph is slow to respond to ${self.name}`)]);
+    rows.push(["", "A busy node can cause this. If it lasts for a minute, run this command again."]);
+  } else if (health) {
     rows.push([
       "Health",
       `${paint(healthStyles[health.status], health.status)}  ${paint("dim", `as of ${ago(health.asOf, report.asOf)}`)}`,

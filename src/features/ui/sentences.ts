@@ -2,6 +2,7 @@ import { counted } from "../../cli/render/words.ts";
 import type { PoolCapacity } from "../capacity/contract.ts";
 import { listed } from "../capacity/words.ts";
 import type { Incident } from "../incidents/contract.ts";
+import { confirmedIncidents, isOnlySlow } from "../incidents/overdue.ts";
 import { sentence } from "../incidents/words.ts";
 import type { StatusReport } from "../status/contract.ts";
 
@@ -35,9 +36,8 @@ export function verdictOf(status: StatusReport, addingOn: readonly string[] = []
     };
   }
   const isEverybodyPresent = members.every(({ presence }) => presence === "alive");
-  const reported = status.incidents ?? [];
-  const incidents = isEverybodyPresent ? reported.filter((one) => !isOnlyOverdue(one)) : reported;
-  if (incidents.length === 0 && reported.length > 0) {
+  const incidents = confirmedIncidents(status);
+  if (isOnlySlow(status)) {
     return {
       tone: "info",
       label: "Checking",
@@ -95,14 +95,6 @@ const stateLabels: Readonly<Record<string, string>> = {
   CLUSTER_SHUT_DOWN: "Shut down",
   CLUSTER_STARTING: "Starting",
 };
-
-/**
- * The daemon reports NO_ANSWER as soon as one request to Ceph is three seconds late, which a busy host causes too. A real
- * failure adds the symptom MONITORS_SILENT after four unanswered requests, or the evidence that a monitor has exited.
- */
-function isOnlyOverdue({ code, symptoms, evidence }: Incident): boolean {
-  return code === "MONITORS_SILENT" && evidence.length === 0 && symptoms.every((one) => one === "NO_ANSWER");
-}
 
 /** Ceph counts a new OSD as down until it has started. That is no fault as long as no data is affected. */
 function isPartOfAdding({ code, nodes, data }: Incident, addingOn: readonly string[]): boolean {
