@@ -53,7 +53,6 @@ labSuite("the charts and tasks of the web page", () => {
       web = await WebPage.open(lab, "n1", "n2");
     };
     await Promise.all([share(), bucket(), browse()]);
-    // While Ceph answers late, as it can during the setup above, the history has a gap and does not count the traffic.
     await whenMeasuring(lab, "n1");
     await writeAndRead(cluster, "n1", 16);
   }, 600_000);

@@ -84,7 +84,8 @@ class MemberTrends {
       meter: new TrafficMeter({
         local: () => localCounters(cluster, cephNode.deps.paths, signal),
         remote: () => remoteCounters(cluster, signal),
-        isCephKnown: () => !cluster.cephView.silent,
+        // The counters come from the OSDs, so a monitor that is merely late must not interrupt the history.
+        isCephKnown: () => cluster.cephView.answers,
         now,
         steadyNow,
       }),
