@@ -5,6 +5,7 @@ import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { rootSuite } from "../lab/support/lab-suite.ts";
 import { pidOf } from "../lab/support/supervised.ts";
+import { movedMebibytes, trafficOn, whenMeasuring, writeAndRead } from "../lab/support/traffic.ts";
 import { WebPage } from "../lab/support/web-page.ts";
 
 const client = "n9";
@@ -57,6 +58,7 @@ rootSuite("upgrades and incidents on the web page", "block devices", () => {
     await web.go("Upgrade and power");
     await web.button("Upgrade Ceph").click();
     await web.sees(/The cluster restarts \d+ services/, web.dialog);
+    await web.sees("All access pauses for a few seconds.", web.dialog);
     await web.inspect("upgrade");
     await web.confirm("upgrade");
     await web.sees("All nodes run the version that is installed");
@@ -93,10 +95,11 @@ rootSuite("upgrades and incidents on the web page", "block devices", () => {
     await setRatios({ nearfull: 0.005, backfillfull: 0.008, full: 0.01 });
     try {
       await press("Allow deleting");
+      await web.sees("The cluster has run out of space.", web.card("Health"));
       await web.inspect("use-reserve");
       await web.confirm("use the reserve");
       expect(await fullRatio()).toBeGreaterThan(0.02);
-      await web.button("Restore the reserve").waitFor();
+      await web.sees("The disks' reserve is released until", web.card("Health"));
       await web.inspect("reserve-in-use");
       await press("Restore the reserve");
       await web.sees("Restored the reserve.");
@@ -119,11 +122,17 @@ rootSuite("upgrades and incidents on the web page", "block devices", () => {
     await seesHealthy();
   });
 
-  it("calls the health unknown while the monitor is slow, and recovers", async () => {
+  it("calls the health unknown while the monitor is slow, keeps counting the traffic, and recovers", async () => {
+    const written = async (): Promise<number> => movedMebibytes(await trafficOn(lab, "n1")).written;
+    await whenMeasuring(lab, "n1");
+    const before = await written();
+    await writeAndRead(cluster, "n1", 8);
     await lab.pause("n1", "ceph-mon");
     try {
       await web.sees("Health is unknown for the moment", web.card("Health"));
       expect(await web.page.title()).toBe("Checking · microceph");
+      expect(await web.card("Protection").innerText()).not.toContain("can fail");
+      await expect.poll(written, { timeout: 10_000, interval: 500 }).toBeGreaterThan(before + 7);
       await web.inspect("slow-monitor");
       await web.sees("monitors do not answer n1", web.card("Health"));
     } finally {

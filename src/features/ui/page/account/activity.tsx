@@ -5,6 +5,7 @@ import { useAnswer } from "../hooks.ts";
 import { Shown } from "../kit/feedback.tsx";
 import { Badge, Card, Empty } from "../kit/layout.tsx";
 import { Table } from "../kit/table.tsx";
+import { activityWords } from "../model/activity-words.ts";
 import { localTime } from "../model/words.ts";
 
 const outcomes = {
@@ -23,15 +24,14 @@ export function Activity(): VNode {
         {(entries) => (
           <Table
             label="What people did"
-            rows={entries.map((entry, index) => ({ ...entry, index })).reverse()}
+            rows={entries.map((entry, index) => ({ ...entry, ...activityWords(entry), index })).reverse()}
             keyOf={({ index }) => index}
             columns={[
               {
                 title: "Action",
                 cell: ({ action, subject, node }) => (
                   <>
-                    {action.charAt(0).toUpperCase() + action.slice(1)} <b>{subject}</b>{" "}
-                    <small>on {node}</small>
+                    {action} <b>{subject}</b> <small>on {node}</small>
                   </>
                 ),
               },

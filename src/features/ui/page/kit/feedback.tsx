@@ -9,10 +9,12 @@ export function Refused({ refusal }: { readonly refusal: Refusal | undefined }):
   if (refusal === undefined) return null;
   // A remedy that names a command or an option is of no use in a browser.
   const remedy = /`|--/.test(refusal.remedy) ? "" : refusal.remedy;
+  // A mistake in a form needs no code to look up.
+  const code = refusal.code === "USAGE" ? "" : refusal.code;
   return (
     <div role="alert">
       <Notice tone="error">
-        <Prose text={refusalSentence(refusal.message)} /> {remedy} <small>{refusal.code}</small>
+        <Prose text={refusalSentence(refusal.message)} /> {remedy} <small>{code}</small>
       </Notice>
     </div>
   );

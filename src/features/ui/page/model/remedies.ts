@@ -80,7 +80,10 @@ export function adviceOf({ code, action, nodes }: Pick<Incident, "code" | "actio
       .replace("This command", `“${main.label}”`)
       .replace(/:$/, ".");
   }
-  text = text.replace("is shown above", "is shown under Details");
+  text = text
+    .replace("is shown above", "is shown under Details")
+    .replace(" with “Add a disk”", "")
+    .replace(/ `microceph pool remove`[^.]*\./, "");
   if (code === "NO_DISKS") text = "Add an empty disk in each node.";
   return { text: plainWords(text), remedies, command: main === undefined ? action.command : null };
 }

@@ -9,6 +9,14 @@ const plainTerms: readonly (readonly [RegExp, string])[] = [
   [/ \(placement groups? [^)]*\)/g, ""],
   [/these placement groups/g, "the damaged copies"],
   [/\b([Aa]) scrub\b/g, "$1 routine check"],
+  [/^The full ratio is raised from .+ until /, "The disks' reserve is released until "],
+  [/to restore the ratio early/, "to end this early"],
+  [/^(?:mon|mgr|mds|client)\.\S+(?= on \S+ has crashed)/, "A storage service"],
+  [/\bA daemon that crashes/, "A service that crashes"],
+  [
+    /^The cluster has fewer than three monitors, so Ceph pauses (.+) while a monitor restarts/,
+    "All access pauses $1",
+  ],
   [term("osd\\.(\\d+)"), "disk $1"],
   [term("([Aa])n OSD"), "$1 disk"],
   [term("OSD(s?)"), "disk$1"],
@@ -17,7 +25,8 @@ const plainTerms: readonly (readonly [RegExp, string])[] = [
   [term("([Tt]he|its) ingress"), "$1 virtual IP service"],
   [term("replicas"), "copies"],
   [term("replica"), "copy"],
-  [/(?<=^|\. )Ceph(?= (?:cannot|will|restores|is restoring)\b)/g, "The cluster"],
+  [/(?<=^|\. )Ceph(?= (?:cannot|will|restores|is restoring|has restored)\b)/g, "The cluster"],
+  [/because Ceph has no/g, "because the cluster has no"],
   [/^disk /, "Disk "],
 ];
 

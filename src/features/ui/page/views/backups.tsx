@@ -1,6 +1,7 @@
 import { Archive, ArchiveRestore, CalendarClock, Play, Plus, ShieldCheck, Trash2, X } from "lucide";
 import type { VNode } from "preact";
 import type { BackupTarget } from "../../../data-backup/contract.ts";
+import { sentence } from "../../../incidents/words.ts";
 import { confirmationOf } from "../../page-calls.ts";
 import { call, callConfirmed, finish } from "../api.ts";
 import { useStatus } from "../context.ts";
@@ -66,12 +67,12 @@ function TargetCard({ target }: { readonly target: BackupTarget }): VNode {
       {running && <Running {...running} />}
       {last?.error && (
         <Notice tone="error">
-          The backup on {localTime(last.at)} failed: <Prose text={last.error} />
+          <Prose text={sentence(`The backup on ${localTime(last.at)} failed: ${last.error}`)} />
         </Notice>
       )}
       {check?.error && (
         <Notice tone="error">
-          The check on {localTime(check.at)} failed: <Prose text={check.error} />
+          <Prose text={sentence(`The check on ${localTime(check.at)} failed: ${check.error}`)} />
         </Notice>
       )}
       <Facts

@@ -6,6 +6,7 @@ import type { Verdict } from "../../sentences.ts";
 import { Copy } from "../kit/copy.tsx";
 import { Icon, toneIcons } from "../kit/icon.tsx";
 import { Details, Lines, Notice, Prose } from "../kit/layout.tsx";
+import { plainTitle } from "../model/incident-title.ts";
 import { adviceOf } from "../model/remedies.ts";
 import { plainWords } from "../model/words.ts";
 import { linkTo } from "../router.ts";
@@ -50,18 +51,20 @@ interface IncidentCardProps {
 
 function IncidentCard({ incident, above }: IncidentCardProps): VNode {
   const { severity, title, data, services, automatic, evidence, symptoms, action } = incident;
+  const headline = plainTitle(incident);
   const advice = adviceOf(incident);
   // The state of the data is the same for all incidents, so it is not repeated.
   const dataText = above.some((one) => one.data?.text === data?.text) ? undefined : data?.text;
   const effects = [dataText ?? [], services, automatic ?? []].flat().join(" ");
+  const details = headline === title ? evidence : [title, ...evidence];
   return (
-    <article class={`card health incident ${severity}`} aria-label={plainWords(title)}>
+    <article class={`card health incident ${severity}`} aria-label={headline}>
       <span class="emblem">
         <Icon of={toneIcons[severity]} />
       </span>
       <div>
         <h2>
-          <Prose text={plainWords(title)} />
+          <Prose text={headline} />
         </h2>
         {effects && (
           <p class="quiet">
@@ -78,7 +81,7 @@ function IncidentCard({ incident, above }: IncidentCardProps): VNode {
           ))}
         </div>
         <Details>
-          {evidence.length > 0 && <Lines lines={evidence} />}
+          {details.length > 0 && <Lines lines={details} />}
           <p>
             In a terminal: <Prose text={action.text} />
           </p>
@@ -97,7 +100,7 @@ export function HealthBanner({ verdict: { tone, sentence, incidents = [] } }: He
     <section aria-label="Health">
       <Notice tone={tone}>
         <b>
-          <Prose text={plainWords(sentence)} />
+          <Prose text={incidents[0] ? plainTitle(incidents[0]) : plainWords(sentence)} />
         </b>{" "}
         {incidents.length > 1 && `The cluster has ${counted(incidents.length - 1, "more problem")}. `}
         {incidents.length > 0 && <a href={linkTo("overview")}>See what to do</a>}

@@ -8,6 +8,8 @@ it.each([
   ["An OSD holds 2 replicas on 3 hosts.", "A disk holds 2 copies on 3 nodes."],
   ["Run `microceph explain osd.3` for osd.3.", "Run `microceph explain osd.3` for disk 3."],
   ["Ceph cannot restore /var/osd.3/block.", "The cluster cannot restore /var/osd.3/block."],
+  ["mgr.n1 on n1 has crashed.", "A storage service on n1 has crashed."],
+  ["osd.3 on n1 has crashed.", "Disk 3 on n1 has crashed."],
 ])("translates %s", (text, plain) => {
   expect(plainWords(text)).toBe(plain);
 });
