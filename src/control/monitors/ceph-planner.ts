@@ -31,7 +31,7 @@ import { brokenLinksPlanner } from "../services/broken-links.ts";
 import { countedSpec } from "../services/counted-spec.ts";
 import { failedHostsPlanner } from "../services/failed-hosts.ts";
 import { placedDaemons } from "../services/placed-daemons.ts";
-import { isDeferred, isGuest, unlessGuest } from "./origin.ts";
+import { isDeferred, isGuest, originOf, unlessGuest } from "./origin.ts";
 import { quorumOrNull } from "./quorum-or-null.ts";
 import { recordedEpoch } from "./recorded-epoch.ts";
 import { wholeMaps } from "./renumber.ts";
@@ -94,10 +94,12 @@ export function cephPlanners(
   /** How many managers and metadata servers may run now. Standby daemons wait while the cluster grows. */
   function limitNow(members: readonly PlannedMember[], placed: readonly { readonly type: string }[]) {
     if (isGuest(deps.entries())) return { mgr: 0, mds: 0 };
-    if (isGrowing(members)) return firstDaemons;
+    // Scripts for MicroCeph expect a metadata server on the target of `cluster bootstrap-ceph` at once.
+    const first = originOf(deps.entries()).deferCeph ? { ...firstDaemons, mds: 1 } : firstDaemons;
+    if (isGrowing(members)) return first;
     if (!hasNewcomer(members)) return { mgr: options.daemonLimit, mds: options.daemonLimit };
     const count = (type: string): number => placed.filter((one) => one.type === type).length;
-    return { mgr: Math.max(firstDaemons.mgr, count("mgr")), mds: count("mds") };
+    return { mgr: Math.max(first.mgr, count("mgr")), mds: Math.max(first.mds, count("mds")) };
   }
 
   const seats: Planner = async (signal) => {

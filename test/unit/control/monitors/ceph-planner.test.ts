@@ -9,6 +9,7 @@ import { kinds } from "../../../../src/control/decisions.ts";
 import type { Proposal } from "../../../../src/control/engine/controller.ts";
 import type { PlannerDeps } from "../../../../src/control/engine/planner-deps.ts";
 import { cephPlanners } from "../../../../src/control/monitors/ceph-planner.ts";
+import { foundKind } from "../../../../src/control/monitors/origin.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { crushOptions } from "../../../../src/features/failure-domain/planner.ts";
 import { entryId, handle, osdId, type PeerId, peerId } from "../../../../src/ids/ids.ts";
@@ -668,6 +669,13 @@ describe("daemons", () => {
     expect(await lanes()).toEqual([]);
     entries.push(entry(kinds.monitor, monitorOf("n1")), entry(kinds.monitor, monitorOf("n2")));
     expect(await lanes()).toEqual(["mgr.n1", "mgr.n2", "mds.n0", "mds.n1", "mds.n2"]);
+  });
+
+  it("does not delay the first metadata server of a cluster that deferred its Ceph", async () => {
+    nodes = 3;
+    monitors = ["n1"];
+    entries.unshift(entry(foundKind, { deferCeph: true }));
+    expect((await plan("daemons")).map(({ lane }) => lane)).toEqual(["mgr.n1", "mds.n1"]);
   });
 
   it("lets what stands by wait a little longer for the first OSDs, when it has waited for monitors", async () => {
