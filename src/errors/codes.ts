@@ -521,7 +521,8 @@ export const errorCodes = {
   REPLICATION_CONFLICT: {
     http: 409,
     exit: 4,
-    meaning: "The images are already replicated in a different mode or in the opposite direction.",
+    meaning:
+      "The images are already replicated in a different mode or in the opposite direction, or the other site is not ready to copy them.",
     remedy: "Run `microceph replication list rbd` to see how each image is replicated.",
   },
   REPLICATION_INCOMPLETE: {

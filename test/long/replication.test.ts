@@ -98,12 +98,16 @@ labSuite("two sites", () => {
     const enable = (resource: string): string[] => [
       ...["replication", "enable", "rbd", resource, "--remote", "magical"],
     ];
-    await cluster.run("n1", ...enable("single/two"), "--type", "snapshot", "--schedule", "1m");
+    await cluster.run("n1", ...enable("single/two"), "--type", "snapshot");
     expect(await cluster.run("n1", ...enable("images"))).toContain("one");
     await refused("n1", 4, "[REPLICATION_CONFLICT]", ...enable("images/one"));
     for (const site of sites) await cluster.run(site, "enable", "rbd-mirror");
     await mirrored.copied("n1", "images/one");
+    // Without a schedule, the image's only snapshot is older than the mirror daemons.
     await mirrored.copied("n1", "single/two");
+    await mirrored.healthy("n1");
+    expect((await mirrored.pools("n1")).map(({ remotes }) => remotes)).toEqual([["magical"], ["magical"]]);
+    await cluster.run("n1", ...enable("single/two"), "--type", "snapshot", "--schedule", "1m");
     await cluster.run("n1", "replication", "configure", "rbd", "single/two", "--schedule", "2m");
     const ofTwo = ["--pool", "single", "--image", "two"];
     const schedule = await mirrored.rbd("n1", "mirror", "snapshot", "schedule", "ls", ...ofTwo);
@@ -227,6 +231,7 @@ labSuite("two sites", () => {
     expect(await mirrored.pools("n1")).toEqual([]);
     await cluster.run("n1", "remote", "remove", "magical");
     expect(JSON.parse(await cluster.run("n1", "remote", "list", "--format", "json"))).toEqual([]);
+    expect(await lab.run("n1", ["ceph", "config-key", "ls"])).not.toContain("rbd/mirror/site_name");
     await reportsPrimaries();
     // A copy would have been gone within seconds: the daemon looks at its peers every half minute.
     for (const pool of ["images", "single"]) {

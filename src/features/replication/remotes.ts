@@ -13,6 +13,7 @@ import type { MemberContext } from "../../node/member/member-context.ts";
 import type { ReadsDocument, RunsCephCommands, WritesDocument } from "../../node/member/member-roles.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { type RemoteRow, siteName } from "./contract.ts";
+import { claimSiteName, releaseSiteName } from "./site-name.ts";
 
 const callMs = 30_000;
 
@@ -116,6 +117,7 @@ export const importRemote: Handler<"importRemote"> = async (
   );
   if (said.trim() !== remote.fsid)
     throw new MicrocephError("USAGE", "a different cluster responds at the addresses in the token");
+  await claimSiteName(ceph, local_name, call);
   await ceph.setSecret(`${secretPrefix}${name}`, encoded(remote), call);
   cluster.document.setService(`${importPrefix}${name}`, randomUUID());
   await writeRemoteFiles(cluster, name, signal);
@@ -219,6 +221,9 @@ export async function forgetRemote(
   cluster.document.setService(`${importPrefix}${name}`, null);
   await removeRemoteConfs(cluster.deps.cephNode.deps.paths, Object.keys(importsOf(cluster)));
   if (!(await isOtherClient(ceph, name, call))) await ceph.authRemove(`client.${name}`, call);
+  const localName = (await readRemote(ceph, name, call))?.importer;
+  if (localName !== undefined && Object.keys(importsOf(cluster)).length === 0)
+    await releaseSiteName(ceph, localName, call);
   await ceph.removeSecret(`${secretPrefix}${name}`, call);
   await ceph.authRemove(`${entityPrefix}${name}`, call);
 }

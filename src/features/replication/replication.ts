@@ -9,6 +9,7 @@ import type { Handler } from "../../node/feature.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import type { configureReplicationRequest, ReplicatedImage, ReplicatedPool } from "./contract.ts";
 import { accessFor, remoteOf } from "./remotes.ts";
+import { claimSiteName } from "./site-name.ts";
 
 export const callMs = 60_000;
 /** Milliseconds that what one site does has to arrive at the other. */
@@ -18,6 +19,7 @@ export const lookMs = 1000;
 /** `rbd mirror pool info`, `rbd mirror pool status --verbose` and `rbd info`, as far as they are used. */
 const poolInfo = z.object({
   mode: z.enum(["disabled", "pool", "image", "init-only", "unknown"]),
+  site_name: z.string().optional(),
   peers: z
     .array(z.object({ uuid: z.string(), site_name: z.string(), direction: z.string().default("rx-tx") }))
     .default([]),
@@ -166,12 +168,26 @@ export const enableReplication: Handler<"enableReplication"> = async (asked, ask
         );
       }
     }
+    // An import by an earlier build did not set the name.
+    await claimSiteName(asker.ceph, remote.importer, call);
     for (const { at, info } of sides) if (!isOn(info)) await at.run("mirror", "pool", "enable", pool, mode);
     for (const { at, info, peer } of sides) {
       if (info.peers.some(({ site_name }) => site_name === peer.name)) continue;
       const add = ["mirror", "pool", "peer", "add", pool, `client.${peer.client}@${peer.name}`];
       await withKeyFile(paths, peer.key, (file) =>
         at.run(...add, "--remote-mon-host", peer.monHost, "--remote-key-file", file),
+      );
+    }
+    if (type === "snapshot" && schedule === undefined) {
+      const { site_name: otherName } = await site.pool(pool);
+      if ((await rbd.pool(pool)).peers.some(({ site_name }) => site_name === otherName)) return;
+      throw new MicrocephError(
+        "REPLICATION_CONFLICT",
+        `${asked.remote} would never copy ${pool}/${image}, because its Ceph site name is ${otherName}, and the pool has no peer with that name yet`,
+        {
+          data: { pool },
+          hint: `Add a schedule, such as \`--schedule 1h\`. Alternatively, run \`microceph enable rbd-mirror\` at ${asked.remote}, and repeat this command after a minute.`,
+        },
       );
     }
   });

@@ -46,6 +46,19 @@ export class MirroredImages {
     return found === undefined ? null : [found.is_primary, found.state];
   }
 
+  /** Waits until Ceph reports every mirrored pool of the site as healthy. */
+  async healthy(site: Site): Promise<void> {
+    await this.#cluster.lab.waitFor(
+      `the mirrored pools of ${site} to be healthy`,
+      async (note) => {
+        const pools = await this.pools(site);
+        note(pools);
+        return pools.length > 0 && pools.every(({ health }) => health.replication === "OK");
+      },
+      { ...minutes(2), everyMs: 2000 },
+    );
+  }
+
   /** Waits until the other site has everything that was written on `from`, and returns the image's digest. */
   copied(from: Site, image: string): Promise<string> {
     return this.#cluster.lab.waitFor(
