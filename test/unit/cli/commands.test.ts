@@ -887,6 +887,8 @@ describe("services", () => {
       ...{ image_count: 1, images: [image] },
       remotes: [{ name: "simple", uuid: "8d0f", direction: "rx-tx" }],
     });
+    const everyPool = await run(api, "replication status rbd --json");
+    expect([everyPool.code, JSON.parse(everyPool.stdout)]).toMatchObject([0, [{ name: "images" }]]);
     expect(await read("replication status rbd images/one")).toEqual({
       ...{ ...image, name: "images/one", id: "71ab", type: "journaling", status: "up+stopped" },
       remotes: [{ name: "simple", status: "up+replaying", last_remote_update: "2026-05-04 10:00:02" }],
