@@ -84,7 +84,7 @@ export const removeRemote: Handler<"removeRemote"> = async ({ name }, { cluster,
   if (pools.length + volumes.length > 0) {
     throw new MicrocephError(
       "REMOTE_IN_USE",
-      `${[...pools, ...volumes].join(", ")} is mirrored with ${name}`,
+      `the site ${name} is still used to mirror ${[...pools, ...volumes].join(", ")}`,
       {
         data: { pools, volumes },
       },
