@@ -27,9 +27,12 @@ export function actionOf(remedy: string): Action {
     : { text: sentence(`${before}:`), command };
 }
 
-/** Where the advice begins in the text of a condition. */
+/**
+ * Where the advice begins in the text of a condition. After a colon, "connect" is not advice: it is how ssh and Go
+ * programs name the call that failed, and the cause follows it.
+ */
 const advice =
-  /[;.:] (?=(?:if|to|run|add|allow|check|connect|install|power|repair|replace|restore|for details)\b)/i;
+  /[;.:] (?=(?:if|to|run|add|allow|check|install|power|repair|replace|restore|for details)\b)|[;.] (?=connect\b)/i;
 
 /** Splits the text of a condition into the problem and the remedy. The remedy is null if the text names none. */
 export function problemAndRemedy(text: string): { problem: string; remedy: string | null } {
