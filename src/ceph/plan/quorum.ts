@@ -237,9 +237,9 @@ function comingVoters(incumbents: Members, free: Members, target: number, reason
   const needed = missing(incumbents.length, target);
   const chosen = spread(free, incumbents, needed);
   if (chosen.length === needed) return chosen;
-  reasons.push(
-    `the cluster needs ${counted(needed, "more voter")}, but only ${counted(chosen.length, "online member")} can become a voter`,
-  );
+  const available =
+    chosen.length === 0 ? "no online member" : `only ${counted(chosen.length, "online member")}`;
+  reasons.push(`the cluster needs ${counted(needed, "more voter")}, but ${available} can become a voter`);
   return [];
 }
 
