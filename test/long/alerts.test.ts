@@ -15,6 +15,7 @@ import { configWithDefaultTimers } from "../lab/support/default-timers.ts";
 import { makeHealthy } from "../lab/support/healthy-trio.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
+import { withAllStandbys } from "../lab/support/standbys.ts";
 import { pidOf } from "../lab/support/supervised.ts";
 
 labSuite("alerts", () => {
@@ -57,6 +58,7 @@ labSuite("alerts", () => {
     lab = await Lab.up("alerts", { nodes: 3 });
     cluster = new LabCluster(lab);
     await makeHealthy(cluster, async (node) => (isRootless() ? ["loop,1G,1"] : lab.disk(node, "1G")));
+    await withAllStandbys(cluster, "n1");
     await lab.add("n4", { bare: true });
     webhook = await webhookServer(lab, "n4");
     await cluster.run("n1", "alert", "add", "hook", "--webhook", `${webhook.url}/hook`);

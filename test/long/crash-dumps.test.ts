@@ -9,6 +9,7 @@ import { healthyTrio } from "../lab/support/healthy-trio.ts";
 import { LabIncidents } from "../lab/support/incidents.ts";
 import type { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
+import { withAllStandbys } from "../lab/support/standbys.ts";
 
 labSuite("crash dumps", () => {
   let lab: Lab;
@@ -56,6 +57,8 @@ labSuite("crash dumps", () => {
   });
 
   it("of a metadata server become an incident, which its action ends", async () => {
+    // A daemon that has only just started has no signal handler yet, and would write no dump.
+    await withAllStandbys(cluster, "n1");
     const pid = await lab.waitFor("mds.n2", async () => cluster.daemons("n2").get("mds.n2"), minutes(1));
     process.kill(pid, "SIGABRT");
     const incidents = new LabIncidents(cluster);

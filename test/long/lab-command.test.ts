@@ -38,7 +38,10 @@ async function traces(dir: string): Promise<string[]> {
       .filter((pid) => commandLine(pid).some((arg) => arg.startsWith(`${dir}/`) && !arg.includes("lab.sh")))
       .map((pid) => `process ${pid}: ${commandLine(pid).join(" ")}`),
     ...(await loopDevices(dir)).map((device) => `loop${device.loop}: ${device.file}`),
-    ...(existsSync(dir) ? readdirSync(dir).map((name) => `file ${name}`) : []),
+    // The record of the shared mount points, `made`, stays as long as any other lab runs on this machine.
+    ...(existsSync(dir) ? readdirSync(dir) : [])
+      .filter((name) => name !== "made")
+      .map((name) => `file ${name}`),
   ];
 }
 

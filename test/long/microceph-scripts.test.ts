@@ -139,8 +139,10 @@ labSuite("two hosts, of which only one has a monitor", () => {
     const get = "microceph.ceph config get osd cluster_network";
     expect(
       await hosts.type("n1", `microceph cluster config set cluster_network ${network} --wait; ${get}`),
-    ).toBe(network);
+    ).toBe(`Restarted: osd.1.\n${network}`);
     expect(await hosts.type("n1", "microceph cluster config list | grep -c cluster_network")).toBe("1");
-    expect(await hosts.type("n1", `microceph cluster config reset cluster_network --wait; ${get}`)).toBe("");
+    expect(await hosts.type("n1", `microceph cluster config reset cluster_network --wait >&2; ${get}`)).toBe(
+      "",
+    );
   });
 });

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { minutes } from "../lab/support/cluster.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 import { NfsPair } from "../lab/support/nfs-pair.ts";
+import { withAllStandbys } from "../lab/support/standbys.ts";
 
 labSuite("two NFS gateways and a CephFS mount", () => {
   let nfs: NfsPair;
@@ -97,16 +98,7 @@ labSuite("two NFS gateways and a CephFS mount", () => {
       expect(await nfs.sh(`nfs-cat ${nfs.url(gateway, "before")}`)).toBe("before\n");
     }
     expect(await nfs.sh(`cat ${mount}/before`)).toBe("before\n");
-    await lab.waitFor(
-      "all metadata servers and managers to be back",
-      async (note) => {
-        type Report = { fsmap: { "up:standby": number }; mgrmap: { num_standbys: number } };
-        const { fsmap, mgrmap } = await cluster.cephJson<Report>("n3", "status");
-        note({ fsmap, mgrmap });
-        return fsmap["up:standby"] === 2 && mgrmap.num_standbys === 2;
-      },
-      { ...minutes(1.5), everyMs: 1000 },
-    );
+    await withAllStandbys(cluster, "n3");
     await cluster.healthy("n3", minutes(2));
   });
 });
