@@ -37,6 +37,7 @@ labSuite("the views of the web page", () => {
     web.page.on("request", (request) => origins.add(new URL(request.url()).origin));
     await web.page.reload();
     await web.sees("The cluster is healthy", web.page, minutes(2).deadlineMs);
+    await web.sees("Keep a copy outside the cluster", web.card("Next steps"));
     await web.inspectViews("healthy");
     await web.use("phone", "light");
     await web.inspectViews("healthy-phone");

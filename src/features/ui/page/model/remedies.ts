@@ -83,6 +83,7 @@ export function adviceOf({ code, action, nodes }: Pick<Incident, "code" | "actio
   text = text
     .replace("is shown above", "is shown under Details")
     .replace(" with “Add a disk”", "")
+    .replace(" with `microceph capacity`", " under Disks")
     .replace(/ `microceph pool remove`[^.]*\./, "");
   if (code === "NO_DISKS") text = "Add an empty disk in each node.";
   return { text: plainWords(text), remedies, command: main === undefined ? action.command : null };

@@ -1,4 +1,4 @@
-import { Bell, FolderOpen, type IconNode, LockKeyhole } from "lucide";
+import { Archive, Bell, FolderOpen, type IconNode, LockKeyhole } from "lucide";
 import type { ComponentChildren, VNode } from "preact";
 import { call } from "../api.ts";
 import { useCanChange, useStatus } from "../context.ts";
@@ -13,11 +13,13 @@ export function NextSteps(): VNode | null {
   const { cluster, disks, services } = useStatus();
   const canChange = useCanChange();
   const channels = useAnswer(() => call("alertChannels", {}), 60).value?.channels;
+  const targets = useAnswer(() => call("backupTargets", {}), 60).value;
   const isOpen = cluster?.admission.mode === "auto";
   const lacksAlerts = canChange && disks.length > 0 && channels?.length === 0;
   const lacksShares =
     canChange && disks.length > 0 && !services.some(({ service }) => /^(?:smb|nfs|rgw)/.test(service));
-  if (!isOpen && !lacksAlerts && !lacksShares) return null;
+  const lacksBackup = canChange && disks.length > 0 && !lacksShares && targets?.length === 0;
+  if (!isOpen && !lacksAlerts && !lacksShares && !lacksBackup) return null;
   return (
     <Card title="Next steps">
       <ul class="lines steps">
@@ -37,6 +39,15 @@ export function NextSteps(): VNode | null {
             text="Without an alert channel, a failed disk can go unnoticed."
           >
             <LinkButton label="Set up alerts" href={linkTo("alerts")} />
+          </Step>
+        )}
+        {lacksBackup && (
+          <Step
+            icon={Archive}
+            title="Keep a copy outside the cluster"
+            text="Without a backup, a fire or a theft would take all copies of your data."
+          >
+            <LinkButton label="Set up a backup" href={linkTo("backups")} />
           </Step>
         )}
         {isOpen && (

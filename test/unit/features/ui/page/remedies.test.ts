@@ -26,6 +26,13 @@ it("does not recommend a last resort", () => {
   });
 });
 
+it("refers to the page's own view instead of a command that only shows something", () => {
+  const text = "Find the OSD with `microceph capacity`, then add a disk to its host or delete data.";
+  expect(advise(text, null).text).toBe(
+    "Find the disk under Disks, then add a disk to its node or delete data.",
+  );
+});
+
 it("offers no button if the daemon names no command", () => {
   expect(advise("Do not erase or discard this disk.", null).remedies).toEqual([]);
 });
