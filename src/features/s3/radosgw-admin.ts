@@ -2,7 +2,7 @@ import { adminConnection } from "../../ceph/command/rbd.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import type { Call } from "../../node/call.ts";
 import { placedOn } from "../../node/services/placed-report.ts";
-import { runProgram } from "../../process/run-program.ts";
+import { type RunOptions, runProgram } from "../../process/run-program.ts";
 import { s3Kind } from "./kind.ts";
 
 /** Runs `radosgw-admin` and parses the JSON that it prints. */
@@ -28,13 +28,39 @@ export function radosgwAdminOf({ cluster, signal }: Pick<Call, "cluster" | "sign
       throw new MicrocephError("GATEWAY_NEEDED", "no S3 gateway is running yet");
     }
     const { paths } = cluster.deps.cephNode.deps;
-    const { stdout } = await runProgram(
-      "radosgw-admin",
-      [...args, "--format=json", ...adminConnection(paths)],
-      { deadlineMs, signal },
-    );
-    return stdout.trim() === "" ? null : JSON.parse(stdout);
+    return runRadosgwAdmin([...args, ...adminConnection(paths)], { deadlineMs, signal });
   };
+}
+
+const readingVerbs: readonly string[] = ["list", "info", "stats"];
+
+/**
+ * Ceph 20's `radosgw-admin` occasionally crashes. A command that only reads is then run once more. Any other command
+ * may have taken effect, so it is not repeated.
+ */
+export async function runRadosgwAdmin(
+  args: readonly string[],
+  options: Pick<RunOptions, "deadlineMs" | "signal">,
+): Promise<unknown> {
+  const [subject, verb = ""] = args;
+  const isReading = readingVerbs.includes(verb);
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      const { stdout } = await runProgram("radosgw-admin", [...args, "--format=json"], options);
+      return stdout.trim() === "" ? null : JSON.parse(stdout);
+    } catch (error) {
+      if (
+        !isMicrocephError(error, "PROGRAM_FAILED") ||
+        !/ was killed by SIG(?:ABRT|SEGV)/.test(error.message)
+      )
+        throw error;
+      if (isReading && attempt === 1) continue;
+      const effect = isReading ? "" : ", and may or may not have made the change";
+      throw new MicrocephError("PROGRAM_FAILED", `\`radosgw-admin ${subject} ${verb}\` crashed${effect}`, {
+        cause: error,
+      });
+    }
+  }
 }
 
 /**
