@@ -54,7 +54,7 @@ export function daemonPage(): string {
       ["path", "holds"],
       [
         ["`node.key`", "the node's identity; nothing replaces it"],
-        ["`state.db`", "membership, cluster document, copy of the journal, jobs"],
+        ["`state.db`", "membership, cluster document, copy of the decision journal, jobs"],
         ["`etcd/`", "on voters: the lease, the journal, the cluster's key"],
         ["`conf/`", "`ceph.conf` and keyrings; written again by the daemon"],
         ["`data/`", "the stores of Ceph's daemons, loop files among them"],

@@ -145,7 +145,7 @@ function addRoute(
           patienceMs(request),
         ).catch((error: unknown) => {
           if (route.method === "GET" || !isMicrocephError(error, "DEADLINE_EXCEEDED")) throw error;
-          const message = `${target} did not respond in time but may have started the operation: check with \`microceph jobs list --target ${target}\``;
+          const message = `${target} did not respond in time but might have started the operation: check with \`microceph jobs list --target ${target}\``;
           throw new MicrocephError("DEADLINE_EXCEEDED", message, { cause: error });
         });
         if (forwarded === undefined) return;
@@ -268,7 +268,7 @@ function takeTarget(request: FastifyRequest): string | undefined {
   if (typeof target !== "string" || !nodeReference.safeParse(target).success) {
     throw new MicrocephError(
       "USAGE",
-      "the target must be one node, given by its name or by the beginning of its ID (PeerId)",
+      "the `target` parameter (--target) must be one node, given by its name or by the beginning of its ID (PeerId)",
     );
   }
   if (request.headers[forwardedHeader] !== undefined) {

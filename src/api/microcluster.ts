@@ -171,7 +171,7 @@ async function refuseOtherTarget(
   if (String(target).toLowerCase() === name.toLowerCase()) return;
   throw new MicrocephError(
     "USAGE",
-    `this request cannot be forwarded from ${name} to another node; send it to the target's own control socket`,
+    `this request cannot be forwarded from ${name} to another node; send the request to the control socket of that other node`,
   );
 }
 

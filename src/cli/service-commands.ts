@@ -31,7 +31,7 @@ export const targetOption = (help = "member to run the service on; repeatable (d
   ["--target <node>", help, collect, [] as string[]] as const;
 export const countOption = [
   "--count <n>",
-  "total number of instances to run. The cluster chooses the members, and moves an instance if its member stays offline. Unless you also give --target, instances that were pinned earlier are no longer pinned",
+  "total number of instances to run. The cluster chooses the members, and moves an instance if its member stays offline. Without --target, this option also unpins the instances that an earlier --target pinned to a member",
   wholeNumber,
 ] as const;
 export const zoneOption = [

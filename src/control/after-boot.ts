@@ -23,6 +23,9 @@ export async function hurryAfterBoot(
     hadDied("mgr") && putMgrBehind(deps, handle),
     hadDied("mgr") && evictFormerManager(handle, { ceph, pid: () => mgrPid(deps, handle), signal }),
   ]).catch((error) =>
-    deps.log.debug({ error: messageOf(error) }, "could not speed up Ceph's start; Ceph starts normally"),
+    deps.log.debug(
+      { error: messageOf(error) },
+      "could not speed up Ceph's start; Ceph starts at its normal speed",
+    ),
   );
 }

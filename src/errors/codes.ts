@@ -16,7 +16,8 @@ export const errorCodes = {
     http: 500,
     exit: 1,
     meaning: "The daemon hit an unexpected internal error.",
-    remedy: "Report the error, with the lines that microcephd logged around this time (its standard output).",
+    remedy:
+      "Report the error, with the lines that microcephd logged around this time. microcephd logs to its standard output.",
   },
   USAGE: {
     http: 400,
@@ -34,7 +35,7 @@ export const errorCodes = {
     http: 429,
     exit: 3,
     meaning:
-      "The daemon has reached its limit of 512 concurrent requests, plus 64 reserved for the `microceph` command.",
+      "The daemon has reached its limit of concurrent requests. The limit is 512, and another 64 are reserved for the `microceph` command.",
     remedy: "Stop the program that holds connections or event streams open. `ss -xp` lists the connections.",
   },
   DAEMON_NOT_RUNNING: {
@@ -152,7 +153,7 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "A new pool cannot have a device class while the existing pools have none. The cluster does not choose a class for the existing pools, because that could put their data at risk. This error also occurs if fewer than three hosts have disks of that class and a member runs an earlier version of MicroCeph Mesh.",
+      "A new pool cannot have a device class while the existing pools have none. The cluster does not choose a class for the existing pools, because that could put their data at risk. This error has a second cause: while any member runs an earlier version of MicroCeph Mesh, a class cannot become the default unless at least three hosts have disks of that class.",
     remedy:
       "Give the existing pools a class, for example with `microceph pool set-class --default --class hdd`, or omit --class. Nothing was changed.",
   },
@@ -173,7 +174,7 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "The conversion would reduce the pools from four replicas to three, each on a different host, so it needs your confirmation.",
+      "The conversion would reduce the pools from four replicas to three, so it needs your confirmation. Each of the three replicas would be on a different host.",
     remedy: "To convert the pools, run the command again with --yes. Nothing was changed.",
   },
   OSD_NEEDED: {
@@ -223,7 +224,7 @@ export const errorCodes = {
     meaning:
       "A daemon cannot be moved, because you explicitly enabled it on the source member or disabled it on the destination member.",
     remedy:
-      "Undo that setting first. If you enabled the daemon on the source member, run `microceph disable` for it. If you disabled it on the destination member, run `microceph enable` for it.",
+      "Undo that setting first. If you enabled the daemon on the source member, run `microceph disable SERVICE --target SOURCE`. If you disabled the daemon on the destination member, run `microceph enable SERVICE --target DESTINATION`.",
   },
   NOTHING_TO_MOVE: {
     http: 409,
@@ -236,7 +237,7 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "The change lowers the failure domain (for example from host to OSD), so replicas of the same data could share a host or rack.",
+      "The change narrows the failure domain (for example from host to OSD), so replicas of the same data could be stored on the same host or rack.",
     remedy:
       "To accept this, run the command again with --confirm-failure-domain-downgrade. To remove OSDs while replicas are spread over racks, narrow the failure domain first: `microceph cluster failure-domain set host --confirm-failure-domain-downgrade`.",
   },
@@ -264,7 +265,7 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "The recovery has finished, but the monitors may have lost the key of an encrypted OSD. That OSD is still running, but could not be unlocked after a restart.",
+      "The recovery has finished, but the monitors might have lost the key of an encrypted OSD. That OSD is still running. Without the key, its disk cannot be unlocked after the next restart.",
     remedy:
       "Do not restart the OSD's host. Replace the OSD with `microceph disk replace OSD PATH --encrypt`.",
   },
@@ -292,7 +293,7 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "A change to the cluster (a decision) cannot be cancelled yet, because a node may still be executing it and has not acknowledged the cancellation.",
+      "A change to the cluster (a decision) cannot be cancelled yet, because the responsible node has not acknowledged the cancellation. That node might still be executing the change.",
     remedy:
       "Bring the node that executes the decision back online. The decision is then completed or cancelled automatically.",
   },
@@ -355,7 +356,7 @@ export const errorCodes = {
     meaning:
       "The file system that holds the state directory is mounted read-only. Linux remounts a file system read-only automatically after disk errors.",
     remedy:
-      "Look for disk errors with `journalctl -k -p err`. If there are any, repair the file system or replace the disk. Otherwise mount it read-write. Then restart microcephd.",
+      "Look for disk errors with `journalctl -k -p err`. If there are any, repair the file system or replace the disk. If there are none, remount the file system read-write. Then restart microcephd.",
   },
   NEEDS_ROOT: {
     http: 403,
@@ -412,7 +413,7 @@ export const errorCodes = {
     exit: 4,
     meaning: "The disk is read-only, mounted, partitioned or in use, or it contains data.",
     remedy:
-      "Choose another disk (`microceph disk list`). If the disk only contains old data that you no longer need, add --wipe. --wipe never erases a disk that is in use or belongs to an OSD.",
+      "Choose another disk (`microceph disk list`). If the only obstacle is old data that you no longer need, add --wipe. This option never erases a disk that is in use or belongs to an OSD.",
   },
   TOKEN_REFUSED: {
     http: 403,
@@ -438,14 +439,15 @@ export const errorCodes = {
   CEPHFS_MOUNT_FAILED: {
     http: 503,
     exit: 3,
-    meaning: "This member could not temporarily mount a file system in order to read or restore its files.",
+    meaning:
+      "This member could not mount a file system. The member needs a temporary mount to read or restore files.",
     remedy:
       "Check with `microceph fs list` that a metadata server serves the file system. The member needs ceph-fuse, /dev/fuse and permission to mount file systems. The snap and unprivileged containers do not meet these requirements.",
   },
   SNAPSHOT_LIMIT: {
     http: 409,
     exit: 1,
-    meaning: "The share or file system has as many snapshots as Ceph allows, by default 100.",
+    meaning: "The share or file system has reached Ceph's limit on snapshots (100 by default).",
     remedy: "Remove snapshots that you no longer need with `microceph snapshot remove`.",
   },
   SNAPSHOT_IN_USE: {
@@ -463,21 +465,22 @@ export const errorCodes = {
   RESTORE_REFUSED: {
     http: 409,
     exit: 4,
-    meaning: "The restore could damage data that is in use, or its path leads through a symbolic link.",
+    meaning:
+      "The restore could damage data that is in use, or the path to restore leads through a symbolic link.",
     remedy: "Close the file or unmap the image and try again, or restore to a new name.",
   },
   RESTORE_FAILED: {
     http: 500,
     exit: 1,
     meaning: "A restore from a snapshot stopped before it was complete.",
-    remedy: "Remove the cause that the message names, and run the command again.",
+    remedy: "Fix the reported problem, and run the command again.",
   },
   USED_BY_SHARE: {
     http: 409,
     exit: 4,
     meaning: "A share uses this file system or NFS export.",
     remedy:
-      "Change the share with `microceph share set NAME`, or remove it with `microceph share remove NAME`. Its files are kept.",
+      "Change the share with `microceph share set NAME`, or remove it with `microceph share remove NAME`. The share's files are kept.",
   },
   SHARE_EXPOSED: {
     http: 409,
@@ -507,7 +510,7 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "An NFS export that is restricted to certain clients cannot be served while the ingress forwards NFS (`enable ingress --service nfs`), because the gateways then see the address of the ingress instead of the client's.",
+      "While the ingress forwards NFS (`enable ingress --service nfs`), the NFS gateways see the address of the ingress instead of each client's address. The gateways therefore cannot serve an export that is restricted to certain clients.",
     remedy:
       "Run a single NFS gateway directly on the virtual IP, so that the gateway sees the clients' addresses. Remove NFS from the ingress with `microceph enable ingress --vip ADDRESS --service rgw --service dashboard`, and then run `microceph enable nfs --cluster-id ID --follow-vip --bind-port 2049`.",
   },
@@ -516,7 +519,7 @@ export const errorCodes = {
     exit: 4,
     meaning: "A remote site cannot be removed while images or directories are replicated with it.",
     remedy:
-      "Disable replication first: `microceph replication disable rbd POOL` or `microceph replication disable cephfs --volume NAME`. `replication list rbd` and `list cephfs` show what is replicated.",
+      "Disable replication first: `microceph replication disable rbd POOL` or `microceph replication disable cephfs --volume NAME`. `microceph replication list rbd` and `microceph replication list cephfs` show what is replicated.",
   },
   REPLICATION_CONFLICT: {
     http: 409,
@@ -536,7 +539,7 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "The node cannot be reset, because it still has OSDs or because a cluster may still depend on it.",
+      "The node cannot be reset, because it still has OSDs or because a cluster might still depend on it.",
     remedy:
       "Leave the cluster first (`microceph cluster leave`), or run `microceph cluster reset --keep-disks`.",
   },
@@ -586,7 +589,7 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "After this change, a client outside the cluster would not have the address of any remaining monitor, so the client might be unable to connect.",
+      "After this change, none of the monitor addresses that an external client knows would be valid, so the client might be unable to connect.",
     remedy:
       "Run `microceph connect KIND NAME` again and paste its output on the client. If the client no longer exists, run `microceph connect remove NAME`.",
   },
@@ -596,7 +599,7 @@ export const errorCodes = {
     meaning:
       "The command would replace or remove a key that a connected client, or a member's kernel, is using. That client could hang or lose unwritten data.",
     remedy:
-      "Stop, unmap or unmount the clients that the message names, and run the command again. To go ahead regardless, add `--disconnect-clients` (`--force` for `connect remove`).",
+      "Stop, unmap or unmount the clients listed in the message, and run the command again. To go ahead regardless, add `--disconnect-clients` (`--force` for `connect remove`).",
   },
   CEPH_RELEASES_DIFFER: {
     http: 409,
@@ -604,7 +607,7 @@ export const errorCodes = {
     meaning:
       "This member's Ceph is more than two major releases older or newer than the Ceph that the monitors run.",
     remedy:
-      "Upgrade the members with the older Ceph, by at most two releases at a time, with `microceph cluster upgrade run`, or install the cluster's release on this member.",
+      "Use `microceph cluster upgrade run` to upgrade the members that run the older Ceph, by at most two releases at a time. Alternatively, install the cluster's Ceph release on this member.",
   },
   MOVE_REFUSED: {
     http: 409,
@@ -625,14 +628,14 @@ export const errorCodes = {
     meaning:
       "The backup disk is not mounted, or the server does not answer or refuses the credentials. Earlier backups are intact.",
     remedy:
-      "Mount the disk, or check the URL and the network. To replace a target's keys, repeat `microceph backup target add NAME URL`.",
+      "Mount the disk, or check the URL and the network. To replace the credentials of a backup target, repeat `microceph backup target add NAME URL`.",
   },
   BACKUP_TARGET_FULL: {
     http: 507,
     exit: 1,
     meaning: "The backup target has no free space. Earlier backups are intact.",
     remedy:
-      "Free some space or add a larger target, or store fewer backups with `microceph backup plan --keep RULE` or `--exclude SOURCE`. Then run `microceph backup run`.",
+      "Free some space or add a larger backup target, or store fewer backups with `microceph backup plan --keep RULE` or `--exclude SOURCE`. Then run `microceph backup run`.",
   },
   BACKUP_TARGET_LOCKED: {
     http: 409,
@@ -644,16 +647,16 @@ export const errorCodes = {
     http: 500,
     exit: 1,
     meaning:
-      "Some sources could not be backed up or restored. The remaining sources succeeded, and earlier backups are intact.",
+      "The backup or restore failed for some sources (such as shares or images). It succeeded for all other sources, and earlier backups are intact.",
     remedy:
-      "Remove the cause, and run the command again. To leave a source out of backups, use `microceph backup plan --exclude SOURCE`.",
+      "Fix the reported problem, and run the command again. To leave a source out of backups, use `microceph backup plan --exclude SOURCE`.",
   },
   BACKUP_DAMAGED: {
     http: 500,
     exit: 1,
     meaning: "A part of the backup cannot be read, or differs from the original.",
     remedy:
-      "Back up to another target first. Then repair the repository as the manual describes, and run `microceph backup verify`.",
+      "Back up to another backup target first. Then repair the repository as the manual describes, and run `microceph backup verify`.",
   },
   BACKUP_REFUSED: {
     http: 409,
@@ -661,7 +664,7 @@ export const errorCodes = {
     meaning:
       "The backup cannot be created or restored with this file, passphrase or node. Nothing was changed.",
     remedy:
-      "Check the file and the passphrase. Create backups on a voter, and restore them on a node that belongs to no cluster.",
+      "Check the file and the passphrase. A backup must be created on a voter, and must be restored on a node that is not in a cluster.",
   },
   LOCATE_UNSUPPORTED: {
     http: 409,
@@ -696,7 +699,7 @@ export const errorCodes = {
     exit: 4,
     meaning:
       "Ceph's full ratio was not raised, either because no OSD is full, or because an OSD has too little space left to do so safely.",
-    remedy: "Run `microceph doctor`. Adding a disk and removing a pool both work while the cluster is full.",
+    remedy: "Run `microceph doctor`. Even while the cluster is full, you can add a disk or remove a pool.",
   },
   DAEMON_NEEDED: {
     http: 409,
@@ -718,7 +721,7 @@ export const errorCodes = {
     exit: 4,
     meaning: "The pool cannot be removed because it is in use.",
     remedy:
-      "Disable or remove the service that uses the pool first (`microceph disable rgw --all`, `microceph fs remove NAME`).",
+      "First disable or remove the service that uses the pool (`microceph disable rgw --all`, `microceph fs remove NAME`).",
   },
   SETTING_REFUSED: {
     http: 409,
@@ -726,7 +729,7 @@ export const errorCodes = {
     meaning:
       "This command cannot change the setting. For example, it refuses a Ceph option that ceph.conf or the OSD scheduler would override.",
     remedy:
-      "Use the alternative that the message names. `microceph cluster network show` shows the networks, and `microceph cluster config list` shows the current options.",
+      "Use the alternative given in the message. `microceph cluster network show` shows the networks, and `microceph cluster config list` shows the current options.",
   },
   GATEWAY_NEEDED: {
     http: 503,
@@ -739,7 +742,7 @@ export const errorCodes = {
     http: 409,
     exit: 1,
     meaning:
-      "A configured service could not start on a node, because its port is in use or a program is missing.",
+      "A configured service could not start on a node, because the service's port is in use or a program is missing.",
     remedy:
       "Fix the reported problem, or choose another `--port` or `--target`. The cluster retries periodically until you run `microceph disable` for the service.",
   },

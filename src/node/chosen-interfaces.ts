@@ -37,8 +37,8 @@ export function interfaceProblem(
       all.filter((name) => !chosen.includes(name)),
     );
     const suggestion = meant === undefined ? "" : `; did you mean ${meant}?`;
-    return `--interface names ${missing.join(", ")}, which this host does not have (${list})${suggestion}`;
+    return `--interface specifies ${missing.join(", ")}, which this host does not have (${list})${suggestion}`;
   }
   if (chosen.some((name) => working.includes(name))) return null;
-  return `--interface names ${chosen.join(", ")}, which has no carrier or no address on this host (${list})`;
+  return `--interface specifies ${chosen.join(", ")}, which has no carrier or no address on this host (${list})`;
 }

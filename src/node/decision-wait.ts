@@ -5,7 +5,7 @@ import type { NodeContext } from "./node-context.ts";
 /** Milliseconds without a majority after which a job ends: by then the one that is left of two voters has gone on. */
 export const patienceMs = 120_000;
 const nobody = "a majority of the voters is not reachable, so the cluster cannot make changes";
-const help = "if they are permanently lost, run: microceph cluster recover --dry-run";
+const help = "if the unreachable voters are permanently lost, run: microceph cluster recover --dry-run";
 
 /**
  * For a job that waits for what is decided on a request in the document: it says so when nothing can be decided, and does

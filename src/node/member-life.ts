@@ -190,7 +190,7 @@ export class MemberLife {
     const { settings, node, log, cephNode, lookForPrograms } = this.#deps;
     const { identity, membership, store, events, disks } = node;
     const { cluster } = membership.status();
-    if (cluster === null) throw new Error("a member without a cluster");
+    if (cluster === null) throw new Error("this node is a member, but has no record of its cluster");
     await lookForPrograms();
     this.#cluster = new ClusterRuntime(
       { identity, settings, cluster, handle, founded, contacts },

@@ -45,7 +45,7 @@ export async function checkReset(
     const there = others.find(({ presence }) => presence === "alive" || presence === "suspect");
     if (there !== undefined) {
       refuse(
-        `${there.name} of the cluster ${cluster?.name} is still reachable: run \`microceph cluster leave\` to leave the cluster`,
+        `the member ${there.name} of the cluster ${cluster?.name} is still reachable: run \`microceph cluster leave\` to leave the cluster`,
       );
     }
     if (others.length > 0 && lease.quorum === "ok") {

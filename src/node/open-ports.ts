@@ -45,7 +45,7 @@ async function startCephUnlessClone(
   if (duplicates.stage === "starting") {
     // A clone inherits the program that occupies the port, so its original may be unable to answer a probe.
     if (duplicates.own.moved) {
-      log.error("this machine may be a clone, so Ceph is not started until microcephd can open its ports");
+      log.error("this machine might be a clone, so Ceph is not started until microcephd can open its ports");
       return;
     }
     await discovery.start();
@@ -53,7 +53,7 @@ async function startCephUnlessClone(
     await duplicates.whenChecked();
   }
   if (duplicates.stage !== "running" || stopped.aborted) return;
-  log.error("microcephd cannot open its ports; starting the Ceph daemons of this node before it exits");
+  log.error("microcephd cannot open its ports; it starts the Ceph daemons of this node and then exits");
   const timeout = delay(startTimeoutMs, undefined, { signal: stopped, ref: false }).catch(() => undefined);
   await Promise.race([startCeph(), timeout]);
 }

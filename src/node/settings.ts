@@ -96,7 +96,7 @@ The MicroCeph Mesh daemon discovers other nodes, joins or creates a cluster, and
   --extra-ceph-config FILE ceph.conf fragment that overrides the generated configuration
   --runner KIND            How Ceph's daemons run: "process", or "systemd" for one systemd service each
                            (default: process; env: MICROCEPH_RUNNER)
-  --run-as USER            User of Ceph's daemons from their next start on: "unprivileged" or "root"
+  --run-as USER            User that Ceph's daemons run as after their next start: "unprivileged" or "root"
                            (default: unprivileged; always root in the snap)
   --log-level LEVEL        error, warn, info or debug (default: info; env: MICROCEPH_LOG_LEVEL)
   --settings FILE          Read the environment variables above from FILE; MICROCEPH_OPTIONS in that file
@@ -136,7 +136,10 @@ function interfaceNames(lists: readonly string[]): string[] {
   const names = lists.flatMap((list) => list.split(",")).map((name) => name.trim());
   const wrong = names.find((name) => !/^[^\s/]+$/.test(name) || Buffer.byteLength(name) > 15);
   if (wrong === undefined) return names;
-  throw new MicrocephError("USAGE", `--interface must name interfaces, such as eth0,eth1, not "${wrong}"`);
+  throw new MicrocephError(
+    "USAGE",
+    `--interface must be a list of interface names, such as eth0,eth1, not "${wrong}"`,
+  );
 }
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -223,7 +226,7 @@ function settingsOf(args: readonly string[], environment: Environment): DaemonSe
   if (!stateDir.startsWith("/") || Buffer.byteLength(stateDir) > longestStateDir) {
     throw new MicrocephError(
       "USAGE",
-      `--state-dir must be an absolute path of at most ${longestStateDir} bytes, because it contains Unix sockets`,
+      `--state-dir must be an absolute path of at most ${longestStateDir} bytes, because the directory contains Unix sockets, whose path length is limited`,
     );
   }
   const lobbyPort = wholeNumber(values["lobby-port"], "--lobby-port", 7443, 1, 65_535);

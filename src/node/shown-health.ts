@@ -5,7 +5,7 @@ const beforeCeph = new Map([
   ["LINK_BROKEN", "some members cannot reach each other"],
   ["DUPLICATE_RUNNING", "two machines are running as the same member"],
   ["MONITOR_ROLLED_BACK", "the monitors have older maps than the OSDs"],
-  ["DISK_KEY_LOST", "an encrypted OSD cannot be unlocked after a restart"],
+  ["DISK_KEY_LOST", "an encrypted OSD will stay locked after its next restart"],
   ["OSD_DOWN", "an OSD is not running"],
   ["OSD_FAILING", "an OSD is failing"],
   ["SERVICE_NOT_ANSWERING", "a service does not answer"],

@@ -16,10 +16,10 @@ const etcdEnds: Readonly<Record<string, string>> = { "3.4": "2025-05-15" };
 /** Faults that lose or change data, each with the first version without it. */
 const etcdFaults = [
   // etcd-io/etcd#13766
-  { from: [3, 5, 0], to: [3, 5, 3], what: "may lose writes when it is killed" },
+  { from: [3, 5, 0], to: [3, 5, 3], what: "might lose writes when it is killed" },
   // The etcd-dev announcement of 3.4.22 and 3.5.6.
-  { from: [3, 4, 21], to: [3, 4, 22], what: "may diverge from the other voters after a restart" },
-  { from: [3, 5, 5], to: [3, 5, 6], what: "may diverge from the other voters after a restart" },
+  { from: [3, 4, 21], to: [3, 4, 22], what: "might diverge from the other voters after a restart" },
+  { from: [3, 5, 5], to: [3, 5, 6], what: "might diverge from the other voters after a restart" },
 ] as const;
 
 /**
@@ -40,7 +40,7 @@ export function supportProblem(
   }
   // Ceph issue 73997.
   if (program === "ceph" && major === 20 && minor === 2 && patch === 0) {
-    return `Ceph ${version} may lose CephFS data when clients use read affinity (read_from_replica). Turn that off, or install 20.2.1 or later.`;
+    return `Ceph ${version} might lose CephFS data when clients use read affinity (read_from_replica). Turn read affinity off, or install 20.2.1 or later.`;
   }
   const ended = program === "ceph" ? cephEnds[major] : etcdEnds[`${major}.${minor}`];
   if (ended === undefined || today <= ended) return undefined;
@@ -66,5 +66,5 @@ const unsignedContentTypeFixes: Readonly<Record<string, string>> = { "19.2.6": "
 export function gatewayFault(version: string): string | undefined {
   const fixed = unsignedContentTypeFixes[version];
   if (fixed === undefined) return undefined;
-  return `The S3 gateway of Ceph ${version} rejects an upload with 403 if its Content-Type header is not signed, which is common with presigned URLs. Sign that header or omit it. Ceph ${fixed} fixes this.`;
+  return `The S3 gateway of Ceph ${version} rejects an upload with HTTP status 403 if the upload's Content-Type header is not signed, which is common with presigned URLs. Sign that header or omit it. Ceph ${fixed} fixes this.`;
 }

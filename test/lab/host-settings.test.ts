@@ -50,7 +50,7 @@ labSuite("a host that is set up wrongly", () => {
   it("a missing interface is named, with the interfaces that the host has", async () => {
     await restart("--interface eht0");
     const problem =
-      /--interface names eht0, which this host does not have \(its interfaces are: .*eth0.*did you mean eth0\?/;
+      /--interface specifies eht0, which this host does not have \(its interfaces are: .*eth0.*did you mean eth0\?/;
     expect(await cluster.run("n1", "mesh", "status")).toMatch(problem);
     expect((await cluster.cli("n1", "cluster", "bootstrap")).stderr).toMatch(problem);
   });

@@ -46,7 +46,7 @@ labSuite("a cluster that shrinks from three monitors to one", () => {
         const removals = (await cluster.journal(node)).filter(({ kind }) => kind === "ceph.mon-out");
         const plan = await cluster.run(node, "plan");
         note({ removals, plan });
-        if (plan.includes("may have committed a change")) return true;
+        if (plan.includes("might have committed a change")) return true;
         return removals.some(({ state, reason }) => state === "done" && reason.includes("continues alone"));
       },
       slowly,

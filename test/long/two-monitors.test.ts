@@ -126,7 +126,7 @@ labSuite("a cluster on its way between one monitor and three", () => {
       slowly,
     );
     // The power may have failed in the middle of a commit. Then the peon waits for an operator, as the next test shows.
-    if (removal.state === "abandoned") expect(removal.reason).toContain("may have committed a change");
+    if (removal.state === "abandoned") expect(removal.reason).toContain("might have committed a change");
     else expect(await cluster.ceph(peon, "config-key", "get", "kept")).toBe("before the leader failed");
     await powerOn(leader);
     await quorumOf(peon, 3);
@@ -157,7 +157,7 @@ labSuite("a cluster on its way between one monitor and three", () => {
       async (note) => {
         const plan = await cluster.run(peon, "plan");
         note(plan);
-        return plan.includes("may have committed a change") && plan.includes(advice);
+        return plan.includes("might have committed a change") && plan.includes(advice);
       },
       slowly,
     );

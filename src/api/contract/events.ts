@@ -34,7 +34,7 @@ export const eventData = {
     })
     .describe(
       "some events are missing from the stream. The reason is `not-kept` (the events are too old), `unknown-number` (this node never issued the requested sequence number), " +
-        "`crash` (the events were lost when this daemon crashed) or `origin` (the node that reported the events no longer stores them, and the sequence numbers belong to that node)",
+        "`crash` (the events were lost when this daemon crashed) or `origin` (the node that reported the events no longer stores them). With `origin`, the sequence numbers refer to the reporting node's stream",
     ),
   "peer.seen": z
     .object({ peer, name: z.string().max(64), address: z.string().max(64), state: z.string().max(16) })
@@ -67,7 +67,7 @@ export const eventData = {
       agent: peer.nullable(),
       at: time.describe("when the record was written, according to the clock of the node that wrote it"),
     })
-    .describe("a decision was opened, renumbered or closed"),
+    .describe("a decision (a planned change to the cluster) was opened, renumbered or closed"),
   "voter.seated": subject.describe("the member became a voter"),
   "voter.lost": subject.describe("a voter lost its etcd data, so the cluster is adding it as a voter again"),
   "osd.added": osd.describe("the OSD is in Ceph's map"),

@@ -31,7 +31,9 @@ export type Recovery = Shape<typeof recovery>;
 export const cephHealth = z.object({
   status: z
     .enum(["HEALTH_OK", "HEALTH_WARN", "HEALTH_ERR"])
-    .describe("Ceph's health status, or a worse one if the members detect a fault before Ceph does"),
+    .describe(
+      "Ceph's health status; worse than Ceph reports if the members have detected a fault that Ceph has not detected yet",
+    ),
   checks: z.array(z.object({ code: z.string(), severity: z.string(), summary: text })),
   asOf: time,
   answers: z

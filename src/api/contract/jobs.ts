@@ -18,7 +18,10 @@ export const job = z
       .object({
         code: z.string(),
         message: z.string(),
-        hint: z.string().optional().describe("what to do, if more specific than the remedy of the code"),
+        hint: z
+          .string()
+          .optional()
+          .describe("advice for this particular failure, if the error code's standard remedy is too general"),
       })
       .nullable(),
     createdAt: time,

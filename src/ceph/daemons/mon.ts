@@ -377,7 +377,7 @@ export async function setMonAside(deps: DaemonDeps, handle: Handle): Promise<voi
     await syncDirectory(dirname(home));
     return;
   }
-  throw new MicrocephError("DISK_IN_USE", `cannot rename ${home}: too many old monitor stores are kept`);
+  throw new MicrocephError("DISK_IN_USE", `cannot rename ${home}: too many old monitor stores exist`);
 }
 
 /** Stores that were set aside: they have the keys of the cluster. */

@@ -162,9 +162,13 @@ export async function adoptOsd(deps: DaemonDeps, found: FoundOsd, tools: AdoptTo
   await syncDirectory(work);
   await rename(work, home).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "ENOTEMPTY" && error.code !== "EEXIST") throw error;
-    throw new MicrocephError("DISK_IN_USE", `${home} already contains other data; move it away first`, {
-      data: { path: home, osd },
-    });
+    throw new MicrocephError(
+      "DISK_IN_USE",
+      `${home} already contains other data; move that data elsewhere first`,
+      {
+        data: { path: home, osd },
+      },
+    );
   });
   await syncDirectory(dirname(home));
 }

@@ -67,7 +67,11 @@ async function reportOsd(deps: Pick<DaemonDeps, "paths" | "runner">, osd: LocalO
     return { ...osd, state, reason: gone === null ? null : `${gone} is missing` };
   }
   if (gone === null && (await isLocked(deps, osd))) {
-    return { ...osd, state, reason: "locked: waiting for the monitors, which store its encryption key" };
+    return {
+      ...osd,
+      state,
+      reason: "locked: waiting for the monitors, which store the OSD's encryption key",
+    };
   }
   const said = await lastComplaint(deps, unit);
   const parts = [status?.reason ?? "was not started", gone === null ? null : `${gone} is missing`, said];

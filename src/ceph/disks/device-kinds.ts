@@ -23,7 +23,7 @@ export function namedOnlyReason({ name }: BlockDevice): string | null {
   const kind = virtualKinds.find(([pattern]) => pattern.test(name))?.[1];
   return kind === undefined
     ? null
-    : `is ${kind}, which is used only if you name it in \`microceph disk add\``;
+    : `is ${kind}, which is used only if you pass its path to \`microceph disk add\``;
 }
 
 /** The devices that may be searched for the store of an OSD. A device in use, such as one path of a multipath device, holds none. */

@@ -75,12 +75,14 @@ export async function encryptionSupport({ run }: LuksDeps): Promise<EncryptionSu
       return no("dmsetup is not installed; install the package dmsetup");
     }
     return no(
-      "the kernel has no device mapper, or this node may not use it; load it with: modprobe dm_mod dm_crypt",
+      "the kernel has no device mapper, or this node is not allowed to use it; load the kernel modules with: modprobe -a dm_mod dm_crypt",
     );
   }
   return /^crypt\s/m.test(targets)
     ? { supported: true }
-    : no("the kernel's device mapper has no crypt target; load it with: modprobe dm_crypt");
+    : no(
+        "the kernel's device mapper has no encryption support (dm-crypt); load the kernel module with: modprobe dm_crypt",
+      );
 }
 
 /**
@@ -164,7 +166,7 @@ export async function luksOpen({ run }: LuksDeps, device: string, name: string, 
     if (open === (await identifyStore(device)).luks) return;
     throw new MicrocephError(
       "DISK_IN_USE",
-      `${mappingPath(name)} is mapped to a disk other than ${device}; when it is no longer in use, run: cryptsetup close ${name}`,
+      `${mappingPath(name)} is mapped to a disk other than ${device}; when that mapping is no longer in use, run: cryptsetup close ${name}`,
       { data: { path: device, name, header: open } },
     );
   }

@@ -61,7 +61,7 @@ export function drainHold(
     const cause =
       fullest.fill > nearfull
         ? overfullText(fullest, nearfull)
-        : `osd.${fullest.id} would be ${percent(fullest.fill)} full, and the removal resumes only below ${percent(limit)}`;
+        : `osd.${fullest.id} would be ${percent(fullest.fill)} full, and the removal resumes only when this forecast is below ${percent(limit)}`;
     return {
       kind: "too-full",
       reason: `${cause}. Add a disk to ${fullest.host ?? "the cluster"}, or delete data`,

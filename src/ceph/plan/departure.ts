@@ -38,7 +38,7 @@ export function planDepartures(facts: DepartureFacts): DeparturePlan {
           : facts.etcd.includes(handle)
             ? "is still a voter"
             : facts.monitors === null
-              ? "may still have a monitor, which cannot be checked because Ceph's monitors do not answer"
+              ? "might still have a monitor; this cannot be checked because Ceph's monitors do not answer"
               : facts.monitors.includes(handle)
                 ? "still has a monitor"
                 : osds.length > 0

@@ -51,7 +51,7 @@ export function shortageText(profile: ErasureProfile, disks: readonly number[], 
   const total = disks.reduce((sum, count) => sum + count, 0);
   return disks.length < fewestPlaces
     ? `erasure coding ${profileText(profile)} needs ${shards} ${kind}, but the cluster has ${total}`
-    : `erasure coding ${profileText(profile)} needs ${kind} on ${shards} hosts to keep working when one fails, but they are on ${counted(disks.length, "host")}`;
+    : `erasure coding ${profileText(profile)} needs ${kind} on ${shards} hosts to keep working when one host fails, but the cluster has ${kind} on only ${counted(disks.length, "host")}`;
 }
 
 /**

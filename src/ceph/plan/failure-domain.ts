@@ -113,7 +113,7 @@ export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): Crush
     return spec.downgrade
       ? down(to, `an operator set the failure domain to ${to}`)
       : stay(
-          `changing the failure domain from ${current} to ${to} tolerates fewer failures and needs confirmation`,
+          `the change of the failure domain from ${current} to ${to} needs confirmation, because the cluster would tolerate fewer failures`,
         );
   }
   const count = bucketsOf(facts.osds, to).size;
@@ -122,19 +122,20 @@ export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): Crush
     return late() ?? stay("the failure domain remains host, because no running OSD is in a zone");
   if (count < fewestPlaces)
     return (
-      late() ?? stay(`OSDs are running on ${counted(count, to)}, but at least ${fewestPlaces} are needed`)
+      late() ??
+      stay(`OSDs are running on ${counted(count, to)}, but at least ${fewestPlaces} ${to}s are needed`)
     );
   const without = to === "rack" ? facts.osds.find(({ rack }) => rack === null) : undefined;
   if (without)
     return (
       late() ??
       stay(
-        `${without.host} has no zone, and each zone is a rack in Ceph, so its OSDs would receive no data if replicas were spread over racks`,
+        `${without.host} has no zone, so its OSDs would receive no data if replicas were spread over racks (each zone is a rack in Ceph)`,
       )
     );
   if (facts.stableMs < limits.settleMs)
     return stay(
-      `the set of ${to}s with OSDs has just changed; waiting for further changes before the failure domain is updated`,
+      `the set of ${to}s with OSDs has just changed; the failure domain is updated when that set has stopped changing`,
     );
   // All of ours, so that a pool which missed an earlier step is taken along.
   const pools = ours.filter((pool) => pool.rule !== ourRules[to] && pool.size <= count);

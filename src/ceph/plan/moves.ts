@@ -80,7 +80,7 @@ export function planRenumbering(facts: RenumberFacts): RenumberPlan {
   const names = moved.map(({ name }) => name).join(", ");
   if (isMajority(present.length - moved.length)) {
     return wait(
-      `the address of ${names} changed; waiting for the monitors whose addresses are unchanged to answer, because they can update the monitor map`,
+      `the address of ${names} changed; waiting for an answer from the monitors that kept their addresses, because they can update the monitor map`,
     );
   }
   if (!isMajority(present.length)) {
@@ -96,7 +96,7 @@ export function planRenumbering(facts: RenumberFacts): RenumberPlan {
   const publicNetwork = sharedNetwork(facts, present);
   if (publicNetwork === undefined) {
     return wait(
-      `the address of ${names} changed; the monitors cannot switch addresses automatically, because their hosts have no new subnet in common. Restore the old network, or name the new subnet: microceph cluster network set --public SUBNET --move`,
+      `the address of ${names} changed; the monitors cannot switch addresses automatically, because their hosts have no new subnet in common. Restore the old network, or specify the new subnet: microceph cluster network set --public SUBNET --move`,
     );
   }
   const places = monitors.map(({ name }) => {
@@ -153,7 +153,7 @@ export function planRebuild(facts: RenumberFacts & { readonly lost: ReadonlySet<
   const publicNetwork = sharedNetwork(facts, left);
   if (publicNetwork === undefined)
     return wait(
-      "the remaining monitor hosts share no subnet that Ceph may use; restore their addresses in the public network",
+      "the surviving monitor hosts have no subnet in common that Ceph is allowed to use; restore their addresses in the public network",
     );
   const places = left.map(({ handle, peer, addresses }) => ({
     ...{ name: handle, peer },

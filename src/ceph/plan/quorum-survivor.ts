@@ -84,9 +84,9 @@ export function obstacleToContinuing(
     store.monitors.includes(survivor) &&
     store.monitors.includes(lost);
   if (store.isSynchronizing || !isPair) {
-    return `the monitor ${survivor} cannot continue alone, because it has not copied all data from the monitor ${lost}; start ${lost} again, or if it is permanently lost, run: microceph cluster recover --monitors-from-osds --dry-run`;
+    return `the monitor ${survivor} cannot continue alone, because it has not copied all data from the monitor ${lost}; start ${lost} again, or if ${lost} is permanently lost, run: microceph cluster recover --monitors-from-osds --dry-run`;
   }
   const hasLed = store.electsByRank && store.monitors[0] === survivor;
   if (hasLed || !store.hasOpenProposal || pair.declaredDead) return null;
-  return `the monitor ${survivor} cannot continue alone, because the monitor ${lost} may have committed a change that ${survivor} has not received; start ${lost} again, or if it is permanently lost, run: microceph cluster remove ${shellWord(lost)} --dead`;
+  return `the monitor ${survivor} cannot continue alone, because the monitor ${lost} might have committed a change that ${survivor} has not received; start ${lost} again, or if ${lost} is permanently lost, run: microceph cluster remove ${shellWord(lost)} --dead`;
 }

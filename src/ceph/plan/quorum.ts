@@ -129,7 +129,9 @@ export function planQuorum(facts: QuorumFacts): QuorumPlan {
   if (monitors) return planned(monitors);
   const voter = voterTooMany(facts, facts.monitors ?? [], target, reasons);
   if (voter?.peer === facts.self) {
-    reasons.push("the leader must hand the leadership to another voter before it can stop being a voter");
+    reasons.push(
+      "the leader cannot give up its voter role until it has handed the leadership to another voter",
+    );
     return { ...planned(null), handOver: true };
   }
   if (!voter && facts.monitors && reasons.length === 0)

@@ -112,7 +112,7 @@ export function releaseWarnings({ daemons, installed }: RollingFacts): string[] 
   if (!reaches21) return [];
   return [
     "MicroCeph Mesh has not been tested with Ceph 21 or later.",
-    "Ceph 21 doubles the default number of placement groups per OSD, so pools may split and move data after the upgrade. If your OSDs have less than 4 GiB of memory each, first run: microceph cluster config set mon_target_pg_per_osd 100",
+    "Ceph 21 doubles the default number of placement groups per OSD, so Ceph might split placement groups and move data after the upgrade. If your OSDs have less than 4 GiB of memory each, first run: microceph cluster config set mon_target_pg_per_osd 100",
   ];
 }
 

@@ -74,7 +74,7 @@ export function planDaemons(facts: DaemonFacts): DaemonStep[] {
     const need =
       lost.length > 0
         ? `the ${type} on ${lost.join(", ")} is lost and needs a replacement`
-        : `the cluster should have ${counted(have.length + missing, `${type} daemon`)}, and had ${have.length}`;
+        : `the cluster should have ${counted(have.length + missing, `${type} daemon`)}, but had ${have.length}`;
     for (const member of free.slice(0, wanted)) {
       const reason = isTarget(member) ? `an operator enabled ${type} on ${member.handle}` : need;
       steps.push({ type, peer: member.peer, handle: member.handle, reason });

@@ -81,7 +81,7 @@ export class Agent {
     if (!step)
       throw new MicrocephError(
         "USAGE",
-        `this node's version does not support the cluster's decisions of the kind ${order.kind}`,
+        `this node's version of MicroCeph Mesh does not support the cluster's decisions of the kind ${order.kind}`,
       );
     const verdict = this.#deps.fence.check(order.entry, order.number);
     if (verdict.verdict === "done") return verdict.result;

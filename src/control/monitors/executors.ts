@@ -181,7 +181,7 @@ export function cephExecutors(
         // This is safe even if the node is alive, because its agent confirms before each irreversible action that the
         // entry is open.
         if (entry.kind === kinds.voter) await deps.voters.takeOut(voterBody.parse(entry.body).handle, signal);
-        return agentGone("the node that was to carry out the decision was declared dead or was removed");
+        return agentGone("the node responsible for the decision was declared dead or was removed");
       }
       try {
         return await executor(entry, signal);
@@ -189,7 +189,7 @@ export function cephExecutors(
         if (!isMicrocephError(error, "STALE_DECISION") || signal.aborted) throw error;
         return withdraw(
           entry,
-          "the node that was to carry out the decision confirmed that it will not do so",
+          "the node responsible for the decision confirmed that it will not execute the decision",
           signal,
         );
       }

@@ -201,7 +201,7 @@ async function refuseWhileRunning(node: CephNode): Promise<void> {
   if ((await monState(node.deps, node.handle)) === undefined) return;
   throw new MicrocephError(
     "RECOVERY_REFUSED",
-    `the monitor ${node.handle} is still running, and its data is more complete than a monitor rebuilt from the OSDs would be. Bring the other monitors back, or declare their hosts lost`,
+    `the monitor ${node.handle} is still running, and it has more complete data than a rebuild from the OSDs could recover. Bring the other monitors back, or declare their hosts lost`,
   );
 }
 

@@ -100,7 +100,7 @@ function assertStrongHash(certificate: X509Certificate): void {
   const hash = /md5|sha1/i.exec(certificate.signatureAlgorithm ?? "")?.[0];
   if (hash === undefined || certificate.subject === certificate.issuer) return;
   throw usage(
-    `the certificate of ${nameOf(certificate)} is signed with ${hash.toUpperCase()}, which is too weak: have it signed with SHA-256, or leave it out of the chain`,
+    `the certificate of ${nameOf(certificate)} is signed with ${hash.toUpperCase()}, which is too weak: have the certificate signed with SHA-256, or leave it out of the chain`,
   );
 }
 

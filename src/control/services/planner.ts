@@ -110,7 +110,7 @@ async function storageObstacle(
   const minSize = isTwoHosts ? twoHostTarget.minSize : minSizeFor(size);
   if (isFirstDaemon && (await isLayoutChanging(ceph, deps, call))) {
     deps.later(layoutPollMs);
-    return "the gateways are waiting for the cluster to choose how many replicas their pools keep, and where";
+    return "the gateways are waiting for the cluster to choose the number and placement of replicas for the gateway pools";
   }
   if (liveOsds(await ceph.osdTree(call)).length >= minSize) return null;
   deps.later(pollIntervalMs);

@@ -147,7 +147,10 @@ export class Dialer {
     target.failures = 0;
     if (target.dialing === undefined) this.#dialSoon(target);
     // The round that runs has the old addresses: it is given up for one with the new.
-    else target.dialing.abort(new Error("there are newer addresses"));
+    else
+      target.dialing.abort(
+        new Error("the connection attempt was cancelled, because the member has newer addresses"),
+      );
   }
 
   #schedule(target: Target, delayMs: number): void {
@@ -207,11 +210,11 @@ export class Dialer {
       if (index > 0) await sleep(index * staggerMs, undefined, { signal: controller.signal, ref: false });
       const connection = await this.#deps.dial(endpoint, peer, controller.signal);
       if (won || controller.signal.aborted) {
-        cutConnection(connection, "another attempt was faster");
-        throw new Error("another attempt was faster");
+        cutConnection(connection, "another connection attempt to the member succeeded first");
+        throw new Error("another connection attempt to the member succeeded first");
       }
       won = true;
-      controller.abort(new Error("another attempt was faster"));
+      controller.abort(new Error("another connection attempt to the member succeeded first"));
       return endpoint;
     };
     return Promise.any(endpoints.map(attempt));

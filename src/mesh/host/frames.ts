@@ -46,6 +46,7 @@ function encodeLength(length: number): Uint8Array {
 
 /** A RangeError asks for another byte. */
 function decodeLength(bytes: { readonly byteLength: number; subarray(): Uint8Array }): number {
-  if (bytes.byteLength < lengthBytes) throw new RangeError("the length is not complete yet");
+  if (bytes.byteLength < lengthBytes)
+    throw new RangeError("the frame's length prefix has not been fully received yet");
   return Buffer.from(bytes.subarray()).readUInt32BE();
 }

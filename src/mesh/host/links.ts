@@ -195,7 +195,7 @@ export class Links {
       this.#deps.log.debug({ peer }, "closed a duplicate connection to a member");
       const timer = setTimeout(() => {
         this.#timers.delete(timer);
-        cutLink(link, "another connection is kept");
+        cutLink(link, "this connection duplicates another connection to the member");
       }, retireMs);
       timer.unref();
       this.#timers.add(timer);

@@ -288,8 +288,9 @@ export class MeshHost {
       if (!this.#roster.admits(peer) || !wants(peer)) this.#dialer.forget(peer);
     }
     for (const peer of this.#links.all()) {
-      if (!this.#roster.admits(peer)) this.#links.cut(peer, "no longer a member");
-      else if (!wants(peer)) this.#links.release(peer, "no longer a neighbour");
+      if (!this.#roster.admits(peer)) this.#links.cut(peer, "the peer is no longer a member");
+      else if (!wants(peer))
+        this.#links.release(peer, "this node no longer needs a direct connection to the member");
     }
     for (const contact of this.#roster.contacts()) {
       if (wants(contact.peer)) this.#dialer.want(contact.peer, endpointsOf(contact));

@@ -273,6 +273,6 @@ async function hangUp(connection: Connection): Promise<void> {
   try {
     await connection.close({ signal: AbortSignal.timeout(500) });
   } catch {
-    cutConnection(connection, "did not close in time");
+    cutConnection(connection, "the connection did not close in time");
   }
 }

@@ -23,7 +23,7 @@ export const unseenMs = 600_000;
 export const maxReservations = 8;
 
 const routineWaits = {
-  windowClosed: "its join window is closed: run `microceph mesh join` on that node to open it",
+  windowClosed: "the node's join window is closed: run `microceph mesh join` on that node to open it",
   closed: "admission is closed",
   unapproved: "waiting for approval: run `microceph mesh approve`",
   queued: "other nodes are being admitted first",
@@ -186,7 +186,7 @@ function whyNot(draft: Draft, facts: AdmissionFacts, node: SeenNode, ours: boole
   if (!ours) {
     if (!report.windowOpen) return routineWaits.windowClosed;
     if (report.joining !== null && report.joining !== cluster.id)
-      return "another cluster was chosen on the node with `microceph mesh join`";
+      return "an operator chose another cluster for the node by running `microceph mesh join`";
     if (!isFreeForUs(node, facts)) {
       draft.conflicts.push({
         kind: "two-clusters",

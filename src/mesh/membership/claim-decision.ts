@@ -73,13 +73,14 @@ function decideWhileClaimed(held: HeldClaim, claim: HeldClaim): ClaimDecision {
 
 function decideWhileFounding(facts: ClaimFacts, own: ClusterId, claim: HeldClaim): ClaimDecision {
   if (claim.by === "member") return decideWhileFresh(facts, claim);
-  if (claim.cluster === own) return refuse("not-fresh", "the node is creating that cluster itself");
+  if (claim.cluster === own)
+    return refuse("not-fresh", "the node is itself creating the cluster that it was invited to join");
   // Two provisional founders: the higher PeerId yields, by the same write that accepts the claim.
   return claim.founder < facts.self
     ? decideWhileFresh(facts, claim)
     : refuse(
         "not-fresh",
-        "the node is creating its own cluster, which takes precedence because that node's ID is lower",
+        "the node is creating its own cluster, which takes precedence because the node has a lower ID than the inviting node",
       );
 }
 
@@ -88,7 +89,10 @@ function decideWhileFresh(facts: ClaimFacts, claim: HeldClaim): ClaimDecision {
   if (facts.joining !== null) {
     return facts.joining === claim.cluster
       ? { answer: "hold", claim }
-      : refuse("not-this-cluster", "another cluster was chosen on the node with `microceph mesh join`");
+      : refuse(
+          "not-this-cluster",
+          "an operator chose another cluster for the node by running `microceph mesh join`",
+        );
   }
   const others = facts.clusters.filter((cluster) => cluster !== claim.cluster);
   if (claim.by === "member") {

@@ -73,7 +73,7 @@ export class ClaimedRole implements Role {
     if (!claim.confirmed)
       return `this node has agreed to join ${cluster}, which ${who} is creating${silence}`;
     return (
-      `this node has committed to ${cluster} and is waiting to be admitted by its founder ${who}${silence}${answer}; ` +
+      `this node has committed to ${cluster} and is waiting to be admitted by the cluster's founder ${who}${silence}${answer}; ` +
       "if the founder is permanently lost, run `microceph mesh release` here"
     );
   }

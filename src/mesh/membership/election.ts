@@ -57,7 +57,7 @@ export function electFounder(facts: ElectionFacts): Election {
   }
   if (cluster?.members.length === 0)
     return wait(
-      `cluster ${cluster.name} (${cluster.id}) cannot admit this node, because the certificates of its members have expired. Start a majority of its voters, which renews the certificates. If the voters are already running, check the clocks`,
+      `cluster ${cluster.name} (${cluster.id}) cannot admit this node, because the certificates of its members have expired. Start a majority of that cluster's voters, so that they can renew the certificates. If the voters are already running, check the clocks`,
     );
   if (cluster !== undefined)
     return wait(
@@ -85,7 +85,7 @@ export function electFounder(facts: ElectionFacts): Election {
     const places = peers.map((one) => `${nameOf(one)} in ${placesOf(one.greeting.networks)}`).join(", ");
     const own = placesOf(ownNetworks(facts.interfaces));
     return wait(
-      `a new cluster needs ${expect} nodes in one subnet, but no subnet contains that many (this node is in ${own}; seen: ${places}); check their addresses and prefixes, or specify a network that contains them all: \`microceph cluster bootstrap --public-network CIDR\``,
+      `a new cluster needs ${expect} nodes in one subnet, but no subnet contains that many (this node is in ${own}; seen: ${places}); check the nodes' addresses and prefix lengths, or specify a network that contains all the nodes: \`microceph cluster bootstrap --public-network CIDR\``,
     );
   }
   const group = peers.filter(({ peer }) => choice.nodes.includes(peer));

@@ -83,7 +83,7 @@ export class FounderRole implements Role {
     this.#attempt = null;
     if (attempt === null || attempt.cluster !== cluster) return;
     for (const peer of attempt.participants.keys()) {
-      this.#context.background("release of a claim", async () => {
+      this.#context.background("withdrawing an invitation to join the new cluster", async () => {
         await this.#context.ask(peer, {
           v: lobbyVersion,
           kind: "release",

@@ -180,7 +180,10 @@ export function parseNetworks(list: string): string[] {
   const subnets = parts.map((part) => {
     const subnet = subnetOf(part);
     if (subnet !== undefined && !part.includes("%")) return subnet;
-    throw new MicrocephError("USAGE", `"${part.slice(0, 60)}" is not a subnet, such as 192.0.2.0/24`);
+    throw new MicrocephError(
+      "USAGE",
+      `"${part.slice(0, 60)}" is not a subnet; use a value such as 192.0.2.0/24`,
+    );
   });
   if (new Set(subnets.map(({ family }) => family)).size > 1) {
     throw new MicrocephError("USAGE", `${list}: the subnets must be all IPv4 or all IPv6`);

@@ -350,7 +350,7 @@ export class PresenceCore {
   #believe(peer: PeerId, member: PresenceMember, told: Rumour, now: number): PresenceChange[] {
     const mayRefute = told.kind === "failed" && this.#clock.now - member.accusedAt < this.#timings.refuteMs;
     if (!mayRefute || member.state === "failed") {
-      return this.#enter(peer, member, told.kind, now, "reported by other members");
+      return this.#enter(peer, member, told.kind, now, "other members reported this state");
     }
     this.#mayRefute.add(peer);
     return this.#enter(peer, member, "suspect", now, "other members report that the member has failed");

@@ -260,7 +260,7 @@ export class Presence {
       this.#core.witnessSilent();
       this.#deps.log.trace(
         { peer: witness, about, error: messageOf(error) },
-        "a member that was asked to probe another member did not answer",
+        "a member did not answer this node's request to probe another member",
       );
     }
   }

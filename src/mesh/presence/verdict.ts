@@ -28,7 +28,7 @@ export function verdictOn(peer: PeerId, member: PresenceMember, facts: VerdictFa
     if (told.kind === "failed" || told.kind === "left") {
       return {
         to: told.kind,
-        reason: "reported by other members, and the member does not answer this node either",
+        reason: "other members report that the member is offline, and it does not answer this node either",
         rumour: told,
       };
     }

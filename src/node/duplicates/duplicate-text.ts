@@ -10,7 +10,7 @@ export function startupObstacle(guard: DuplicateGuard): string | null {
   if (stage === "running") return null;
   if (blockedBy !== null) {
     const { address } = guard.duplicates.find(isActiveMember) ?? blockedBy;
-    return `this machine is a duplicate of the member ${blockedBy.name} at ${address}, so it starts no Ceph daemon. To make it a new node, run ${resetCommand} here. To let it replace the other machine, power that machine off for good and run \`microceph cluster unblock\` here`;
+    return `this machine is a duplicate of the member ${blockedBy.name} at ${address}, so it starts no Ceph daemon. To make this machine a new node, run ${resetCommand} here. To let this machine replace the other machine, power the other machine off for good and run \`microceph cluster unblock\` here`;
   }
   if (guard.hasNetwork)
     return "this node is checking that no other machine has its identity before it starts Ceph";
@@ -32,5 +32,5 @@ export function runningDuplicateText(guard: DuplicateGuard, other: Duplicate): s
   const { lastStart } = guard.own;
   const later = lastStart > other.lastStart ? "this machine" : `the machine at ${other.address}`;
   const hint = lastStart === other.lastStart ? "" : ` (${later} booted later)`;
-  return `this machine and the machine at ${other.address} are both running as the same member, which endangers its data. Power off the clone now${hint}, or run ${resetCommand} on the clone`;
+  return `this machine and the machine at ${other.address} are both running as the same member, which endangers that member's data. Power off the clone now${hint}, or run ${resetCommand} on the clone`;
 }

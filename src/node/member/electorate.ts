@@ -41,7 +41,7 @@ export function requireElectable(
   if (barred === undefined) return;
   throw new MicrocephError(
     "WISH_CONFLICT",
-    `${barred.name} is not allowed to be a voter or run a monitor; to change that, run \`microceph mesh setting set ${votersSetting}\` on a voter`,
+    `${barred.name} is not allowed to be a voter or run a monitor; to change that, run \`microceph mesh setting set ${votersSetting} NODE1,NODE2,NODE3\` on a voter`,
     { data: { node: barred.name } },
   );
 }
@@ -90,8 +90,8 @@ export async function takeElectorate(
   const by = runtime.journal.members().get(from)?.handle ?? "a voter";
   const reason =
     peers === null
-      ? `any member may be a voter, as requested by ${by}`
-      : `${counted(peers.length, "member")} may be voters, as requested by ${by}`;
+      ? `any member is allowed to be a voter, as requested by ${by}`
+      : `the voter role is restricted to ${counted(peers.length, "member")}, as requested by ${by}`;
   await runtime.voter.decide({ kind: electorateKind, body: { peers }, agent: null, reason });
 }
 
@@ -100,6 +100,6 @@ function requireVote(runtime: KnowsMembers, from: PeerId): void {
   const voters = runtime.voters().flatMap((peer) => runtime.journal.members().get(peer)?.handle ?? []);
   throw new MicrocephError(
     "SETTING_REFUSED",
-    `only a voter can change which members may be voters: run this command on ${voters.sort().join(" or ")}`,
+    `only a voter can change which members are allowed to be voters: run this command on ${voters.sort().join(" or ")}`,
   );
 }

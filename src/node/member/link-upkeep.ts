@@ -86,7 +86,8 @@ export class LinkUpkeep {
     const signal = AbortSignal.any([this.#stop.signal, over.signal]);
     electWithout(silent, { ask: this.#askMonitor, isReached: () => presence.isReached(peer), signal })
       .then((called) => {
-        if (called) log.info({ silent }, "the monitors formed a new quorum without an unresponsive host");
+        if (called)
+          log.info({ silent }, "the monitors formed a new quorum that excludes the unresponsive host");
       })
       .catch((error) =>
         log.debug({ error: messageOf(error) }, "could not start an election among the monitors"),

@@ -101,7 +101,7 @@ export class MemberUpkeep {
         await endMgrStart(cephNode.deps, runtime.handle);
         if (told.includes(true))
           log.info(
-            "the cluster is idle, so Ceph's timers are back to normal; they had been shortened to speed up its start",
+            "the cluster is idle, so Ceph's timers are back to normal; they had been shortened to speed up Ceph's start",
           );
         await giveMemoryBack(this.#stop.signal);
       },

@@ -64,7 +64,7 @@ export class Survivor extends Poller {
     return this.#look(signal).catch((error) =>
       this.#deps.log.warn(
         { error: messageOf(error) },
-        "this node could not yet continue as the only voter after the other voter was lost",
+        "the other voter is lost, and this node has not yet been able to take over as the only voter",
       ),
     );
   }

@@ -271,7 +271,7 @@ export class VoterControl {
 
   #explain(subject: string, planned: readonly string[]): void {
     const voters = subject === "seats" ? votersNamed(this.#runtime) : undefined;
-    const limit = `only ${voters} may be voters and run monitors; see: microceph mesh setting get ${votersSetting}`;
+    const limit = `the voter and monitor roles are restricted to ${voters}; see: microceph mesh setting get ${votersSetting}`;
     const reasons = voters === undefined ? planned : [...planned, limit];
     const before = this.#reasons.get(subject);
     if (before?.join() === reasons.join()) return;

@@ -307,7 +307,7 @@ export class Voter {
     if (recoveryRequestOf(this.#runtime) !== null) return;
     const isVoter = deps.store.get(recordKey) !== undefined || this.lost !== null;
     if (isVoter && !this.#runtime.voters().includes(self) && votesNoMore(journal.entries(), self)) {
-      this.#endVoting("its voter role was removed");
+      this.#endVoting("this node's voter role was removed");
     }
   }
 

@@ -51,7 +51,7 @@ export function meshMetrics({
     },
     {
       name: "microceph_told_events_total",
-      help: "Events exchanged with other members, by outcome: told (sent), heard (received), duplicates, gaps, pulls, malformed.",
+      help: "Events exchanged with other members, by outcome: told (sent), heard (received), duplicates, gaps (times that missed events were detected), pulls (requests for missed events), malformed.",
       read: () => labelled("outcome", relay.counters()),
     },
   ];

@@ -7,7 +7,7 @@ export function stateMetrics(member: MemberContext): Metric[] {
   return [
     {
       name: "microceph_leader_changes_total",
-      help: "Times that any member acquired the leader lease since the daemon started.",
+      help: "Number of times that any member has acquired the leader lease since this daemon started.",
       read: () => clusterEvents.leaseChanges,
     },
     {
@@ -27,7 +27,7 @@ export function stateMetrics(member: MemberContext): Metric[] {
     },
     {
       name: "microceph_decisions",
-      help: "Decisions in this node's copy of the journal, by kind and state.",
+      help: "Decisions in this node's copy of the decision journal, by kind and state.",
       read: () => countBy(journal.entries(), ({ kind, state }) => ({ kind, state })),
     },
     {

@@ -62,7 +62,7 @@ export function configureCounted(
   if (wanted.size > monitorCount) {
     throw new MicrocephError(
       "TOO_MANY_MONITORS",
-      `monitors would be enabled on ${namesOf(cluster, [...wanted]).join(", ")}, but a cluster of this size runs only ${monitorCount}`,
+      `monitors would be enabled on ${namesOf(cluster, [...wanted]).join(", ")}, but a cluster of this size runs only ${monitorCount} monitors`,
       { data: { seats: monitorCount } },
     );
   }
@@ -137,7 +137,7 @@ function pinnableMonitors(cluster: KnowsMembers): number {
   if (monitorCount > 1) return monitorCount;
   throw needed(
     "mon",
-    "a cluster of one or two members has exactly one monitor; to move it, run: microceph cluster migrate",
+    "a cluster of one or two members has exactly one monitor; to move the monitor, run: microceph cluster migrate SOURCE DESTINATION",
   );
 }
 

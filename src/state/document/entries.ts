@@ -159,7 +159,7 @@ function byKind(keys: readonly string[], problems: DocumentProblem[]): Map<Kind,
     if (group.length <= maxEntries) continue;
     problems.push({
       path: kind,
-      text: `${group.length} entries exceed the limit of ${maxEntries}, so the rest are ignored`,
+      text: `there are ${group.length} entries, but the limit is ${maxEntries}, so the excess entries are ignored`,
     });
     group.length = maxEntries;
   }

@@ -230,7 +230,7 @@ export class Decider<Key = unknown> {
     }
     throw new MicrocephError(
       "NO_QUORUM",
-      "the decision could not be recorded, because every attempt conflicted with another write to the cluster's journal",
+      "the decision could not be recorded, because every attempt conflicted with another write to the decision journal",
     );
   }
 
@@ -293,5 +293,7 @@ function change(
 }
 
 function unknownEntry(id: EntryId): MicrocephError {
-  return new MicrocephError("NOT_FOUND", `the journal has no open decision ${id}`, { data: { entry: id } });
+  return new MicrocephError("NOT_FOUND", `the decision journal has no open decision ${id}`, {
+    data: { entry: id },
+  });
 }

@@ -10,8 +10,8 @@ export type Folded =
 /** An entry after one more of its records; `before` is undefined for the first. */
 export function entryAfter(before: Entry | undefined, record: JournalRecord): Folded {
   if (record.event === "open") return opened(before, record);
-  if (before === undefined) return refused(record, "of an entry that was never opened");
-  if (before.state !== "open") return refused(record, `of an entry that is ${before.state}`);
+  if (before === undefined) return refused(record, "refers to an entry that was never opened");
+  if (before.state !== "open") return refused(record, `refers to an entry that is ${before.state}`);
   switch (record.event) {
     case "restamp":
       return { ok: true, entry: { ...before, number: numberOf(record) } };
@@ -50,7 +50,7 @@ export function foldRecords(records: Iterable<JournalRecord>): {
 function opened(before: Entry | undefined, record: JournalRecord): Folded {
   const number = numberOf(record);
   if (before !== undefined || record.entry !== entryIdOf(number, record.kind)) {
-    return refused(record, "under an id that is not its own");
+    return refused(record, "uses an ID that is already taken or does not match the record");
   }
   const { entry: id, kind, body, agent, reason, at: openedAt } = record;
   const state = "open";

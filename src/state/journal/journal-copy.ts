@@ -96,7 +96,7 @@ export class JournalCopy implements RecordSink {
     if (stored !== undefined && stored !== cluster) {
       throw new MicrocephError(
         "STATE_CORRUPT",
-        `the journal in ${store.path} belongs to another cluster, ${stored}`,
+        `the decision journal in ${store.path} belongs to another cluster, ${stored}`,
         {
           data: { path: store.path, stored, cluster },
         },
@@ -104,7 +104,7 @@ export class JournalCopy implements RecordSink {
     }
     store.put(clusterRow, cluster);
     const { dropped } = this.#table.dropDamaged();
-    if (dropped > 0) log.warn({ dropped }, "dropped damaged journal records");
+    if (dropped > 0) log.warn({ dropped }, "dropped damaged records from the decision journal");
     this.#refold();
   }
 
@@ -281,7 +281,10 @@ export class JournalCopy implements RecordSink {
     switch (verdict) {
       case "continues":
         this.#counters.badSignature += 1;
-        this.#deps.log.warn({ revision, generation }, "a journal record has an invalid signature");
+        this.#deps.log.warn(
+          { revision, generation },
+          "a record of the decision journal has an invalid signature",
+        );
         return;
       case "gap":
         this.#counters.outOfOrder += 1;
@@ -292,7 +295,7 @@ export class JournalCopy implements RecordSink {
           this.#contradictedIn = generation;
         this.#deps.log.error(
           { revision, generation },
-          "a received journal record contradicts this node's copy of the journal",
+          "a received record contradicts this node's copy of the decision journal",
         );
         return;
     }
@@ -331,7 +334,7 @@ export class JournalCopy implements RecordSink {
 
   #badFold(problem: string): void {
     this.#counters.badFold += 1;
-    this.#deps.log.error({ problem }, "a record in the journal refers to an unknown decision");
+    this.#deps.log.error({ problem }, "a record in the decision journal refers to an unknown decision");
   }
 
   #members(): Membership {

@@ -73,7 +73,10 @@ export class JournalFeed {
         const after = copy.head()?.revision ?? 0;
         // Ours came in by the writer already; anything else that does not fit must be read anew.
         const last = Number(events.at(-1)?.kv.key.slice(recordPrefix.length));
-        if (after === newest && last > after) throw new Error(`record ${last} does not continue the copy`);
+        if (after === newest && last > after)
+          throw new Error(
+            `record ${last} does not follow the last record in this node's copy of the decision journal`,
+          );
       },
       signal,
     );

@@ -79,7 +79,10 @@ export class JournalWriter {
     requireLease(leaseKv, lease);
     const head = headKv ? decodeHead(headKv.value) : null;
     if (head && head.cluster !== this.#options.cluster) {
-      throw new MicrocephError("STATE_CORRUPT", `etcd holds the journal of another cluster, ${head.cluster}`);
+      throw new MicrocephError(
+        "STATE_CORRUPT",
+        `etcd holds the decision journal of another cluster, ${head.cluster}`,
+      );
     }
     const entryKv = openKv ?? closedKv;
     const stored = entryKv ? decodeEntry(entryKv.value) : null;
@@ -171,10 +174,13 @@ export class JournalWriter {
     const unsigned = seal === null ? said : { ...said, seal };
     const text = signedText(unsigned);
     if (Buffer.byteLength(text) > maxRecordBytes) {
-      throw new TypeError(`a record of more than ${maxRecordBytes} bytes: ${event} of ${unsigned.entry}`);
+      throw new TypeError(
+        `a record of the decision journal is larger than ${maxRecordBytes} bytes: ${event} of ${unsigned.entry}`,
+      );
     }
     const record = parseRecord({ ...unsigned, signature: this.#deps.signRecord(text) });
-    if (!record) throw new TypeError(`not a valid record: ${event} of ${unsigned.entry}`);
+    if (!record)
+      throw new TypeError(`a record of the decision journal is not valid: ${event} of ${unsigned.entry}`);
     return record;
   }
 
@@ -254,7 +260,7 @@ export class JournalWriter {
     } catch (error) {
       log.warn(
         { error: messageOf(error), revision: record.revision },
-        "could not add a record to the local copy of the journal yet",
+        "could not add a record to the local copy of the decision journal yet",
       );
     }
   }

@@ -37,7 +37,7 @@ export async function catchUp(
     if ((copy.head()?.revision ?? 0) <= after) {
       throw new MicrocephError(
         "STATE_CORRUPT",
-        `the journal in etcd has no valid record after record ${after}`,
+        `the decision journal in etcd has no valid record after record ${after}`,
         {
           data: { after },
         },

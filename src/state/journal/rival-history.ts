@@ -38,7 +38,8 @@ export async function readOtherHistory(
     const last = records.at(-1);
     const reply = await ask(common + records.length, last ? hashOf(last) : own.hashAt(common), mostRecords);
     const page = reply.records.flatMap((value) => parseRecord(value) ?? []);
-    if (page.length === 0) throw new Error("the member's copy of the journal changed while it was read");
+    if (page.length === 0)
+      throw new Error("the member's copy of the decision journal changed while it was being read");
     records.push(...page);
   }
   return { common, records };

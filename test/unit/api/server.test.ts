@@ -200,7 +200,7 @@ describe("faults of operations", () => {
     const hasty = await raw(api.socketPath, "POST", "/1.0/disks?target=n2", "{}");
     expect([hasty.status, hasty.body.error]).toEqual([
       504,
-      expect.stringContaining("may have started the operation"),
+      expect.stringContaining("might have started the operation"),
     ]);
     answered.resolve();
     expect(await patient).toEqual(job.body.metadata);

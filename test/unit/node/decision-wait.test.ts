@@ -28,7 +28,7 @@ it("a job says when nothing can be decided and what helps, and ends when that la
     now += ms;
   }
   const lost =
-    "a majority of the voters is not reachable, so the cluster cannot make changes; if they are permanently lost, run: microceph cluster recover --dry-run";
+    "a majority of the voters is not reachable, so the cluster cannot make changes; if the unreachable voters are permanently lost, run: microceph cluster recover --dry-run";
   expect(steps).toEqual(["moving its monitor", lost, "moving its monitor", lost]);
   await wait.next();
   now += 1;

@@ -49,7 +49,9 @@ it("lets the first gateway come only where all pools of S3 have room", async () 
   await expect(checkGatewayCapacity(ceph({ osds: three, pgNum: 187 }), {})).rejects.toMatchObject({
     ...{
       code: "OSD_NEEDED",
-      message: expect.stringContaining("capacity for 189 more placement group replicas, but needs 192"),
+      message: expect.stringContaining(
+        "capacity for 189 more placement group replicas, but this change needs 192",
+      ),
     },
   });
 });

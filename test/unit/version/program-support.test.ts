@@ -20,7 +20,12 @@ describe("what speaks against an installed version", () => {
     ["ceph", "", "2026-12-18", undefined],
     ["etcd", "3.4.23", "2026-12-18", expect.stringContaining("not received fixes since")],
     ["etcd", "3.5.30", "2026-12-18", undefined],
-    ["etcd", "3.5.2", "2026-12-18", "etcd 3.5.2 may lose writes when it is killed. Install 3.5.3 or later."],
+    [
+      "etcd",
+      "3.5.2",
+      "2026-12-18",
+      "etcd 3.5.2 might lose writes when it is killed. Install 3.5.3 or later.",
+    ],
     ["etcd", "3.5.3", "2026-12-18", undefined],
     ["etcd", "3.5.5", "2026-12-18", expect.stringContaining("Install 3.5.6")],
   ] as const)("%s %s on %s", (program, version, today, problem) => {

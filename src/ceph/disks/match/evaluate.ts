@@ -94,7 +94,7 @@ function assertNamesOnePath(pattern: string, { devnode, kernelPath }: MatchFacts
   if (/^\^?\/dev\/[a-z]{2}[^|]*$/i.test(pattern)) return;
   throw new MicrocephError(
     "USAGE",
-    `${kernelPath} and ${devnode} are two paths of one disk that contains data, and the pattern '${pattern}' matches only one of them; begin the pattern with the kind of path that you mean, such as ^/dev/sd or ^/dev/disk/, and use or() instead of |`,
+    `${kernelPath} and ${devnode} are two paths of one disk that contains data, and the pattern '${pattern}' matches only one of them; begin the pattern with the kind of path that you mean, such as ^/dev/sd or ^/dev/disk/. For alternatives, combine several patterns with or() instead of using | in one pattern`,
   );
 }
 

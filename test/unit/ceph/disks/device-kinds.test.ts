@@ -41,7 +41,7 @@ describe.skipIf(!hasLoopDevices)("block devices that are not disks", () => {
       const path = devices.add(name, size);
       await expect(guard.toFill(path)).resolves.toMatchObject({ name });
       devices.write(path, Buffer.from("XFSB"));
-      expect((await survey())[name]).toMatch(/^is a .*only if you name it in `microceph disk add`$/);
+      expect((await survey())[name]).toMatch(/^is a .*only if you pass its path to `microceph disk add`$/);
     },
   );
 });

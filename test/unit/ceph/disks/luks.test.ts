@@ -157,7 +157,7 @@ describe("the support for encryption", () => {
     ["everything is there", { dmsetup: "crypt            v1.24.0\nlinear v1.4.0" }, null],
     ["cryptsetup is missing", { cryptsetup: missing }, /cryptsetup-bin/],
     ["dmsetup is missing", { dmsetup: missing }, /package dmsetup/],
-    ["there is no device mapper", { dmsetup: failed }, /modprobe dm_mod dm_crypt/],
+    ["there is no device mapper", { dmsetup: failed }, /modprobe -a dm_mod dm_crypt/],
     ["the target is missing", { dmsetup: "linear v1.4.0\nstriped v1.6.0" }, /modprobe dm_crypt/],
     ["modules cannot be loaded, but are there", { modprobe: missing, dmsetup: "crypt v1" }, null],
   ])("%s", async (_name, table, reason) => {

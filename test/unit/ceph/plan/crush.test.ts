@@ -35,7 +35,7 @@ describe("planFailureDomain", () => {
     [
       "two hosts are not enough",
       { osds: hosts(2) },
-      "OSDs are running on 2 hosts, but at least 3 are needed",
+      "OSDs are running on 2 hosts, but at least 3 hosts are needed",
     ],
     ["hosts that have just appeared", { stableMs: 100 }, "just changed"],
     ["a user's own default rule", { defaultRule: "custom" }, "not managed by MicroCeph Mesh"],

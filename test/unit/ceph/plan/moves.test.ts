@@ -89,7 +89,7 @@ describe("all monitors at new addresses", () => {
       "the others are a majority where they were",
       [all[0] as Host, host("b", "10.0.0.2"), host("c", "10.0.0.3")],
       {},
-      /whose addresses are unchanged/,
+      /that kept their addresses/,
     ],
     ["they share no network", all, { networks: ["10.0.0."] }, /no new subnet in common/],
     [

@@ -459,7 +459,7 @@ describe("monitors whose hosts have moved", () => {
     silent = true;
     expect(await later(100_000)).toEqual([]);
     expect(reasons.get("seats")?.join()).toContain(
-      "the address of n2 changed; waiting for the monitors whose addresses are unchanged",
+      "the address of n2 changed; waiting for an answer from the monitors that kept their addresses",
     );
   });
 
@@ -470,7 +470,7 @@ describe("monitors whose hosts have moved", () => {
     silent = true;
     expect(await later(100_000)).toEqual([]);
     expect(reasons.get("seats")?.join()).toContain(
-      "the address of n0 changed; waiting for the monitors whose addresses are unchanged",
+      "the address of n0 changed; waiting for an answer from the monitors that kept their addresses",
     );
   });
 

@@ -49,7 +49,9 @@ it("says why a drain is paused, and what helps", async () => {
   expect(await reportAfter(15, await paused({ storedGib: 9 }))).toMatch(
     /^paused: osd\.2 on n1 would be 90 % full.*Add a disk to n1/,
   );
-  expect(await reportAfter(15, await paused({ storedGib: 8.4 }))).toContain("resumes only below 82 %");
+  expect(await reportAfter(15, await paused({ storedGib: 8.4 }))).toContain(
+    "resumes only when this forecast is below 82 %",
+  );
 });
 
 it("names the pool that can no longer be placed", async () => {

@@ -91,8 +91,8 @@ describe("one of two monitors", () => {
 
   it("is removed at once when its host was declared dead, also after a refusal", async () => {
     await planLater();
-    entries.push(removal("abandoned", "n2", "n1", "n2 may have committed a change"));
-    expect([await plan(), explained.at(-1)]).toEqual([[], "n2 may have committed a change"]);
+    entries.push(removal("abandoned", "n2", "n1", "n2 might have committed a change"));
+    expect([await plan(), explained.at(-1)]).toEqual([[], "n2 might have committed a change"]);
     states.n2 = { alive: false, leaving: "dead" };
     expect(await plan()).toMatchObject([{ body: { withoutQuorum: { declaredDead: true } } }]);
   });
@@ -135,8 +135,8 @@ describe("the store of the surviving monitor", () => {
   it.each<[string, MonitorStore, boolean, RegExp | null]>([
     ["the leader", leader, false, null],
     ["a peon without an open proposal", { ...peon, hasOpenProposal: false }, false, null],
-    ["a peon with an open proposal", peon, false, /may have committed.*cluster remove n2 --dead/],
-    ["rank 0 if either may lead", { ...leader, electsByRank: false }, false, /may have committed/],
+    ["a peon with an open proposal", peon, false, /might have committed.*cluster remove n2 --dead/],
+    ["rank 0 if either may lead", { ...leader, electsByRank: false }, false, /might have committed/],
     ["a peon whose leader was declared dead", peon, true, null],
     ["a monitor that was synchronizing", { ...leader, isSynchronizing: true }, true, /has not copied/],
     [

@@ -15,7 +15,7 @@ it("names each installed version without fixes once, and who has it", () => {
   ];
   expect(versionConditions(members, now).map(({ text }) => text)).toEqual([
     "Ceph 18.2.7 has not received fixes since 2026-03-20. Install a newer release. This affects n1, n2.",
-    "etcd 3.5.2 may lose writes when it is killed. Install 3.5.3 or later. This affects n1.",
+    "etcd 3.5.2 might lose writes when it is killed. Install 3.5.3 or later. This affects n1.",
   ]);
   expect(versionConditions(members.slice(0, 1), now)).toMatchObject([
     { text: expect.stringMatching(/newer release\.$/) },

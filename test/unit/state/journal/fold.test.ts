@@ -78,8 +78,8 @@ describe("foldRecords", () => {
     chain.add({ event: "done", entry: entryId("9-test.thing") });
     chain.add({ event: "open", entry: entryId("7-test.thing") });
     expect(foldRecords(chain.records).problems).toEqual([
-      "record 1: done of 9-test.thing of an entry that was never opened",
-      "record 2: open of 7-test.thing under an id that is not its own",
+      "record 1: done of 9-test.thing refers to an entry that was never opened",
+      "record 2: open of 7-test.thing uses an ID that is already taken or does not match the record",
     ]);
   });
 });
