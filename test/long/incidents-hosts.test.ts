@@ -51,7 +51,7 @@ labSuite("incidents of hosts and daemons", () => {
     );
     expect(seen.filter((text) => text.includes("cluster recover"))).toEqual([]);
     const risk = `Your data is safe and available: 2 of 3 copies remain. Another failure on ${witness} or ${other}`;
-    const action = `Check the power and the network of ${leader}, and start it.`;
+    const action = `Check the power and the network of ${leader}, and start the host.`;
     await incidents
       .only(witness, "HOST_DOWN", `Host ${leader} does not answer.`, risk, action)
       .finally(() => lab.start(leader));
@@ -101,7 +101,11 @@ labSuite("incidents of hosts and daemons", () => {
     process.kill(await pidOf(lab, "n2", "rgw.n2"), "SIGKILL");
     const listeners = expect.poll(() => lab.run("n2", ["ss", "-ltnp"]), { timeout: 20_000, interval: 500 });
     await listeners.toMatch(/:8080 .*python/);
-    const parts = ["S3 gateway on n2", "All S3 buckets are offline.", "Stop the program that uses its port."];
+    const parts = [
+      "S3 gateway on n2",
+      "All S3 buckets are offline.",
+      "Stop the program that uses the daemon's port.",
+    ];
     const incident = await incidents.only("n1", "SERVICE_DOWN", ...parts);
     const [, pid = ""] = /:8080 .*pid=(\d+)/.exec(await incidents.followQuoted("n2", incident)) ?? [];
     await lab.run("n2", ["sh", "-c", `kill ${pid}`]);
@@ -141,7 +145,7 @@ labSuite("incidents of hosts and daemons", () => {
         "Host n3",
         "All NFS shares are offline.",
         "2 of 3 copies remain",
-        "Check the power and the network of n3, and start it.",
+        "Check the power and the network of n3, and start the host.",
       );
       expect(incident.severity).toBe("error");
       await lab.waitFor(

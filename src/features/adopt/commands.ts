@@ -27,7 +27,7 @@ export const commands: CliCommand[] = [
 
   command(
     "cluster take-over",
-    "Take full control of an adopted Ceph cluster, after `cluster move-in` has moved all its daemons",
+    "Take full control of an adopted Ceph cluster, after you have moved all Ceph daemons with `cluster move-in`",
   )
     .option("--dry-run", "show what would change and what blocks the take-over")
     .option("--yes", "confirm the take-over, which cannot be undone")

@@ -21,7 +21,7 @@ export const feature: Feature<typeof adoptEndpoints> = {
     const { nodes } = cluster.document.view();
     // A newcomer without facts is not known to be old.
     const older = olderMembers(cluster).flatMap((peer) => nodes[peer]?.name ?? []);
-    const text = `upgrade microceph on ${older.join(", ")}: with an older release, a member may create a second Ceph cluster by mistake, and cannot become a voter`;
+    const text = `upgrade microceph on ${older.join(", ")}: a member with an older release cannot become a voter, and might create a second Ceph cluster by mistake`;
     return [
       ...(isGuest(cluster.journal.entries()) ? [info("CEPH_ADOPTED", guestText)] : []),
       ...(older.length > 0 ? [warning("MEMBER_TOO_OLD", text)] : []),

@@ -115,7 +115,7 @@ export const guestGuards: Guards = {
   enableCounted: asGuest(async ({ daemon: type, targets }, call) => {
     for (const node of targets.length === 0 ? [call.cluster.self] : targets) {
       if (await isTaken(type, node, call))
-        return `Ceph already has a ${type} with that member's name or address`;
+        return `Ceph already has a ${type} with the same name or address as the chosen member`;
     }
     return false;
   }),

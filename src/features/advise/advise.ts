@@ -83,12 +83,12 @@ function poolRecommendations({ pools }: Hardware, space: readonly ClassSpace[]):
       const hasErasure = erasure !== null && erasure.bytes >= replicated * worthwhileGain;
       const images: Recommendation = {
         topic: "pools",
-        text: `Keep the disks of virtual machines on the ${name} disks, with replicas.${index > 0 ? " The metadata of new file systems and of S3 is placed on these disks automatically." : ""}`,
+        text: `Store virtual machine images in a replicated pool on the ${name} disks.${index > 0 ? " The metadata of new file systems and of S3 is placed on these disks automatically." : ""}`,
         commands: [`microceph pool create ${unusedName("images")}${option}`],
       };
       const files: Recommendation = {
         topic: "pools",
-        text: `For files and S3, erasure coding ${erasure?.profile} on the ${name} disks holds ${formatBytes(erasure?.bytes ?? 0)} instead of ${formatBytes(replicated)}, and keeps working when a host fails. Small writes are slower.`,
+        text: `For files and S3, erasure coding ${erasure?.profile} on the ${name} disks holds ${formatBytes(erasure?.bytes ?? 0)} instead of ${formatBytes(replicated)} with replicas, and keeps working when a host fails. Small writes are slower.`,
         commands: [
           `microceph fs create NAME${option} --erasure auto`,
           `microceph enable rgw${option} --erasure auto`,
@@ -112,18 +112,18 @@ function redundancyLimits(main: ClassSpace, hosts: readonly HostDisks[]): string
     ];
   if (storageHosts < fewestPlaces) {
     return [
-      `Disks are in only ${counted(storageHosts, "host")}, so the cluster does not survive the failure of a host. That needs disks in three hosts.`,
+      `Disks are in only ${counted(storageHosts, "host")}, so the cluster does not survive the failure of a host. To survive a host failure, the cluster needs disks in three hosts.`,
     ];
   }
   if (main.hosts < fewestPlaces) {
     return [
-      `Pools must use the disks of all device classes to survive the failure of a host, because the class with the most space is on fewer than three hosts.`,
+      `The device class with the most space is on fewer than three hosts. To survive the failure of a host, pools must therefore use the disks of all device classes.`,
     ];
   }
   if (main.hosts > fewestPlaces) return [];
   const erasure = main.erasure === null ? ", and no erasure code is safe" : "";
   return [
-    `With ${kind} in three hosts, the copies of a failed host cannot be restored elsewhere${erasure}. A fourth host would solve this.`,
+    `With ${kind} in only three hosts, the copies on a failed host cannot be restored elsewhere${erasure}. A fourth host would solve this.`,
   ];
 }
 

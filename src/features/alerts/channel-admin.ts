@@ -150,7 +150,10 @@ export class ChannelAdmin {
   #create(name: string, destination: Destination): Channel {
     const { document, destinations } = this.#deps;
     if (this.#channels().length >= maxChannels) {
-      throw new MicrocephError("USAGE", `a cluster can have ${maxChannels} alert channels; remove one first`);
+      throw new MicrocephError(
+        "USAGE",
+        `a cluster can have at most ${maxChannels} alert channels; remove one first`,
+      );
     }
     const record = {
       id: randomUUID(),

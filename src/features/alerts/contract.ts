@@ -127,7 +127,7 @@ export const alertEndpoints = {
     reply: z.array(testResult),
   },
   silenceAlerts: {
-    summary: "Hold back all alerts for a time",
+    summary: "Silence all alerts for a time",
     body: z.strictObject({
       seconds: z
         .int()

@@ -10,7 +10,7 @@ export const openAfterMs = 20_000;
 /** A message should say whether data is safe, which is unknown until a standby manager has taken over. */
 const openWithUnknownDataAfterMs = 35_000;
 const unknownDataNote =
-  "You will get another message if your data turns out to be unavailable or damaged. `microceph status` shows its current state.";
+  "You will get another message if your data turns out to be unavailable or damaged. `microceph status` shows the current state of your data.";
 /** An OSD on a hard disk can need minutes to restart, which is no news during an upgrade. */
 const openDuringRestartsAfterMs = 300_000;
 /** The word of a member that it runs a rolling restart is valid for this long. */

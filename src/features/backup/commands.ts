@@ -95,7 +95,7 @@ function firstLine(text: string): string {
 }
 
 function writtenText({ path, bytes, name, ceph_records: records }: BackupReply): string {
-  const line = `Backed up cluster ${name} to ${path} (${bytes} bytes). Store the file and its passphrase separately, outside this cluster.\n`;
+  const line = `Backed up cluster ${name} to ${path} (${bytes} bytes). Store the file and its passphrase in two different places outside this cluster.\n`;
   return records
     ? line
     : `${line}The Ceph monitors did not respond, so the backup does NOT contain user keys, Ceph settings or disk encryption keys.\n`;
@@ -107,7 +107,7 @@ function restoredText({ name, at, handle, ceph }: RestoreReply): string {
     ...(ceph === null
       ? []
       : [
-          "Next, let the other nodes that hold the cluster's disks join again as new nodes. Run this command on each of them, and on this node:",
+          "Next, let the other nodes that hold the cluster's disks join again as new nodes. Run the following command on each of those nodes, and on this node:",
           "  microceph disk adopt --without-monitors",
           "Then run this once, on any member:",
           "  microceph cluster recover --monitors-from-osds",

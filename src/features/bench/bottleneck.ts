@@ -71,9 +71,9 @@ function slowDisks(disks: readonly DiskResult[]): string | null {
     const names = listed(slow.map(({ osd, node }) => `osd.${osd} on ${node}`));
     const [does, limits] =
       slow.length === 1
-        ? [`${verb}s`, "it limits every pool that uses it"]
-        : [verb, "they limit every pool that uses them"];
-    return `${names} ${does} ${figure([...slow])}, and the other disks ${figure(others).split(" ")[0]}; ${limits}.`;
+        ? [`${verb}s`, "the slow disk limits every pool that uses it"]
+        : [verb, "the slow disks limit every pool that uses them"];
+    return `${names} ${does} ${figure([...slow])}, compared with ${figure(others).split(" ")[0]} for the other disks; ${limits}.`;
   };
   const lagging = slowest(laggingDisks(disks), ({ latencyMs }) => 1 / latencyMs);
   if (lagging.length > 0) {
@@ -104,7 +104,7 @@ function slowLinks(links: readonly LinkResult[], network: string): string | null
     common.length === 1
       ? `The ${network} link of ${common.join()} carries`
       : `The ${network} ${listed(slow.map(({ from, to }) => `from ${from} to ${to}`))} carries`;
-  return `${subject} ${rate}, and the other links ${megabitsPerSecond(rateOf(others))}; it limits every pool with copies there. Check the cable and the switch port.`;
+  return `${subject} ${rate}, compared with ${megabitsPerSecond(rateOf(others))} for the other links; this limits every pool with copies on an affected host. Check the cable and the switch port.`;
 }
 
 function evenLimits({ disks, links, client }: Measurements): string[] {

@@ -5,7 +5,7 @@ import type { BenchReport } from "./contract.ts";
 import { megabitsPerSecond, megabytesPerSecond, milliseconds, perSecond } from "./figures.ts";
 
 export const commands: CliCommand[] = [
-  command("bench", "Measure the speed of the disks, the network and a client, and name the bottleneck")
+  command("bench", "Measure the speed of the disks, the network and a client, and identify the bottleneck")
     .option(
       "--pool <name>",
       "pool that the benchmark writes to (default: the pool with the most placement groups)",

@@ -22,7 +22,7 @@ export function performanceConditions(
     const disks = outliers.flatMap(({ osd, latencyMs, othersMs }) => {
       const path = osds.find((one) => one.osd === osd)?.path;
       if (path === undefined) return [];
-      const text = `osd.${osd} on ${name} (${path}) takes ${milliseconds(latencyMs)} to commit a write, and similar disks take ${milliseconds(othersMs)}, so it slows down every pool that uses it; to measure all disks, run: microceph bench`;
+      const text = `osd.${osd} on ${name} (${path}) takes ${milliseconds(latencyMs)} to commit a write, while similar disks take ${milliseconds(othersMs)}, so this OSD slows down every pool that uses it; to measure all disks, run: microceph bench`;
       return [warning("DISK_SLOW", text)];
     });
     // A member without disks, such as a witness, needs no fast link.

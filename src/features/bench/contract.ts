@@ -15,7 +15,7 @@ export const diskFigures = z.object({
 export type DiskFigures = Shape<typeof diskFigures>;
 
 export const linkFigures = z.object({
-  latencyMs: latencyMs.describe("the median round trip"),
+  latencyMs: latencyMs.describe("the median round-trip time"),
   bytesPerSecond,
 });
 export type LinkFigures = Shape<typeof linkFigures>;
@@ -66,7 +66,7 @@ export const benchRequest = z.strictObject({
 
 export const benchEndpoints = {
   bench: {
-    summary: "Measure the speed of every disk, every link and a client, and name the bottleneck",
+    summary: "Measure the speed of every disk, every link and a client, and identify the bottleneck",
     body: benchRequest,
   },
   benchDisk: {

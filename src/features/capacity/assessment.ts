@@ -118,7 +118,7 @@ export function assess(
 
 /** The members notice silent hosts some seconds before a request to the monitors times out. */
 function doubtAboutQuorum({ total, inQuorum }: Monitors): string | null {
-  return inQuorum.length * 2 > total ? null : "too many hosts with a monitor do not answer";
+  return inQuorum.length * 2 > total ? null : "too many of the hosts that run a monitor do not answer";
 }
 
 /** Ceph notices a failed host later than the members do, and the forecast for a new pool cannot be updated here. */
@@ -159,7 +159,7 @@ function exposureFindings(survives: Survival, view: SpaceView, { members, monito
       remedy:
         storageHosts.size < 3
           ? `add a disk on ${listed(diskless, "or")} so that three hosts have disks, or give two hosts at least two disks each and run \`microceph pool convert\`; \`microceph capacity --add NODE=SIZE\` shows the effect of a disk`
-          : `check the replica count and the CRUSH rule of ${poolList(exposed)} with \`microceph pool list\`; three replicas on three hosts survive the failure of one`,
+          : `check the replica count and the CRUSH rule of ${poolList(exposed)} with \`microceph pool list\`; three replicas on three hosts survive the failure of one host`,
     },
   ];
 }

@@ -12,13 +12,16 @@ import { listed, percent } from "./words.ts";
 export const commands: CliCommand[] = [
   command(
     "capacity",
-    "Show free space and what the cluster survives; --add NODE=SIZE predicts the effect of a new disk",
+    "Show free space and which failures the cluster survives; --add NODE=SIZE predicts the effect of a new disk",
   ),
 
-  command("capacity [show]", "Show what the cluster survives and how much each pool can still store")
+  command(
+    "capacity [show]",
+    "Show which failures the cluster survives and how much each pool can still store",
+  )
     .option(
       "--add <node=size>",
-      "show how much space a new disk would add, for example n2=4T or n2=2x500GiB:ssd; T and TB are powers of ten, as on a disk's label; may be repeated",
+      "show how much space a new disk would add, for example n2=4T or n2=2x500GiB:ssd; T and TB are powers of ten, as on a disk's label; repeat the option for more disks",
       (disk: string, before: readonly string[] = []) => [...before, disk],
     )
     .run(({ client, print, paint }, { add }) =>
@@ -38,7 +41,7 @@ export const commands: CliCommand[] = [
         client.raiseFullRatio({ seconds, confirmed }),
         ({ original, raised, until }) =>
           line(`Raised the full ratio from ${percent(original)} to ${percent(raised)}. Delete data now.`) +
-          line("Programs that write can use this space too, so keep them stopped.") +
+          line("Keep all programs that write to the cluster stopped, or they will use up the extra space.") +
           line(`The ratio is restored as soon as enough is deleted, or at ${moment(until)} UTC.`),
       ),
     ),

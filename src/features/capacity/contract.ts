@@ -28,7 +28,7 @@ const space = z.object({
   writableBytes: z
     .number()
     .nullable()
-    .describe("bytes that clients can still write if only this pool grows; null if unknown"),
+    .describe("bytes that clients can still write if no other pool grows; null if unknown"),
   limit: text.describe("what limits the writable space, for example the OSD that fills up first"),
   fullAt: time
     .nullable()
@@ -52,7 +52,9 @@ const poolCapacity = space.extend({
   pool: z.string(),
   size: z.int().describe("number of replicas, or of chunks for an erasure-coded pool"),
   erasure: z.boolean(),
-  failure_domain: z.string().describe("the level over which replicas are spread"),
+  failure_domain: z
+    .string()
+    .describe("the failure domain over which replicas are spread, such as osd or host"),
   places: z.int().describe("number of failure domains with running OSDs"),
   internal: z.boolean().describe("true for a pool that only Ceph itself uses"),
   storedBytes: z.number().nullable().describe("stored data before replication; null if unknown"),
@@ -64,7 +66,7 @@ const poolCapacity = space.extend({
   growthBytesPerDay: z
     .number()
     .nullable()
-    .describe("the daily growth over the last 14 days at most; null during the first day"),
+    .describe("the growth in bytes per day, based on up to 14 days of history; null during the first day"),
   survives: survival.describe("the failures that this pool survives, without considering the monitors"),
 });
 export type PoolCapacity = Shape<typeof poolCapacity>;
@@ -104,7 +106,9 @@ export const capacityEndpoints = {
       cached: z
         .stringbool()
         .default(false)
-        .describe("answer at once if only the usage may have changed since the last reading"),
+        .describe(
+          "return the cached report unless Ceph's state has changed; the usage figures can then be out of date",
+        ),
     }),
     reply: capacity,
   },

@@ -28,7 +28,7 @@ export interface RaiseFacts {
 
 /** Ceph's default osd_failsafe_full_ratio. The space above it is the reserve of the OSD's own database. */
 const failsafeRatio = 0.97;
-/** An OSD that runs out of space entirely aborts and may not start again, so the last percent is never released. */
+/** An OSD that runs out of space entirely aborts and might not start again, so the last percent is never released. */
 const highestRatio = 0.99;
 /** The raise leaves this much room above the fullest OSD if it can, and is pointless with less than `leastRoom`. */
 const usualRoom = 0.01;
@@ -75,7 +75,7 @@ export function planRaise(facts: RaiseFacts, confirmed: boolean): Pick<Raise, "o
   const limit = needed <= failsafeRatio ? failsafeRatio : highestRatio;
   if (limit > failsafeRatio && !confirmed) {
     throw refusal(
-      `${state}, so the full ratio would have to exceed ${percent(failsafeRatio)}. That would use up the space that is reserved for the OSD's database; an OSD that runs out of space may not start again`,
+      `${state}, so the full ratio would have to exceed ${percent(failsafeRatio)}. That would use up the space that is reserved for the OSD's database; an OSD that runs out of space might not start again`,
       `${otherwise} To accept the risk, stop all programs that write and run this command again with --yes-i-really-mean-it.`,
     );
   }

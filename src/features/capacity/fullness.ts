@@ -60,10 +60,10 @@ function causeOf(view: SpaceView, osd: OsdForecast, pool: PoolForecast): string 
     return `the disks are too small for the stored data, most of which is in pool ${pool.name}`;
   }
   if (emptied.length > 0) {
-    return `it has taken over data from ${listed(emptied.map(({ id }) => `osd.${id}`))}, which ${host} no longer uses`;
+    return `osd.${osd.id} has taken over data from ${listed(emptied.map(({ id }) => `osd.${id}`))}, which ${host} no longer uses`;
   }
   if (needsEveryHost(view, pool) && fillOf(neighbours) > others + unevenBy) {
-    return `${host} has less disk space than the other hosts, but must store the same share of pool ${pool.name}`;
+    return `${host} has less disk space than the other hosts, but must store the same fraction of pool ${pool.name}`;
   }
   return `pool ${pool.name} is spread unevenly, and its OSDs are only ${percent(fillOf(peers))} full on average`;
 }

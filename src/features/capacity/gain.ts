@@ -79,7 +79,7 @@ function wideningNote(movedBytes: number, obstacles: readonly string[]): string 
     return `Even with this disk, the copies would not be spread over three hosts, because ${summarize(obstacles)}.`;
   return movedBytes > crushOptions.freeMoveBytes
     ? "This estimate assumes that the copies are spread over three hosts. To allow that, add the disk, and then run `microceph cluster failure-domain set auto --yes`."
-    : "With disks in three hosts, the cluster moves each copy to a different host by itself.";
+    : "With disks in three hosts, the cluster automatically moves each copy to a different host.";
 }
 
 function unevenNotes(before: SpaceView, after: SpaceView): string[] {
@@ -88,7 +88,7 @@ function unevenNotes(before: SpaceView, after: SpaceView): string[] {
     .filter(({ name, unmappable }) => unmappable > (poolNamed(before.forecast, name)?.unmappable ?? 0));
   if (worse.length === 0) return [];
   return [
-    `Do not add only this disk. The hosts would differ so much in size that Ceph could not find a place for every copy of ${poolList(worse)}. Add disks of a similar size to the other hosts, too.`,
+    `Do not add this disk on its own. The hosts would differ so much in size that Ceph could not find a place for every copy of ${poolList(worse)}. Add disks of a similar size to the other hosts, too.`,
   ];
 }
 

@@ -30,5 +30,7 @@ export function headroomSummary({ survives: { hosts, disks }, space }: Headroom)
 function toleranceText(hosts: number | null, disks: number | null): string {
   if (hosts === null || disks === null) return "unknown";
   if (hosts > 0) return `any ${countOf(hosts, "host")}`;
-  return disks > 0 ? `any ${countOf(disks, "disk")}, but not every host` : "not every single failure";
+  return disks > 0
+    ? `any ${countOf(disks, "disk")}, but not every host`
+    : "not every failure of one disk or host";
 }

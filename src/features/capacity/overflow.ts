@@ -51,7 +51,7 @@ export function overflowFindings(view: SpaceView, overflow: Overflow | null): Fi
     {
       code: "NO_SPACE_TO_RECOVER",
       severity: "warning",
-      text: `if osd.${failed} fails, Ceph starts copying its data after ten minutes, and ${view.label(receiver)} would become ${percent(receiver.fill)} full; recovery would stall, and writes could stop`,
+      text: `if osd.${failed} fails, Ceph starts copying that OSD's data after ten minutes, and ${view.label(receiver)} would become ${percent(receiver.fill)} full; recovery would stall, and writes could stop`,
       remedy: `add a disk to ${host} or delete data; after a disk has failed, replace it promptly with \`microceph disk replace OSD PATH\``,
     },
   ];

@@ -24,7 +24,7 @@ const sectionOption = [
 const waitOption = ["--wait", "wait until the restarts have finished"] as const;
 const skipOption = [
   "--skip-restart",
-  "do not restart daemons; if daemons read the option only at startup, it takes effect at their next start",
+  "do not restart daemons; an option that is read only at startup then takes effect when each daemon next starts",
 ] as const;
 
 const hostOption = ["--target <node>", "apply to this member only (default: all members)"] as const;
@@ -75,7 +75,7 @@ export const commands: CliCommand[] = [
     .argument("<name>", "the client's name, such as client.laptop")
     .option(
       "--older",
-      "create a key of the older type (aes), for a client whose Linux is older than 7.0, or whose Ceph is older than 19.2.6 (20.2.4 in release 20)",
+      "create a key of the older type (aes), for a client whose Linux is older than 7.0, or whose Ceph is older than 19.2.6 (for Ceph 20: older than 20.2.4)",
     )
     .option(...disconnectOption)
     .run(async ({ client, print, tell }, name, { older = false, disconnectClients }) => {
@@ -143,7 +143,7 @@ export const commands: CliCommand[] = [
     .argument("<key>", "", clientOption)
     .option(...hostOption)
     .option("--wait [bool]", "accepted for compatibility with MicroCeph. The change applies at once")
-    .option("--all-hosts", "also reset the values that were set for single members, as MicroCeph does")
+    .option("--all-hosts", "also reset the values that were set for individual members, as MicroCeph does")
     .conflicts("target")
     .option("--yes-i-really-mean-it", "confirm the reset")
     .run(async (session, key, options) => {

@@ -139,7 +139,7 @@ export function checkUnused(
   if (use === null) return;
   throw new MicrocephError(
     "CLIENT_CONNECTED",
-    `${use} This command ${action} the key of ${entity}, which disconnects its clients. Stop them first, or add --disconnect-clients.`,
+    `${use} This command ${action} the key of ${entity}, which disconnects the clients that use the key. Stop them first, or add --disconnect-clients.`,
     {
       data: {
         entity,

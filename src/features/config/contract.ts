@@ -91,7 +91,7 @@ const clientParams = z.strictObject({
 });
 export const clientKeyRequest = z.strictObject({
   older: flag(
-    "create a key of the older type (aes), for a client whose Linux is older than 7.0, or whose Ceph is older than 19.2.6 (20.2.4 in release 20)",
+    "create a key of the older type (aes), for a client whose Linux is older than 7.0, or whose Ceph is older than 19.2.6 (for Ceph 20: older than 20.2.4)",
   ),
   disconnect_clients: disconnectClients,
 });

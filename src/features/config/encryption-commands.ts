@@ -27,7 +27,7 @@ export const encryptionCommands: CliCommand[] = [
 ];
 
 const strictAdvice =
-  "For each client in `microceph connect list`, run its `connect` command again and paste the new setup script on the client. Other kernel clients need the option ms_mode=secure.";
+  "For each client in `microceph connect list`, repeat the `microceph connect` command that set it up, and paste the new setup script on the client. Other kernel clients need the option ms_mode=secure.";
 
 const meanings: Readonly<Record<EncryptionReply["mode"], string>> = {
   off: "Reads, writes and replication cross the network unencrypted.",

@@ -50,7 +50,7 @@ export const commands: CliCommand[] = [
 
   kindCommand(
     "linux",
-    "Mount a file system and map an image on a Linux machine; to set up only the mount or only the image, give only the options for that part",
+    "Mount a file system and map an image on a Linux machine; if you give options for just one of the two, the other is not set up",
   )
     .option(...fsOption)
     .option("--folder <name>", "confine the client to /volumes/NAME (default: the whole file system)")
@@ -61,7 +61,7 @@ export const commands: CliCommand[] = [
     )
     .option(
       "--image <name>",
-      "image to map (default: an image named after the client, which is created with 10GiB if it is missing)",
+      "image to map (default: an image named after the client; if that image is missing, it is created with a size of 10GiB)",
     )
     .option("--size <size>", "create the image with this size, such as 50GiB", imageSize)
     .run(connect("linux")),
@@ -72,7 +72,7 @@ export const commands: CliCommand[] = [
 
   kindCommand(
     "proxmox",
-    "Add RBD and CephFS storage to Proxmox VE; to add only one of the two, give only --pool or only --fs",
+    "Add RBD and CephFS storage to Proxmox VE; if you give options for just one of the two, such as --pool or --fs, the other is not added",
   )
     .option(...poolOption)
     .option(...fsOption)
@@ -87,7 +87,7 @@ export const commands: CliCommand[] = [
 
   kindCommand(
     "kubernetes",
-    "Add ceph-csi storage classes for RBD and CephFS; to add only one of the two, give only --pool or only --fs",
+    "Add ceph-csi storage classes for RBD and CephFS; if you give options for just one of the two, such as --pool or --fs, the other is not added",
   )
     .option(...poolOption)
     .option(...fsOption)

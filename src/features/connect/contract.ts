@@ -54,12 +54,12 @@ export const clientStorage = z.object({
   fs: storageName.nullable(),
   folder: storageName
     .nullable()
-    .describe("the directory that the client may use; null for the whole file system"),
+    .describe("the directory that the client is allowed to use; null for the whole file system"),
   mount: mountPoint.nullable(),
   pool: storageName.nullable(),
   image: storageName
     .nullable()
-    .describe("the image that the client may use; null for every image in the pool"),
+    .describe("the image that the client is allowed to use; null for every image in the pool"),
 });
 export type ClientStorage = Shape<typeof clientStorage>;
 

@@ -74,7 +74,7 @@ export async function provideStorage(
       const bytes = request.size ?? defaultImageBytes;
       await rbd.text("rbd", ["create", spec, "--size", `${bytes}B`], call);
       notes.push(
-        `Created the image ${spec} with ${formatBytes(bytes)}. It takes space only as it is written.`,
+        `Created the image ${spec} with ${formatBytes(bytes)}. The image uses disk space only for the data that is written to it.`,
       );
     }
     const info = image === null ? undefined : (existingImage ?? (await readImage(rbd, [spec], call)));

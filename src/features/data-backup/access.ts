@@ -41,7 +41,7 @@ export async function readSecrets({ ceph, signal }: KeyStoreAccess, id: string):
   if (stored !== undefined) return stored;
   throw new MicrocephError(
     "BACKUP_PASSPHRASE_WRONG",
-    "the monitors do not have the target's passphrase; enter it again with `microceph backup target add NAME URL`",
+    "the monitors do not have the backup target's passphrase; enter it again with `microceph backup target add NAME URL`",
   );
 }
 

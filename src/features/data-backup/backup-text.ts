@@ -123,7 +123,7 @@ export function backedUpText({ id, sources, bytes: total, added_bytes: added }: 
 
 export function verifiedText({ id, samples, read }: VerifyResult): string {
   const part = read === "all" ? "all stored data" : `${read} of the stored data`;
-  return `No errors were found. Read ${part}, and restored and compared ${counted(samples, "sample")} of the backup ${id}.\n`;
+  return `No errors were found. The check read ${part}, and restored and compared ${counted(samples, "sample")} of the backup ${id}.\n`;
 }
 
 export function restoredText({ id, at, restored, skipped }: RestoreResult): string {

@@ -25,7 +25,7 @@ export const commands: CliCommand[] = [
 
   withCredentialOptions(
     command("backup target add", "Add a backup target, and schedule a backup to it every night")
-      .argument("<name>", "name of the target, such as usb or cloud")
+      .argument("<name>", "name of the backup target, such as usb or cloud")
       .argument(
         "<url>",
         "directory on a mounted disk of this member, sftp:USER@HOST:/PATH or s3:https://HOST/BUCKET",
@@ -40,18 +40,18 @@ export const commands: CliCommand[] = [
 
   command(
     "backup target remove",
-    "Stop backing up to a target, and delete its stored passphrase; the backups are kept",
+    "Stop using a backup target, and delete its stored passphrase; the backups are kept",
   )
     .argument("<name>", "backup target to remove")
     .run(({ client, print }, name) =>
       print(
         client.removeBackupTarget({ name }),
         (removed) =>
-          `Removed the target ${removed.name}. Its backups are kept. To restore from them, you need the passphrase.\n`,
+          `Removed the backup target ${removed.name}. Its backups are kept. To restore from them, you need the passphrase.\n`,
       ),
     ),
 
-  command("backup target set-passphrase", "Replace the passphrase of a target's repository")
+  command("backup target set-passphrase", "Replace the passphrase of a backup target's repository")
     .argument("[name]", targetHelp)
     .option("--passphrase-file <file>", "file with the new passphrase (default: ask)")
     .run(async (session, given, { passphraseFile }) => {
@@ -60,10 +60,13 @@ export const commands: CliCommand[] = [
       await session.printResult(session.client.setBackupPassphrase({ name, passphrase }), passphraseText);
     }),
 
-  command("backup plan", "Show or change the schedule, retention and contents of a target's backups")
+  command(
+    "backup plan",
+    "Show or change the schedule, retention and contents of the backups in a backup target",
+  )
     .argument("[name]", targetHelp)
     .option("--every <duration>", "time between backups, such as 6h or 1d, or 'off'", secondsOrOff)
-    .option("--at <time>", "local time of day of a backup, such as 02:00")
+    .option("--at <time>", "local time of day at which a backup starts, such as 02:00")
     .option(
       "--keep <rule>",
       "number of hourly, daily, weekly, monthly and yearly backups to keep, such as 24h,7d,4w,12mo,2y",
@@ -71,7 +74,7 @@ export const commands: CliCommand[] = [
     .option("--limit <size>", "bandwidth limit in bytes per second, such as 2M, or 'none'", bytesOrNone)
     .preset(
       "--exclude <source>",
-      `source to leave out: ${sourceHelp}. Repeat the option for several sources. They replace the current list, and 'none' clears the list`,
+      `source to leave out: ${sourceHelp}. Repeat the option for several sources. The given sources replace the current list of exclusions, and 'none' clears the list`,
       append,
       [],
     )
@@ -98,7 +101,7 @@ export const commands: CliCommand[] = [
       ),
     ),
 
-  command("backup list", "List the backups in a target, or what one backup contains")
+  command("backup list", "List the backups in a backup target, or what one backup contains")
     .alias("ls")
     .argument("[name]", targetHelp)
     .option("--backup <id>", "show what this backup contains")
@@ -109,7 +112,10 @@ export const commands: CliCommand[] = [
       else await print(client.backupContents({ name, id }), contentsTable);
     }),
 
-  command("backup verify", "Check a target, and restore and compare samples of its newest backup")
+  command(
+    "backup verify",
+    "Check the integrity of a backup target, and test-restore samples of its newest backup",
+  )
     .argument("[name]", targetHelp)
     .option("--all", "read all stored data instead of a tenth")
     .run(async (session, given, { all }) =>
@@ -125,7 +131,10 @@ export const commands: CliCommand[] = [
         "[source...]",
         `${sourceHelp} (default: all data and users that are missing from the cluster)`,
       )
-      .option("--from <target>", "name of a target, or the URL of a repository (default: the only target)")
+      .option(
+        "--from <target>",
+        "name of a backup target, or the URL of a repository (default: the backup target, if there is exactly one)",
+      )
       .option("--backup <id>", "backup to restore from (default: the newest)")
       .option("--path <path>", "restore only this file or directory of a share or file system")
       .option("--as <name>", "restore the source under this new name"),
@@ -151,7 +160,7 @@ async function chosenTarget({ client }: Session, given: string | undefined): Pro
   if (names.length > 1)
     throw new MicrocephError(
       "USAGE",
-      `there are several backup targets; name one of them: ${names.join(", ")}`,
+      `there are several backup targets; specify one of them: ${names.join(", ")}`,
     );
   if (names[0] !== undefined) return names[0];
   throw new MicrocephError("NOT_FOUND", "there is no backup target yet", {

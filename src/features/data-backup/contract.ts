@@ -18,15 +18,19 @@ const oneLine = z.string().regex(/^[^\p{Cc}\p{Cs}]+$/u, "must not be empty or co
 const interval = z.int().min(60, "must be at least one minute").max(31_622_400, "must be at most one year");
 
 export const backupPlan = z.object({
-  every_seconds: interval.nullable().describe("time between two backups; null: only on request"),
+  every_seconds: interval
+    .nullable()
+    .describe("time between two backups; null if backups run only on request"),
   at: z
     .string()
     .regex(/^(?:[01]\d|2[0-3]):[0-5]\d$/, "must be a time of day such as 02:00")
-    .describe("time of day of a backup, in the time zone of the member that runs it"),
+    .describe("time of day at which a backup starts, in the time zone of the member that runs the backups"),
   keep: z.string().max(60).regex(keepRule.pattern, keepRule.text),
   limit_bytes: z.int().min(1024, "must be at least 1 KiB").nullable().describe("bytes per second"),
   exclude: z.array(sourceName).max(100).describe("sources that are left out; a trailing * is a wildcard"),
-  verify_every_seconds: interval.nullable().describe("time between two checks; null: only on request"),
+  verify_every_seconds: interval
+    .nullable()
+    .describe("time between two integrity checks; null if checks run only on request"),
 });
 export type BackupPlan = Shape<typeof backupPlan>;
 
@@ -41,7 +45,10 @@ const backupTarget = z.object({
   node: z.string().describe("the member that runs the backups"),
   plan: backupPlan,
   running: z.object({ operation, node: z.string(), job: z.string(), since: time }).nullable(),
-  node_offline: z.boolean().optional().describe("true if nothing can run, because that member is offline"),
+  node_offline: z
+    .boolean()
+    .optional()
+    .describe("true if the member that runs the backups is offline, so that no operation can run"),
   next_backup_at: time.nullable(),
   last_backup: outcome.nullable().describe("the last attempt"),
   last_success_at: time.nullable().describe("when the last complete backup began"),
@@ -70,9 +77,15 @@ export const restoreSelection = z.object({
     .array(sourceName)
     .max(100)
     .default([])
-    .describe("default: everything that is missing from the cluster"),
-  path: oneLine.max(4096).optional().describe("only this file or directory of a share or file system"),
-  as: oneLine.max(255).optional().describe("restore the one source under this new name"),
+    .describe("the sources to restore (default: everything that is missing from the cluster)"),
+  path: oneLine
+    .max(4096)
+    .optional()
+    .describe("restore only this file or directory of a share or file system"),
+  as: oneLine
+    .max(255)
+    .optional()
+    .describe("restore the source under this new name; requires exactly one source"),
 });
 export type RestoreSelection = Shape<typeof restoreSelection>;
 
@@ -92,9 +105,11 @@ const backupContents = backupRow.pick({ id: true, at: true, cluster: true }).ext
   sources: z.array(
     z.object({
       source: z.string(),
-      at: time.describe("when the data was read; earlier than the backup if the source failed or is gone"),
+      at: time.describe(
+        "when the data was read; this is the time of an earlier backup if the source could not be backed up or no longer existed",
+      ),
       bytes: z.number(),
-      removed: z.boolean().describe("true if the source was no longer backed up at that time"),
+      removed: z.boolean().describe("true if the source had been deleted or excluded before this backup"),
       snapshot: z.string().describe("restic's ID of the data"),
     }),
   ),
@@ -146,7 +161,7 @@ export const dataBackupEndpoints = {
     reply: backupTarget.extend({ created: z.boolean().describe("false if the repository existed") }),
   },
   removeBackupTarget: {
-    summary: "Stop backing up to a target and delete its credentials; the backups are kept",
+    summary: "Stop using a backup target and delete its credentials; the backups are kept",
     params: targetParams,
     reply: z.object({ name: z.string() }),
   },
@@ -157,7 +172,7 @@ export const dataBackupEndpoints = {
     reply: backupTarget,
   },
   setBackupPassphrase: {
-    summary: "Replace the passphrase of a target's repository; the job's result: {other_keys}",
+    summary: "Replace the passphrase of a backup target's repository; the job's result: {other_keys}",
     params: targetParams,
     body: z.strictObject({ passphrase: credentials.shape.passphrase, origin }),
   },
@@ -167,12 +182,13 @@ export const dataBackupEndpoints = {
     body: z.strictObject({ origin }),
   },
   verifyBackup: {
-    summary: "Check a target, and restore and compare samples; the job's result: {id, samples, read}",
+    summary:
+      "Check the integrity of a backup target, and test-restore samples; the job's result: {id, samples, read}",
     params: targetParams,
     body: z.strictObject({ all: flag("read all stored data instead of a tenth"), origin }),
   },
   backups: {
-    summary: "The backups in a target, newest first",
+    summary: "The backups in a backup target, newest first",
     params: targetParams,
     reply: z.array(backupRow),
   },
@@ -183,12 +199,13 @@ export const dataBackupEndpoints = {
   },
   restoreBackup: {
     summary:
-      "Restore from a target without overwriting anything; the job's result: {id, at, restored, skipped}",
+      "Restore from a backup target without overwriting anything; the job's result: {id, at, restored, skipped}",
     params: targetParams,
     body: z.strictObject({ ...restoreSelection.shape, origin }),
   },
   restoreRepository: {
-    summary: "Restore from a repository that is not a target; the job's result: {id, at, restored, skipped}",
+    summary:
+      "Restore from a repository that has not been added as a backup target; the job's result: {id, at, restored, skipped}",
     body: z.strictObject({ ...repositoryFields, ...restoreSelection.shape }),
   },
 } as const satisfies Record<string, Endpoint>;

@@ -68,7 +68,7 @@ export async function requirePrograms(
       "MISSING_PROGRAM",
       `backups need restic ${oldestRestic} or later, but ${node.name} has restic ${version}`,
       {
-        hint: "Install a later version of restic, or the self-contained Debian package, which includes one.",
+        hint: "Install a later version of restic, or the self-contained Debian package, which includes restic.",
       },
     );
   }

@@ -110,7 +110,7 @@ function clusterBackup(work: Work, passphrase: string): BackupSource {
       if (!work.cluster.voter.votes) {
         throw new MicrocephError(
           "BACKUP_REFUSED",
-          `${work.daemon.settings.name} is not a voter and lacks the cluster's keys. Attach the disk to a voter, or change the plan with --exclude cluster`,
+          `${work.daemon.settings.name} is not a voter and lacks the cluster's keys. Attach the backup disk to a voter, or change the plan with --exclude cluster`,
         );
       }
       const { file, hasCephRecords } = await sealedBackup(work, passphrase);

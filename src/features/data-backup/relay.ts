@@ -51,7 +51,7 @@ export const relayJob = defineJob({
           if (daemon.steadyNow() - answeredAt < patienceMs) return delay(1000, null, { signal });
           throw new MicrocephError(
             "PEER_UNREACHABLE",
-            `${node} no longer answers. The operation continues when ${node} returns, or when another member takes over the target. To see its state, run \`microceph backup target list\``,
+            `${node} no longer answers. The operation continues when ${node} returns, or when another member takes over the backup target. To see the operation's state, run \`microceph backup target list\``,
           );
         });
       if (job === null) continue;

@@ -41,8 +41,8 @@ function onlineRunner(cluster: KnowsMembers, { name, kind, url, runner }: Target
   throw new MicrocephError("PEER_UNREACHABLE", `the backups to ${name} run on ${node}, which is offline`, {
     hint:
       kind === "directory"
-        ? `Start ${node}. To restore without ${node}, attach the disk to this member and run \`microceph backup restore --from ${url}\`.`
-        : "Another member takes the target over within a minute. Then run the command again.",
+        ? `Start ${node}. To restore without ${node}, attach the backup disk to this member and run \`microceph backup restore --from ${url}\`.`
+        : "Another member takes over the backup target within a minute. Then run the command again.",
   });
 }
 

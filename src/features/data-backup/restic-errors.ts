@@ -35,7 +35,7 @@ const s3Refusals: readonly Refusal[] = [
     url: /^s3:http:/,
     text: /PutObject: Access ?Denied/,
     remedy:
-      "Either the key may not write to the bucket, or the server refuses restic's uploads over plain HTTP, as Ceph 20.2.4 does. Use an s3:https:// URL",
+      "Either the access key is not allowed to write to the bucket, or the server refuses restic's uploads over plain HTTP, as Ceph 20.2.4 does. Use an s3:https:// URL",
   },
   { url: /^s3:/, text: /Access ?Denied/, remedy: "Check the key, and its permissions for the bucket" },
 ];

@@ -100,7 +100,7 @@ export async function restoreBackup(
       gaps.push({
         source,
         reason:
-          "this source was deleted or excluded before the backup; to restore its last copy, name the source in the command",
+          "this source was deleted or excluded before the backup; to restore its last copy, specify the source in the command",
       });
   }
   return { id, at: catalog.at, restored: progress.restored, skipped: [...progress.skipped, ...gaps] };
@@ -188,7 +188,9 @@ async function restoreSource(restoring: Restoring): Promise<Outcome> {
     case "bucket":
       return restoreBucket(definition, restoring);
     case "cluster":
-      return { skipped: "only `microceph cluster restore` reads the cluster's keys and settings" };
+      return {
+        skipped: "the cluster's keys and settings can be restored only with `microceph cluster restore`",
+      };
   }
 }
 

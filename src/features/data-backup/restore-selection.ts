@@ -20,7 +20,7 @@ const usage = (message: string): MicrocephError => new MicrocephError("USAGE", m
 export function relativePath(text: string): string {
   const parts = text.split("/").filter((part) => part !== "" && part !== ".");
   if (parts.length === 0 || parts.includes(".."))
-    throw usage("--path must name a file or directory inside the share, without '..'");
+    throw usage("--path must be a file or directory inside the share, without '..'");
   return parts.join("/");
 }
 

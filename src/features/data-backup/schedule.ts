@@ -69,13 +69,13 @@ function stoppedConditions({ name, plan, state }: Planned, offlineRunner: string
     warning("BACKUP_STOPPED", `the backups to ${name} have stopped, because ${text}`),
   ];
   if (offlineRunner !== null && (plan.every_seconds !== null || state.running !== null)) {
-    const remedy = `power on ${offlineRunner}, or check its network. To move a backup disk to another member instead, remove the target ${name}, and add it again on that member`;
+    const remedy = `power on ${offlineRunner}, or check its network. To move a backup disk to another member instead, remove the backup target ${name}, and add it again on that member`;
     return stopped(`they run on ${offlineRunner}, which is offline; ${remedy}`);
   }
   // A failed backup has already reported the cause.
   if (plan.every_seconds === null || state.unreachable === null || state.lastBackup?.error != null) return [];
   const remedy = `connect and mount the disk, or check the server, and then run: microceph backup run ${name}`;
-  return stopped(`the target cannot be reached: ${state.unreachable}; ${remedy}`);
+  return stopped(`the backup target cannot be reached: ${state.unreachable}; ${remedy}`);
 }
 
 /** @param offlineRunner the name of the target's runner, if that member is offline */
@@ -98,7 +98,7 @@ export function backupConditions(
   if (isOverdue(lastSuccessAt ?? addedAt, plan.every_seconds, now)) {
     const text =
       lastSuccessAt === null
-        ? `the target ${name} has no complete backup yet`
+        ? `the backup target ${name} has no complete backup yet`
         : `the last complete backup to ${name} is from ${inWords(lastSuccessAt)}`;
     conditions.push(warning("BACKUP_OVERDUE", `${text}; to back up now, ${backUp}`));
   }

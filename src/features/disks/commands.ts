@@ -65,7 +65,7 @@ export const commands: CliCommand[] = [
     "List the OSDs, the available disks, and the unavailable disks with the reason for each",
   )
     .option("--json", "same as --format json")
-    .option("--host-only", "list only the disks of this node")
+    .option("--host-only", "do not list the disks of other nodes")
     .option("--target <node>", "node whose available disks are listed first (default: this node)")
     .run(async ({ client, print, printLine }, options) => {
       const [configured, inventory] = await Promise.all([client.disks(), client.diskInventory()]);

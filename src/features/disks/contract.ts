@@ -104,7 +104,9 @@ const replaceDiskRequest = z.strictObject({
   wipe: flag("erase existing data on the new disk"),
   encrypt: z.boolean().default(false),
   bypass_safety_checks: flag("replace the disk immediately; data that has no other replica is lost"),
-  confirm_no_redundancy: flag("accept that some pools have no redundancy until the new disk is filled"),
+  confirm_no_redundancy: flag(
+    "accept that some pools have no redundancy until Ceph has copied the data to the new disk",
+  ),
 });
 /** What the removal or replacement of an OSD would lead to. */
 const diskPlan = z.object({ osd: z.int(), outlook, warnings: z.array(text), refused: refusal });

@@ -57,7 +57,7 @@ export const planDiskReplacement: Handler<"planDiskReplacement"> = async (reques
   const warnings = [
     ...(bypass ? lossWarnings(snapshot, osd) : []),
     ...verdict.exposedPools.map(
-      (pool) => `pool ${pool} would have no redundancy until the new disk is filled`,
+      (pool) => `pool ${pool} would have no redundancy until Ceph has copied the data to the new disk`,
     ),
   ];
   const refused =

@@ -85,7 +85,7 @@ function shardWarnings(snapshot: PlacementSnapshot, { host, classes }: JoiningDi
 }
 
 function shortText(deviceClass: string): string {
-  return `a disk of the class ${deviceClass} is down or being removed, but the pools on that class cannot use a disk of another class; to use the new disk in its place, run \`microceph disk set-class osd.N --class ${deviceClass} --yes\``;
+  return `a disk of the class ${deviceClass} is down or being removed, but the pools on that class cannot use a disk of another class; to let these pools use the new disk, run \`microceph disk set-class osd.N --class ${deviceClass} --yes\``;
 }
 
 function unusedText(deviceClass: string): string {

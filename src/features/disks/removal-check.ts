@@ -86,7 +86,7 @@ export async function giveWayToLost(
     const isRefused =
       isMicrocephError(error, "OSD_NEEDED") || isMicrocephError(error, "DOWNGRADE_UNCONFIRMED");
     if (!isRefused && !isUnanswered(error)) throw error;
-    const warning = `data may have fewer copies than configured, because the failure domain could not be lowered (to change the failure domain, use \`microceph cluster failure-domain set\`): ${messageOf(error)}`;
+    const warning = `data might have fewer copies than configured, because the failure domain could not be lowered (to change the failure domain, use \`microceph cluster failure-domain set\`): ${messageOf(error)}`;
     return { mode: "fewer-copies", warning };
   }
 }

@@ -141,7 +141,7 @@ function shrinkCephsOwnPools({ osds, pools, crush }: PlacementSnapshot, going: r
 function otherClassNote({ osds }: Forecast, pools: readonly PoolForecast[]): string {
   const deviceClass = pools.find((pool) => pool.deviceClass !== null)?.deviceClass;
   if (deviceClass == null || osds.every((osd) => osd.deviceClass === deviceClass)) return "";
-  return `. To use a disk of another class in its place, run \`microceph disk set-class osd.N --class ${deviceClass}\` first`;
+  return `. To use a disk of another class as the replacement, run \`microceph disk set-class osd.N --class ${deviceClass}\` first`;
 }
 
 function countsOf([pool]: readonly PoolForecast[]): { copies: number; left: number } {
@@ -157,7 +157,7 @@ function unconfirmed(
   const first = "microceph cluster failure-domain set host --confirm-failure-domain-downgrade";
   const instead = level === "rack" ? `; to spread replicas over hosts instead, first run: ${first}` : "";
   const risk =
-    " With --confirm-failure-domain-downgrade, replicas may share a host, whose failure can then stop I/O or lose data.";
+    " With --confirm-failure-domain-downgrade, several replicas can be stored on one host. The failure of that host can then stop I/O or lose data.";
   return new MicrocephError(
     "DOWNGRADE_UNCONFIRMED",
     `without ${name}, only ${counted(left, level)} would have OSDs, but replicas are spread over ${level}s (to keep this ${level}-level failure domain and accept fewer replicas, add --prohibit-crush-scaledown)${instead}${note}`,

@@ -70,7 +70,11 @@ export const removeCommands = [
     "disk replace",
     "Replace the disk of an OSD; the OSD keeps its ID and weight, so its data is copied only once",
   )
-    .argument("<osd>", "the OSD, as osd.N or N; its disk may have failed", osdNumber)
+    .argument(
+      "<osd>",
+      "the OSD, as osd.N or N; the command works even if the OSD's disk has failed",
+      osdNumber,
+    )
     .argument("<disk>", "the new block device, on the same node")
     .option("--wipe", "erase existing data on the new disk")
     .option("--encrypt", "encrypt the OSD")
@@ -96,7 +100,8 @@ export const removeCommands = [
       await session.finish(await client.replaceDisk(request), client);
       await session.print(
         { osd, path },
-        () => `Replaced the disk of osd.${osd} with ${path}; Ceph is copying its data back\n`,
+        () =>
+          `Replaced the disk of osd.${osd} with ${path}; Ceph is copying the OSD's data to the new disk\n`,
       );
     }),
 ];

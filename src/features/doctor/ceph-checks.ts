@@ -11,7 +11,7 @@ export const cephChecks: Readonly<Record<string, { readonly text: string; readon
     remedy: "bring a majority of the monitors back online; see microceph status",
   },
   MON_DOWN: {
-    text: "a monitor is out of quorum; another monitor failure may stop the cluster",
+    text: "a monitor is out of quorum; another monitor failure might stop the cluster",
     remedy: "microceph explain mon",
   },
   MON_CLOCK_SKEW: {
@@ -19,15 +19,15 @@ export const cephChecks: Readonly<Record<string, { readonly text: string; readon
     remedy: "run chrony or systemd-timesyncd on every host",
   },
   MON_DISK_LOW: {
-    text: "a monitor's file system is filling up; a monitor stops when it is full",
+    text: "a monitor's file system is filling up; the monitor stops when that file system is full",
     remedy: "free up space in the file system of the state directory",
   },
   MON_DISK_CRIT: {
-    text: "a monitor's file system is nearly full; the monitor stops when it is full",
+    text: "a monitor's file system is nearly full; the monitor stops when that file system is full",
     remedy: "free up space in the file system of the state directory immediately",
   },
   OSD_DOWN: {
-    text: "an OSD is down; its data has fewer replicas until it is back",
+    text: "an OSD is down; its data has fewer replicas until the OSD is back",
     remedy: "microceph disk list",
   },
   OSD_HOST_DOWN: { text: "all OSDs of a host are down", remedy: "microceph status" },
@@ -45,15 +45,17 @@ export const cephChecks: Readonly<Record<string, { readonly text: string; readon
   },
   OSD_OUT_OF_ORDER_FULL: {
     text: "Ceph's nearfull, backfillfull, full and failsafe ratios are not in ascending order; this is expected while the full ratio is raised above 97 %",
-    remedy: "microceph capacity restore-full-ratio; otherwise ceph health detail names the limits",
+    remedy:
+      "if you raised the full ratio, run microceph capacity restore-full-ratio; otherwise `ceph health detail` shows which ratios are out of order",
   },
   OSDMAP_FLAGS: {
     text: "a cluster flag prevents Ceph from rebalancing or repairing data",
-    remedy: "ceph osd dump | grep flags, then ceph osd unset FLAG",
+    remedy: "find the flag with `ceph osd dump | grep flags`, then clear it with `ceph osd unset FLAG`",
   },
   OSD_FLAGS: {
     text: "a host or disk has a flag such as noout; this is expected during maintenance",
-    remedy: "microceph cluster maintenance exit NODE; otherwise ceph health detail shows the flag",
+    remedy:
+      "to end a maintenance, run microceph cluster maintenance exit NODE; if no member is in maintenance, `ceph health detail` shows the flag",
   },
   POOL_FULL: { text: "a pool has reached its quota", remedy: "ceph osd pool get-quota POOL" },
   POOL_APP_NOT_ENABLED: {
@@ -75,19 +77,19 @@ export const cephChecks: Readonly<Record<string, { readonly text: string; readon
   },
   PG_AVAILABILITY: {
     text: "some data cannot be read or written now",
-    remedy: "bring back the hosts and disks that are down: microceph status",
+    remedy: "bring back the hosts and disks that are down; `microceph status` shows which are down",
   },
   PG_DEGRADED: {
     text: "some data has fewer replicas than configured; Ceph recreates them where it can",
-    remedy: "wait, or bring back the hosts and disks that are down: microceph status",
+    remedy: "wait, or bring back the hosts and disks that are down; `microceph status` shows which are down",
   },
   PG_DAMAGED: {
     text: "the replicas of some data are inconsistent",
-    remedy: "find the placement groups with ceph health detail, then run ceph pg repair GROUP",
+    remedy: "find the placement groups with `ceph health detail`, then run `ceph pg repair GROUP`",
   },
   OSD_SCRUB_ERRORS: {
     text: "a scrub (Ceph's consistency check) found damaged replicas",
-    remedy: "find the placement groups with ceph health detail, then run ceph pg repair GROUP",
+    remedy: "find the placement groups with `ceph health detail`, then run `ceph pg repair GROUP`",
   },
   PG_NOT_SCRUBBED: {
     text: "some data is overdue for a scrub (Ceph's consistency check)",
@@ -100,13 +102,13 @@ export const cephChecks: Readonly<Record<string, { readonly text: string; readon
   SLOW_OPS: {
     text: "requests take more than 30 seconds: a disk or a network is slow or failing",
     remedy:
-      "find the daemons with ceph health detail, then check their disks and the public and cluster networks",
+      "find the daemons with `ceph health detail`, then check their disks and the public and cluster networks",
   },
   OSD_SLOW_PING_TIME_FRONT: slowPings,
   OSD_SLOW_PING_TIME_BACK: slowPings,
   DEVICE_HEALTH: {
     text: "a disk is expected to fail soon",
-    remedy: "find the disk with ceph device ls, then run microceph disk replace OSD PATH",
+    remedy: "find the disk with `ceph device ls`, then run microceph disk replace OSD PATH",
   },
   RECENT_CRASH: {
     text: "a Ceph daemon crashed recently",

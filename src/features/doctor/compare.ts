@@ -26,7 +26,7 @@ export function compareNodes(nodes: readonly Examined[], nameOf: (peer: string) 
           ...{ code: "PORT_BLOCKED", severity: "error" },
           text: `${name} cannot connect to ${what} at ${address}, although that daemon is running`,
           remedy:
-            "check the cables and switches between them, and allow TCP ports 3300, 6789 and 6800 to 7568 in the members' firewalls",
+            "check the cables and switches between the two hosts, and allow TCP ports 3300, 6789 and 6800 to 7568 in the members' firewalls",
         }),
       ),
     ),
@@ -41,7 +41,7 @@ function deaf(name: string, others: readonly string[]): Finding {
   const more = others.length > 3 ? ` and ${others.length - 3} more` : "";
   return {
     ...{ code: "MULTICAST_LOST", severity: "warning" },
-    text: `${name} receives no multicast from ${others.slice(0, 3).join(", ")}${more}, so new nodes may not discover the cluster`,
+    text: `${name} receives no multicast from ${others.slice(0, 3).join(", ")}${more}, so new nodes might not discover the cluster`,
     remedy: "allow UDP port 5353, or give new nodes a member's address: microceph mesh add ADDRESS",
   };
 }

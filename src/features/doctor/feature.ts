@@ -117,7 +117,7 @@ function cephFindings(
   const unheard = {
     code: "NO_ANSWER",
     severity: "HEALTH_ERR",
-    summary: "no response since the daemon started",
+    summary: "Ceph has not responded since microcephd started",
   };
   return unexplainedChecks(health?.checks ?? [unheard], ours).map(({ code, severity, summary }) => {
     const known = cephChecks[code];

@@ -6,7 +6,7 @@ export const duplicateEndpoints = {
   unblock: {
     summary: "Unblock this clone of a member, so that it replaces the original machine",
     body: z.strictObject({
-      confirm: flag("confirm that the other machine is powered off and will not return"),
+      confirm: flag("confirm that the original machine is powered off and will not return"),
     }),
     reply: z.object({ unblocked: z.boolean().describe("false if this machine was not blocked") }),
   },

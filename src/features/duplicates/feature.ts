@@ -23,7 +23,7 @@ function conditions({ duplicates: guard }: NodeContext): Condition[] {
     .map(({ address }) =>
       warning(
         "DUPLICATE_BLOCKED",
-        `the machine at ${address} is a duplicate of this member, so it does not start any Ceph daemon. Power it off, or run ${resetCommand} on that machine to make it a new node`,
+        `the machine at ${address} is a duplicate of this member, so that machine does not start any Ceph daemon. Power it off, or run ${resetCommand} on that machine to make it a new node`,
       ),
     );
 }
@@ -43,7 +43,7 @@ const unblock: Handler<"unblock"> = async ({ confirm }, { daemon }) => {
   if (!confirm) {
     throw new MicrocephError(
       "RECOVERY_UNCONFIRMED",
-      "this clone lacks the data that was written to the original machine after the clone was made. That data is lost unless another member has a replica. Make sure that the other machine stays off, then run: microceph cluster unblock --yes-i-really-mean-it",
+      "this clone lacks the data that was written to the original machine after the clone was made. That data is lost unless another member has a replica. Make sure that the original machine stays off, then run: microceph cluster unblock --yes-i-really-mean-it",
       {
         hint: "Before you confirm, run `microceph status` on another member to check that your data is available.",
       },

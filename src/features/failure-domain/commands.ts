@@ -44,7 +44,7 @@ export const commands: CliCommand[] = [
     .option("--yes", "accept the data movement, regardless of its size")
     .option(
       "--confirm-failure-domain-downgrade",
-      "confirm that replicas of the same data may then share a host or rack",
+      "accept that several replicas of the same data can then be stored in one host or rack",
     )
     .option(...dryRunOption)
     .run(({ client, printResult }, level, { yes, dryRun, confirmFailureDomainDowngrade: confirmDowngrade }) =>
@@ -105,7 +105,7 @@ function domainText(report: FailureDomainReport): string {
     const free = next.moved.bytes <= allowedBytes;
     lines.push(
       // Pools that had to stay behind follow without a change of what new ones get.
-      `Planned         ${next.from === next.to ? "update the remaining pools" : `${next.from} to ${next.to}`}: ${next.reason}`,
+      `Planned         ${next.from === next.to ? "apply this failure domain to the pools that do not use it yet" : `${next.from} to ${next.to}`}: ${next.reason}`,
       `                ${movedText(next.moved)}${free ? "" : " This requires --yes."}`,
     );
     if (next.pools.length > 0) lines.push(`Pools           ${next.pools.join(", ")}`);

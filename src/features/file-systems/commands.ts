@@ -33,7 +33,7 @@ export const commands: CliCommand[] = [
 
   command("fs remove", "Remove a file system, its pools and all files")
     .argument("<name>", "file system to remove")
-    .option(confirmOption, "agree to delete all its files")
+    .option(confirmOption, "agree to delete all files in the file system")
     .run(({ client, printResult }, name, { yesIReallyMeanIt: confirmed }) =>
       printResult(client.removeFileSystem({ name, confirmed }), () => `Removed file system ${name}.\n`),
     ),
@@ -56,7 +56,7 @@ function madeText({ name, active, standby }: FileSystemRow, env: CliIo["env"]): 
       : "";
   // A snap cannot mount, and the host's ceph-fuse has neither its ceph.conf nor a key.
   if (env.SNAP_NAME === "microceph") {
-    return `Created file system ${name}. To mount it, even on this host, run:\n  microceph connect linux NAME --fs ${name}\n${served}`;
+    return `Created file system ${name}. To mount it on this host or on another machine, run:\n  microceph connect linux NAME --fs ${name}\n${served}`;
   }
   const install = packagedRuntime() === null ? "    # apt-get install ceph-fuse" : "";
   return `Created file system ${name}. Mount it with:\n  ceph-fuse --client_fs ${name} /mnt${install}\nTo mount it on another machine, run:\n  microceph connect linux NAME --fs ${name}\n${served}`;

@@ -13,7 +13,7 @@ const fileSystemRow = z.object({
   data_pools: z
     .array(z.string())
     .describe(
-      "the data pools; new files are stored in the first pool, unless a file layout names another pool",
+      "the data pools; new files are stored in the first pool, unless a file layout specifies another pool",
     ),
   active: z.array(text).describe("the metadata servers that currently serve the file system"),
   standby: z.int().describe("number of standby metadata servers, shared by all file systems"),
@@ -58,7 +58,7 @@ export const fileSystemEndpoints = {
     summary: "Remove a file system, its pools and all files. The job's result is {name}",
     params: fileSystemParams,
     body: z.strictObject({
-      confirmed: flag("agree to delete all its files"),
+      confirmed: flag("agree to delete all files in the file system"),
     }),
   },
 } as const satisfies Record<string, Endpoint>;

@@ -48,7 +48,7 @@ export async function attachErasurePool(
       }
       throw new MicrocephError(
         "MDS_NEEDED",
-        `the file system ${fileSystem} exists, but its files are not erasure-coded yet, because it could not be mounted: ${messageOf(error)}`,
+        `the file system ${fileSystem} exists, but its files are not erasure-coded yet, because the file system could not be mounted: ${messageOf(error)}`,
         {
           hint: "Check `microceph status` for a running metadata server, and then run the same command again.",
         },

@@ -7,7 +7,7 @@ export const commands: CliCommand[] = [
   command("disk locate", "Blink the LED of an OSD's disk, if its enclosure has one")
     .argument(
       "<osd>",
-      "the OSD, as osd.N or N; it can be on any node, and its disk may have failed",
+      "the OSD, as osd.N or N; it can be on any node. The command works even if the OSD's disk has failed",
       osdNumber,
     )
     .option("--off", "switch the LED off again")

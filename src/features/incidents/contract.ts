@@ -36,7 +36,7 @@ export const incident = z.object({
   action,
   nodes: z.array(z.string()).describe("names of the members that have the fault"),
   planned: z.boolean().describe("true if an operator asked for this state, as in maintenance"),
-  local: z.boolean().describe("true if only the member that reports the incident can observe it"),
+  local: z.boolean().describe("true if no member except the reporting member can observe the incident"),
   symptoms: z
     .array(z.string())
     .describe("codes of the health checks and conditions that this incident explains"),
@@ -98,7 +98,7 @@ export const incidentEndpoints = {
     reply: z.object({ groups: z.array(z.string()) }),
   },
   locateDisk: {
-    summary: "Switch the LED of the disk of an OSD on this node on or off",
+    summary: "Switch a disk's LED on or off. The disk must belong to an OSD of this node",
     params: osdParams,
     body: z.strictObject({ on: z.boolean().default(true) }),
     reply: locatedDisk,

@@ -45,7 +45,7 @@ export function dataEffect(
   if (hasCode(symptoms, "MDS_DAMAGE")) {
     return {
       state: "damaged",
-      text: "The metadata of a file system is damaged, so files may be unreadable.",
+      text: "The metadata of a file system is damaged, so files might be unreadable.",
     };
   }
   if (pools === null || hasCode(symptoms, "MGR_DOWN"))
@@ -102,14 +102,14 @@ function modelledBlockage(pools: readonly PoolForecast[], hasDamage: boolean): D
   const unreadable = pools.filter((pool) => pool.unreadable > 0);
   if (unreadable.length > 0) {
     return blocked(
-      `Some data in ${poolList(unreadable)} has no usable copy on a running disk. It is lost unless a disk that holds it comes back.`,
+      `Some data in ${poolList(unreadable)} has no usable copy on a running disk. That data is lost unless a disk with a copy comes back.`,
     );
   }
   const waiting = pools.filter((pool) => pool.belowMinSize > 0);
   const [worst] = waiting.toSorted((a, b) => a.keepsData.osds - b.keepsData.osds);
   if (worst === undefined) return null;
   const loss = hasDamage
-    ? "A scrub has found damaged copies, so the stopped disks may hold the only intact ones."
+    ? "A scrub has found damaged copies, so the stopped disks might hold the only intact copies."
     : "No data is lost.";
   return blocked(`Reads and writes wait in ${poolList(waiting)}, because only ${remaining(worst)}. ${loss}`);
 }
@@ -126,7 +126,7 @@ function reportedBlockage(
   }
   if (hasCode(symptoms, "OSD_FULL")) return blocked("Writes wait, because a disk is full.");
   if (hasCode(symptoms, "LINK_BROKEN", "SLOW_OPS")) {
-    return unknown("some requests may be waiting for a slow disk or a broken link");
+    return unknown("some requests might be waiting for a slow disk or a broken link");
   }
   return null;
 }

@@ -31,7 +31,7 @@ export function restoring({ recovery }: CephHealth): string {
   const seconds = recovery?.secondsLeft ?? null;
   return seconds === null
     ? "Ceph restores the missing copies by itself, but no data is moving at this moment."
-    : `Ceph is restoring the missing copies, which takes about ${roughly(seconds)} more.`;
+    : `Ceph is restoring the missing copies, and will finish in about ${roughly(seconds)}.`;
 }
 
 function holdingFlag(situation: Situation, disks: readonly DiskFacts[], isOut: boolean): string | undefined {

@@ -37,7 +37,7 @@ export function singleHostConditions({ cluster }: Pick<NodeContext, "cluster">):
     const remedy = standbys
       ? failoverRemedy(cluster)
       : `\`microceph enable ${kind} --help\` shows how to choose its hosts`;
-    const text = `only ${node} runs the ${title}, so it is offline whenever ${node} is; ${remedy}`;
+    const text = `only ${node} runs the ${title}, so the service is offline whenever ${node} is offline; ${remedy}`;
     return [{ ...info("SERVICE_NOT_REDUNDANT", text), subject: { node, service: kind } }];
   });
 }
@@ -50,7 +50,7 @@ function failoverRemedy(cluster: KnowsMembers): string {
   });
   return (
     obstacles.sort().join("; ") ||
-    "with a virtual IP that two members can hold, another host takes over: see `microceph enable ingress --help`"
+    "another host can take over if you set up a virtual IP on two members: see `microceph enable ingress --help`"
   );
 }
 
@@ -64,7 +64,7 @@ export function outageWarnings(
     .filter(({ nodes }) => nodes.includes(node) && nodes.every((host) => off.includes(host)))
     .map(({ title, outage, standbys = [] }) =>
       standbys.some((host) => !off.includes(host))
-        ? `the ${title} moves to another member with the virtual IP, which interrupts its clients briefly`
+        ? `the ${title} and the virtual IP move to another member, which interrupts its clients briefly`
         : `no other member runs the ${title}. While ${node} is down: ${outage}`,
     );
 }

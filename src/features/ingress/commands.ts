@@ -27,7 +27,9 @@ export const commands: CliCommand[] = [
       "--vip <address>",
       "the virtual IP, optionally with a prefix length: 192.0.2.10 or 192.0.2.10/24",
     )
-    .preset(...targetOption("member that may hold the virtual IP; repeat the option for each member"))
+    .preset(
+      ...targetOption("member that is allowed to hold the virtual IP; repeat the option for each member"),
+    )
     .option("--count <n>", "number of members that can hold the virtual IP (default: 2)", wholeNumber)
     .option(...zoneOption)
     .option(

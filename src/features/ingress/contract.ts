@@ -50,7 +50,7 @@ export const ingressEndpoints = {
         .string()
         .nullable()
         .describe(
-          "an unused address with its prefix length. A DHCP server may still assign this address later. The value is null if a virtual IP is already configured or no unused address was found",
+          "an unused address with its prefix length. A DHCP server might still assign this address later. The value is null if a virtual IP is already configured or no unused address was found",
         ),
     }),
   },

@@ -82,7 +82,7 @@ export function planName<Member extends Host>(input: PlanInput<Member>): NamePla
       .filter(({ omitted }) => omitted > 0)
       .map(
         ({ type, omitted }) =>
-          `${omitted} of the ${type} services cannot be announced: at most ${maxInstancesOfType} services of one type can be announced, and each path may be at most 250 bytes long`,
+          `${omitted} of the ${type} services cannot be announced: at most ${maxInstancesOfType} services of one type can be announced, and each path must be at most 250 bytes long`,
       ),
   };
 }

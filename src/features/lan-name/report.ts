@@ -39,7 +39,7 @@ export async function nameReport({
     warnings.push(`the cluster does not appear under Network in Windows: ${responder.windows_error}`);
   if (uncovered.length > 0) {
     warnings.push(
-      `the certificate of an S3 gateway does not cover ${uncovered.join(", ")}; to replace it, run: microceph certificate set rgw --ssl-certificate FILE --ssl-private-key FILE`,
+      `the certificate of an S3 gateway does not cover ${uncovered.join(", ")}; to replace the certificate, run: microceph certificate set rgw --ssl-certificate FILE --ssl-private-key FILE`,
     );
   }
   return {

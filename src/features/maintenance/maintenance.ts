@@ -181,7 +181,7 @@ function maintenanceOf(member: NamedMember, { cluster, daemon, signal }: MemberW
   function leaving(): Step[] {
     const memory = maintainedOf(cluster.document, handle);
     const stopped = (memory?.stopped ?? []).filter((osd) => osds.includes(osd));
-    const which = stopped.length > 0 ? "" : " (maintenance has stopped no OSD)";
+    const which = stopped.length > 0 ? "" : " (nothing to start: no OSD was stopped for the maintenance)";
     const steps = [change(`Start osd service in node '${name}'${which}.`, () => control("start", stopped))];
     if (memory === null || memory.noout) steps.push(...nooutSteps("unset"));
     steps.push(

@@ -80,7 +80,7 @@ const removalRequest = z.strictObject({
   ),
   dead: flag("the member has failed permanently; remove it without contacting it"),
   force: flag("has the same effect as `dead` if the member has failed, and no effect otherwise"),
-  revoke: flag("the member may be compromised; replace the keys that it knew"),
+  revoke: flag("treat the member as compromised, and replace the keys that it knew"),
   disconnect_clients: disconnectClients,
   confirm_crush_downgrade: flag("allow replicas to share a host or rack if too few hosts or racks remain"),
   prohibit_crush_scaledown: flag(
@@ -112,12 +112,14 @@ const removalReply = z.object({
   client_keys: z
     .array(text)
     .optional()
-    .describe("the clients whose keys a revoked member could read; only the operator can replace them"),
+    .describe(
+      "the clients whose keys the revoked member had access to; you must replace these keys yourself",
+    ),
   warning: z
     .string()
     .optional()
     .describe(
-      "explains why the failure domain was not lowered although you confirmed that, or why the Ceph key of the member's kernel client was not deleted",
+      "explains why the failure domain was not lowered although you confirmed the downgrade, or why the Ceph key of the member's kernel client was not deleted",
     ),
 });
 export type RemovalReply = Shape<typeof removalReply>;
@@ -169,7 +171,7 @@ export const clusterEndpoints = {
   },
   removeMember: {
     summary:
-      "Move a member's data and roles to other members, then remove it. The job's result is {name, id}",
+      "Move a member's data and roles to other members, then remove the member. The job's result is {name, id}",
     body: removalRequest,
   },
   cancelRemoval: {

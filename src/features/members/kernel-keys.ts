@@ -41,7 +41,7 @@ export async function removeKernelKeys(
     }
   } catch (error) {
     signal.throwIfAborted();
-    warnings.push(`The keys ${candidates.join(" and ")} may still be valid: ${messageOf(error)}`);
+    warnings.push(`The keys ${candidates.join(" and ")} might still be valid: ${messageOf(error)}`);
   }
   return warnings;
 }

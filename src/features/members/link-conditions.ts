@@ -21,7 +21,7 @@ export function linkConditions(members: readonly Linked[]): Condition[] {
     const apart = involved.slice(index + 1).filter((other) => misses(one, other) || misses(other, one));
     if (apart.length === 0) return [];
     const names = apart.map(({ name }) => name).join(", ");
-    const text = `${one.name} cannot reach ${names}, although other members can: repair the network between them. If writes are blocked and no other member is down, shut down one of the two nodes`;
+    const text = `${one.name} cannot reach ${names}, although other members can: repair the network between the nodes that cannot reach each other. If writes are blocked and no other member is down, shut down one of the two nodes`;
     return [warning("LINK_BROKEN", text)];
   });
 }

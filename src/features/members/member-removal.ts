@@ -174,7 +174,7 @@ function gatewaySteps(cluster: KnowsMembers & KnowsServices, peer: PeerId): stri
     if (spec.count > named) return `move the member's ${kind.title} to another member, if one is available`;
     if (named > 0) return `remove the member's ${kind.title} without a replacement`;
     if (!spec.targets.includes(peer)) return [];
-    return `the last ${kind.title} is removed with the member; to keep the service, first run \`microceph enable ${kind.type} --target\` with another member`;
+    return `the last ${kind.title} is removed with the member; to keep the service, first run \`microceph enable ${kind.type} --target NODE\` for another member`;
   });
 }
 
@@ -321,7 +321,7 @@ function memberNamed(cluster: KnowsMembers, text: string, isFormer = false): Nam
     // It must not suggest a similar name, because the user may then remove the wrong member.
     throw new MicrocephError("NOT_FOUND", `cluster member not found: no node matches "${text}"`, {
       data: error.data,
-      hint: "The node may have been removed already. `microceph cluster list` shows the members.",
+      hint: "The node might have been removed already. `microceph cluster list` shows the members.",
     });
   }
 }
@@ -360,7 +360,7 @@ function tolerance(members: number, votes: number, offline: readonly string[]): 
   const tolerated = Math.floor((votes - 1) / 2);
   const survives =
     tolerated === 0
-      ? "only while the node with the only voter and monitor keeps running"
+      ? "only as long as the node that runs the single voter and monitor stays up"
       : tolerated === 1
         ? "the loss of one node"
         : `the loss of ${tolerated} nodes`;

@@ -27,7 +27,7 @@ const scaledownOption = [
 ] as const;
 
 export const removalCommands = [
-  command("cluster remove", "Move a member's data and roles to other members, then remove it")
+  command("cluster remove", "Move a member's data and roles to other members, then remove the member")
     .argument("<node>", nodeHelp)
     .option("--dead", "the member has failed permanently; remove it without its cooperation")
     .option(
@@ -36,7 +36,7 @@ export const removalCommands = [
     )
     .option(
       "--revoke",
-      "the member may be compromised: also replace the keys of client.admin and of all daemons",
+      "treat the member as compromised: also replace the keys of client.admin and of all daemons",
     )
     .option(...disconnectOption)
     .option("--dry-run", "show the steps without executing them")
@@ -89,10 +89,10 @@ async function remove(session: Session, node: string, options: RemoveOptions): P
 /** A member of an earlier version sends no `client_keys`, and does not replace the keys of all daemons. */
 function nextStepsText({ name, left = [], client_keys: clients }: RemovalReply): string {
   if (clients === undefined || left.length > 0) {
-    return `The revocation is not complete: ${name} may still know valid keys. When all members are online, run on a member: microceph cluster rotate-keys\n`;
+    return `The revocation is not complete: ${name} might still know valid keys. When all members are online, run on a member: microceph cluster rotate-keys\n`;
   }
   const rekey = `Replace the keys of these clients with \`microceph client rekey NAME\`: ${clients.join(", ")}.\n`;
-  return `Replaced the keys of client.admin and of all daemons. ${name} could also read the keys of clients and S3 users, which are unchanged.\n${clients.length > 0 ? rekey : ""}`;
+  return `Replaced the keys of client.admin and of all daemons. ${name} also had access to the keys of clients and S3 users; those keys were not replaced.\n${clients.length > 0 ? rekey : ""}`;
 }
 
 function replyText({ name, left = [], warning }: RemovalReply): string {

@@ -29,7 +29,7 @@ export const tokenCommands = [
     .argument("<token>", "the token that `microceph cluster add` printed on a member")
     .option(
       "--microceph-ip <address>",
-      "address of this node; Ceph also uses it if it is in the public network",
+      "address of this node; Ceph also uses this address if it is in the public network",
     )
     .option(
       "--availability-zone <zone>",

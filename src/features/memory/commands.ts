@@ -8,11 +8,15 @@ const targetOption = ["--target <node>", "node whose budget is changed (default:
 export const commands: CliCommand[] = [
   command("memory", "Show or set how much memory Ceph uses on each node"),
 
-  command("memory [show]", "Show each node's memory budget, and how much memory each daemon may use").run(
-    ({ client, print, paint }) => print(client.memory(), (nodes) => memoryText(nodes, paint)),
-  ),
+  command(
+    "memory [show]",
+    "Show each node's memory budget, and how much memory each daemon is allowed to use",
+  ).run(({ client, print, paint }) => print(client.memory(), (nodes) => memoryText(nodes, paint))),
 
-  command("memory set", "Limit Ceph's memory on a node, and leave the rest to other programs")
+  command(
+    "memory set",
+    "Limit Ceph's memory on a node, and leave the rest of the node's RAM to other programs",
+  )
     .argument("<size>", "memory for Ceph and microcephd together, for example 6G")
     .option(...targetOption)
     .run(({ client, print, paint }, size) =>
@@ -21,7 +25,7 @@ export const commands: CliCommand[] = [
       ),
     ),
 
-  command("memory reset", "Return a node to the automatic memory budget, which depends on its RAM")
+  command("memory reset", "Return a node to the automatic memory budget, which depends on the node's RAM")
     .option(...targetOption)
     .run(({ client, print, paint }) =>
       print(client.resetMemoryBudget().catch(explainOlderNode), (node) => memoryText([node], paint)),
@@ -33,7 +37,7 @@ function explainOlderNode(error: unknown): never {
   if (!isMicrocephError(error, "NOT_FOUND") || !error.message.startsWith("no such path")) throw error;
   throw new MicrocephError(
     "UNSUPPORTED_BY_PEER",
-    "that node runs an earlier version, which has no memory budget",
+    "the selected node runs an earlier version, which has no memory budget",
     {
       hint: "Upgrade MicroCeph Mesh on that node, and then run the command again.",
       cause: error,

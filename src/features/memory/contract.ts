@@ -7,7 +7,7 @@ const bytes = z.int().min(0);
 const budget = z.object({
   totalBytes: bytes.describe("the node's RAM, or the memory limit of its control group if that is lower"),
   limitedByCgroup: z.boolean(),
-  budgetBytes: bytes.describe("the memory that Ceph and microcephd may use"),
+  budgetBytes: bytes.describe("the memory that Ceph and microcephd is allowed to use"),
   plannedBytes: bytes.describe(
     "the memory that Ceph and microcephd are expected to use with the current memory targets",
   ),
@@ -21,7 +21,7 @@ const budget = z.object({
       type: text,
       count: z.int(),
       bytes: bytes.describe(
-        "the memory target of each daemon of this type, or its estimated use if it has no target",
+        "the memory target of each daemon of this type, or its estimated use if it has no memory target",
       ),
       source: text.describe(
         "where the figure comes from: `default` (Ceph's default), `budget` (lowered to fit the budget), `pending` (not applied yet), `operator` (set in Ceph's configuration) or `estimate`",
@@ -46,16 +46,16 @@ export type NodeMemory = Shape<typeof nodeMemory>;
 
 export const memoryEndpoints = {
   memory: {
-    summary: "The memory budget of every member, and how much memory each daemon may use",
+    summary: "The memory budget of every member, and how much memory each daemon is allowed to use",
     reply: z.array(nodeMemory),
   },
   setMemoryBudget: {
-    summary: "Set how much memory Ceph may use on this node",
+    summary: "Set how much memory Ceph is allowed to use on this node",
     body: z.strictObject({ bytes: z.int().positive() }),
     reply: nodeMemory,
   },
   resetMemoryBudget: {
-    summary: "Return this node to the automatic memory budget, which depends on its RAM",
+    summary: "Return this node to the automatic memory budget, which depends on the node's RAM",
     reply: nodeMemory,
   },
 } as const satisfies Record<string, Endpoint>;

@@ -79,7 +79,7 @@ function notesOf({ node, online, configuredBytes, memory }: NodeMemory): string[
       "or move a disk or a service to another node",
     ];
     notes.push(
-      `${node} needs a budget of at least ${formatBytes(memory.minimumBytes)}, so the kernel may kill daemons under load. ${remedies.join(", ")}.`,
+      `${node} needs a budget of at least ${formatBytes(memory.minimumBytes)}; with its current budget, the kernel might kill daemons under load. ${remedies.join(", ")}.`,
     );
   }
   return notes;

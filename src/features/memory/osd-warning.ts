@@ -24,7 +24,7 @@ export function newOsdWarnings(facts: Pick<MemoryFacts, "budgetBytes" | "daemons
   const budget = formatBytes(facts.budgetBytes);
   if (plan.state === "overcommitted") {
     return [
-      `${subject} is overcommitted: its daemons need at least ${formatBytes(plan.minimumBytes)} of memory, but its budget is ${budget}. The kernel may kill daemons under load. Run \`microceph memory\` for details.`,
+      `${subject} is overcommitted: its daemons need at least ${formatBytes(plan.minimumBytes)} of memory, but its budget is ${budget}. The kernel might kill daemons under load. Run \`microceph memory\` for details.`,
     ];
   }
   const outlook =

@@ -13,7 +13,7 @@ export function admissionText(admission: Admission, asOf: string): string {
   switch (mode) {
     case "auto": {
       const end =
-        until === null ? "does not expire" : `changes to approve in ${left(until, asOf) ?? "a moment"}`;
+        until === null ? "does not expire" : `changes to "approve" in ${left(until, asOf) ?? "a moment"}`;
       return `auto: admits every new node; ${end}`;
     }
     case "approve":

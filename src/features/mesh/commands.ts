@@ -39,7 +39,7 @@ export const commands: CliCommand[] = [
 
   command("mesh add", "Discover a node by its address, on networks without multicast (mDNS)")
     .argument("<address>", "ADDRESS, ADDRESS:PORT or [ADDRESS]:PORT")
-    .option("--remove", "remove the address from the list")
+    .option("--remove", "remove an address that was added earlier")
     .run(async ({ client, print }, address, options) => {
       const peers = options.remove
         ? await client.removeStaticPeer({ address })
@@ -90,7 +90,7 @@ export const commands: CliCommand[] = [
 
   command(
     "mesh setting set",
-    "Change a setting: grace.monitor or grace.service (seconds), or voters (the hosts that may vote)",
+    "Change a setting: grace.monitor or grace.service (seconds), or voters (the hosts that are allowed to be voters)",
   )
     .argument("<key>", "name of the setting")
     .argument("<value>", "new value")
@@ -106,7 +106,10 @@ export const commands: CliCommand[] = [
   ).run(({ client, print }) => print(client.fingerprint(), fingerprintText)),
 
   command("mesh join", "Allow a cluster to admit this node, by opening the node's join window")
-    .argument("[cluster]", "ID or unique name of the only cluster that may admit this node")
+    .argument(
+      "[cluster]",
+      "ID or unique name of a cluster; no other cluster is then allowed to admit this node",
+    )
     .run(async ({ client, print }, cluster) => {
       const self = await client.join({ cluster });
       await print(self, (clean) => selfText(clean, `A cluster can now admit ${clean.name}.`));

@@ -109,9 +109,10 @@ function selfText(mesh: MeshStatus, paint: Paint): string {
 
 function windowText(mesh: MeshStatus): string {
   const { open, until } = mesh.self.window;
-  if (!open) return "closed: no cluster may admit this node; `microceph mesh join` opens the window";
+  if (!open)
+    return "closed: no cluster is allowed to admit this node; `microceph mesh join` opens the window";
   const rest = until === null ? undefined : left(until, mesh.asOf);
-  return `open: a cluster may admit this node${rest ? ` within the next ${rest}` : ""}`;
+  return `open: a cluster is allowed to admit this node${rest ? ` within the next ${rest}` : ""}`;
 }
 
 /** How many voters may still fail; two are no better than one, and that is said. */
@@ -122,16 +123,18 @@ function tolerance(mesh: MeshStatus, paint: Paint): string {
   const spare = Math.floor((voters.length - 1) / 2) - away;
   const count = `${voters.length}${away === 0 ? "" : ` (${away} offline)`}`;
   if (spare < 0) return paint("red", `${count}: ${-spare} short of a majority`);
-  if (spare === 0) return `${count}: ${paint("yellow", `none ${away === 0 ? "" : "more "}may fail`)}`;
-  return `${count}: ${spare} ${away === 0 ? "" : "more "}may fail`;
+  if (spare === 0)
+    return `${count}: ${paint("yellow", `tolerates no ${away === 0 ? "" : "further "}failure`)}`;
+  return `${count}: tolerates ${counted(spare, away === 0 ? "failure" : "more failure")}`;
 }
 
-/** `3 of 3 in quorum: 1 may fail`. */
+/** `3 of 3 in quorum: tolerates 1 failure`. */
 function monitorsText({ wanted, total, inQuorum }: MonitorCounts, paint: Paint): string {
   const spare = inQuorum - Math.floor(total / 2) - 1;
   const count = `${inQuorum} of ${Math.max(wanted, total)} in quorum`;
-  if (spare > 0) return `${count}: ${spare} ${inQuorum < wanted ? "more " : ""}may fail`;
-  return `${count}: ${paint("yellow", "none may fail")}`;
+  if (spare > 0)
+    return `${count}: tolerates ${counted(spare, inQuorum < wanted ? "more failure" : "failure")}`;
+  return `${count}: ${paint("yellow", "tolerates no failure")}`;
 }
 
 type MemberCells = (member: MemberStatus) => Cell[];

@@ -69,7 +69,7 @@ const ofMembers = [
   rule("warning", "MicrocephDaemonSlow", "10m", {
     expr: 'microceph_event_loop_delay_seconds{quantile="1"} > 2',
     summary: "The event loop of microcephd on {{ $labels.instance }} is delayed by {{ $value }} s",
-    description: "The host is overloaded, so other members may consider it failed",
+    description: "The host is overloaded, so other members might consider it failed",
   }),
   rule("warning", "MicrocephEventsLost", "0m", {
     expr: "increase(microceph_events_dropped_total[10m]) > 0",

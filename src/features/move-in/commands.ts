@@ -15,7 +15,10 @@ export const commands: CliCommand[] = [
       "/var/snap/microceph",
     )
     .option("--back", "move the daemon back to the MicroCeph snap; possible until `cluster take-over`")
-    .option("--bypass-safety-checks", "stop the daemon even if clients cannot read or write meanwhile")
+    .option(
+      "--bypass-safety-checks",
+      "stop the daemon even if that blocks the clients' reads and writes during the move",
+    )
     .run(async ({ client, print, printResult }, daemon, options) => {
       const from = resolve(options.from);
       if (daemon === undefined) {

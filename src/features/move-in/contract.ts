@@ -15,7 +15,9 @@ const source = z.strictObject({
 export const moveRequest = source.extend({
   daemon: z.string().max(300).describe("the daemon's name as shown in the plan, such as osd.1 or mon.n1"),
   back: flag("move the daemon back to the MicroCeph snap; possible until `cluster take-over`"),
-  bypass_safety_checks: flag("stop the daemon even if clients cannot read or write meanwhile"),
+  bypass_safety_checks: flag(
+    "stop the daemon even if that blocks the clients' reads and writes during the move",
+  ),
 });
 export type MoveRequest = Shape<typeof moveRequest>;
 

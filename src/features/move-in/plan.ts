@@ -151,7 +151,7 @@ async function osdObstacle(
   const host = tree.osds.find(isIt)?.host;
   return host === cluster.handle
     ? null
-    : `the CRUSH map lists the OSD under host ${host}, not ${cluster.handle}, so its data would move. If both names mean this host, run: ceph osd crush rename-bucket ${host} ${cluster.handle}`;
+    : `the CRUSH map lists the OSD under host ${host}, not ${cluster.handle}, so its data would move. If both names refer to this host, run: ceph osd crush rename-bucket ${host} ${cluster.handle}`;
 }
 
 export async function planMoves(

@@ -610,7 +610,7 @@ describe("disks that go and come back", () => {
     const { code, stdout } = await run(api, "disk replace osd.3 /dev/sdz --wipe");
     expect({ code, stdout }).toEqual({
       code: 0,
-      stdout: "Replaced the disk of osd.3 with /dev/sdz; Ceph is copying its data back\n",
+      stdout: "Replaced the disk of osd.3 with /dev/sdz; Ceph is copying the OSD's data to the new disk\n",
     });
     expect(words(api)).toContain('"path":"/dev/sdz","wipe":true');
     expect((await run(api, "disk adopt")).stdout).toMatch(/osd|OSD.*PATH/);

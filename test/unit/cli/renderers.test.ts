@@ -189,11 +189,11 @@ describe("mesh status says what to do", () => {
   });
 
   test.each([
-    [[true], "1: none may fail"],
-    [[true, true], "2: none may fail"],
-    [[true, true, true], "3: 1 may fail"],
-    [[true, true, false], "3 (1 offline): none more may fail"],
-    [[true, true, true, true, false], "5 (1 offline): 1 more may fail"],
+    [[true], "1: tolerates no failure"],
+    [[true, true], "2: tolerates no failure"],
+    [[true, true, true], "3: tolerates 1 failure"],
+    [[true, true, false], "3 (1 offline): tolerates no further failure"],
+    [[true, true, true, true, false], "5 (1 offline): tolerates 1 more failure"],
     [[true, false, false], "3 (2 offline): 1 short of a majority"],
   ])("about voters that are there: %j", (voters, says) => {
     const [first] = healthy.members;
@@ -412,7 +412,7 @@ describe("words", () => {
   });
   test.each([
     [{ mode: "auto", until: null }, "does not expire"],
-    [{ mode: "auto", until: "2026-11-22T10:30:00.000Z" }, "changes to approve in 30 min"],
+    [{ mode: "auto", until: "2026-11-22T10:30:00.000Z" }, 'changes to "approve" in 30 min'],
     [{ mode: "auto", until: "2026-11-22T09:30:00.000Z" }, "in a moment"],
     [{ mode: "approve", until: null }, "wait until you approve"],
     [{ mode: "closed", until: null }, "no new nodes"],
@@ -440,9 +440,9 @@ describe("seats and maintenance", () => {
     /^Monitors +(.*)$/m.exec(meshStatusText({ ...healthy, monitors }, plain))?.[1] ?? "";
 
   test.each([
-    [{ wanted: 3, total: 3, inQuorum: 3, missing: [] }, "3 of 3 in quorum: 1 may fail"],
-    [{ wanted: 3, total: 1, inQuorum: 1, missing: ["n2"] }, "1 of 3 in quorum: none may fail"],
-    [{ wanted: 5, total: 5, inQuorum: 4, missing: ["n5"] }, "4 of 5 in quorum: 1 more may fail"],
+    [{ wanted: 3, total: 3, inQuorum: 3, missing: [] }, "3 of 3 in quorum: tolerates 1 failure"],
+    [{ wanted: 3, total: 1, inQuorum: 1, missing: ["n2"] }, "1 of 3 in quorum: tolerates no failure"],
+    [{ wanted: 5, total: 5, inQuorum: 4, missing: ["n5"] }, "4 of 5 in quorum: tolerates 1 more failure"],
   ])("of %j it is said how many monitors may fail", (monitors, text) => {
     expect(said(monitors)).toBe(text);
     const { wanted, total, inQuorum } = monitors;

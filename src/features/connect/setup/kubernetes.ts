@@ -68,7 +68,7 @@ export const kubernetes: ClientSetup = {
     const mountOptions = client.encryption === "strict" ? ", kernelMountOptions: {ms_mode: secure}" : "";
     return `${preamble}
 kubectl get crd clientprofiles.csi.ceph.io >/dev/null && kubectl get namespace "$namespace" >/dev/null ||
-  fail "Install the ceph-csi operator first (https://github.com/ceph/ceph-csi-operator). If it is not in $namespace, export CSI_NAMESPACE."
+  fail "Install the ceph-csi operator first (https://github.com/ceph/ceph-csi-operator). If the operator is not in the namespace $namespace, export CSI_NAMESPACE with its namespace."
 ${drivers.map(createDriver).join("\n")}
 kubectl apply --server-side --field-manager microceph -f - <<EOF
 apiVersion: v1
@@ -105,6 +105,6 @@ used=$(kubectl get persistentvolumes -o 'jsonpath={.items[?(@.spec.csi.volumeAtt
 [ -z "$used" ] || fail "These persistent volumes still use the cluster: $used"
 kubectl delete --ignore-not-found storageclass ${classes.join(" ")}
 kubectl -n "$namespace" delete --ignore-not-found clientprofiles.csi.ceph.io,cephconnections.csi.ceph.io,secrets ${label}
-echo "The setup is removed. The drivers are kept, because other Ceph clusters may use them."`;
+echo "The setup is removed. The drivers are kept, because other Ceph clusters might use them."`;
   },
 };

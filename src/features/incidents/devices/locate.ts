@@ -26,7 +26,7 @@ export async function switchLeds(
       { data: { osd } },
     );
   };
-  if (disks.length === 0) throw refusal("its disk has not been identified yet");
+  if (disks.length === 0) throw refusal("the OSD's disk has not been identified yet");
   for (const { led } of disks) {
     // The record is in the OSD's own directory, so it must not be able to direct a write elsewhere.
     const path = led === null ? "" : await realpath(led).catch(() => "");

@@ -44,7 +44,9 @@ export function withSigns(record: DeviceRecord, now: number): DeviceRecord {
   const { smart, ioErrors } = record;
   const isRecent = ioErrors !== undefined && now - ioErrors.lastAt < ioErrorMemoryMs;
   const errors = isRecent
-    ? [`Its OSD has logged ${counted(ioErrors.count, "I/O error")}, the last within a day.`]
+    ? [
+        `The disk's OSD has logged ${counted(ioErrors.count, "I/O error")}, most recently within the past day.`,
+      ]
     : [];
   return { ...record, signs: [...(smart?.signs ?? []), ...errors] };
 }

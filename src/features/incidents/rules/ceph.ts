@@ -90,7 +90,7 @@ export const clocks: Rule = (situation, open) => {
     {
       id: "clock",
       code: "CLOCK_SKEW",
-      title: `The clock of ${listed(nodes)} differs from the other hosts, which can break the monitors' quorum.`,
+      title: `The clock of ${listed(nodes)} differs from the clocks of the other hosts, which can break the monitors' quorum.`,
       evidence: explains.map(reported),
       action: { text: "Turn on time synchronisation on every host:", command: "timedatectl set-ntp true" },
       nodes,
@@ -106,7 +106,7 @@ export const systemDisks: Rule = (situation, open) =>
     return {
       id: `system-disk:${handle}`,
       code: "SYSTEM_DISK_FULL",
-      title: `The system disk of ${node} is filling up, and its monitor stops when that disk is full.`,
+      title: `The system disk of ${node} is filling up, and the monitor on that host stops when that disk is full.`,
       evidence: explains.map(reported),
       action: { text: `Free up space on ${node}, in the file system of the state directory.`, command: null },
       nodes: [node],

@@ -198,7 +198,7 @@ function daemonAction({ node, daemon, subject, error, hasExited }: FailedDaemon)
   // A daemon that could not bind its port may hang instead of exiting, so freeing the port is not enough.
   if (/already in use/i.test(error)) {
     return {
-      text: `Stop the program that uses its port. \`ss -ltnp\` on ${node} names that program. Then run:`,
+      text: `Stop the program that uses the daemon's port. \`ss -ltnp\` on ${node} shows that program. Then run:`,
       command: restart,
     };
   }

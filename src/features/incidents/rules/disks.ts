@@ -87,7 +87,7 @@ function outage(situation: Situation, disk: DiskFacts, own: readonly Symptom[]):
   const automatic = healingOf(situation, [disk]);
   if (disk.leaving) {
     const action = {
-      text: "To see the progress, or what it is waiting for, run:",
+      text: "To see the progress, or what the job is waiting for, run:",
       command: "microceph jobs list",
     };
     const title = `osd.${osd} on ${node} is being removed or replaced.`;
@@ -151,7 +151,7 @@ function outage(situation: Situation, disk: DiskFacts, own: readonly Symptom[]):
   const isRunning = exit === undefined && (process === "running" || process === "starting");
   const restart = {
     text: isRunning
-      ? `If it is not up in a few minutes, check the network of ${node} and restart it:`
+      ? `If the OSD is not up in a few minutes, check the network of ${node} and restart the OSD:`
       : "If an error is shown above, correct its cause. Then restart the OSD:",
     command: `microceph disk restart ${osd}`,
   };
@@ -274,14 +274,14 @@ function replacement(
   const isNeeded =
     situation.stopped.includes(disk) && (isDataUnavailable(situation, data) || data?.state === "unknown");
   if (isNeeded) {
-    const text = `Do not erase or discard this disk, because it may hold the only copy of some data. Check its cables, and bring back all other hosts and disks first.`;
+    const text = `Do not erase or discard this disk, because it might hold the only copy of some data. Check its cables, and bring back all other hosts and disks first.`;
     return { text, command: null };
   }
   const say = (text: string): string =>
-    first === undefined ? sentence(text) : `${first} If it is broken, ${text}`;
+    first === undefined ? sentence(text) : `${first} If the disk is broken, ${text}`;
   if (device !== undefined && device.role !== "data") {
     return {
-      text: say("remove the OSD, and add its data disk again with another device:"),
+      text: say("remove the OSD, and add its data disk again with another WAL or DB device:"),
       command: `microceph disk remove ${osd}`,
     };
   }

@@ -136,7 +136,7 @@ function hostDown(situation: Situation, member: MemberStatus): Cause {
   const wait = roughly(situation.delays.moveService - secondsAway);
   const automatic = [
     healingOf(situation, disks) ?? [],
-    moved.length === 0 ? [] : `Another member takes over its ${listed(moved)} within ${wait}.`,
+    moved.length === 0 ? [] : `Another member takes over the host's ${listed(moved)} within ${wait}.`,
   ].flat();
   return {
     id: hostId(member),
@@ -146,7 +146,7 @@ function hostDown(situation: Situation, member: MemberStatus): Cause {
     data: situation.data(),
     automatic: automatic.length === 0 ? null : automatic.join(" "),
     action: {
-      text: `Check the power and the network of ${name}, and start it. Only if it is permanently lost, run \`microceph cluster remove ${shellWord(name)} --dead\`.`,
+      text: `Check the power and the network of ${name}, and start the host. Only if it is permanently lost, run \`microceph cluster remove ${shellWord(name)} --dead\`.`,
       command: null,
     },
     nodes: [name],

@@ -12,7 +12,7 @@ export const rollback: Rule = ({ disks }, open) =>
       title: sentence(problem),
       data: {
         state: "blocked",
-        text: "The newest data is still on the disks, but reads may wait or return old data.",
+        text: "The newest data is still on the disks, but reads might wait or return old data.",
       },
       action: actionOf(remedy ?? ""),
       explains: open.filter(

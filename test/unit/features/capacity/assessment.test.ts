@@ -211,7 +211,7 @@ it("explains why a huge disk in one host would lower what the cluster survives",
         { kind: "add-osd", host: "n3", sizeBytes: sizeGib * gib },
       ])
     ).notes.join(" ");
-  expect(await notesFor(50_000)).toContain("Do not add only this disk");
+  expect(await notesFor(50_000)).toContain("Do not add this disk on its own");
   expect(await notesFor(100)).not.toContain("Do not add");
 });
 

@@ -179,7 +179,7 @@ it("warns that a service goes offline only if no other host is left for it", () 
   const { services } = factsAfter(gateway(["n2", "n3"]));
   expect(outageWarnings(services, ["n3"], "n3")).toEqual([]);
   const following = services.map((one) => ({ ...one, nodes: ["n3"], standbys: ["n1"] }));
-  expect(outageWarnings(following, ["n3"], "n3")[0]).toContain("moves to another member");
+  expect(outageWarnings(following, ["n3"], "n3")[0]).toContain("and the virtual IP move to another member");
   expect(outageWarnings(following, ["n3", "n1"], "n3")[0]).toContain("no other member runs");
   expect(outageWarnings(services, ["n3", "n2"], "n3")).toEqual([
     expect.stringContaining("All shares are offline."),

@@ -81,7 +81,7 @@ export const otherCauses: Case[] = [
     all(gateway(["n3"], ["n3"]), hostDead(3)),
     "error host:n3 HOST_DOWN",
     "All shares are offline.",
-    "takes over its share gateway within 8 minutes",
+    "takes over the host's share gateway within 8 minutes",
   ],
   [
     "the dead host of one of two gateways",
@@ -220,7 +220,7 @@ export const otherCauses: Case[] = [
     ),
     "error service:share:n2 SERVICE_DOWN",
     "All shares are offline.",
-    "Stop the program that uses its port.",
+    "Stop the program that uses the daemon's port.",
     "microceph restart share --target n2",
   ],
   [
