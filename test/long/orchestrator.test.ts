@@ -99,7 +99,7 @@ for (const release of ["20", "18"] as const) {
       await ceph("orch restart osd");
       expect(
         await cluster.run("n1", "jobs", "cancel", (await lastJob("cluster.restart"))?.id ?? ""),
-      ).toContain("stopped before osd.");
+      ).toContain("stopped before restarting osd.");
     });
 
     it("makes a volume, an NFS cluster and exports", async () => {

@@ -89,7 +89,7 @@ export function checkNetworksChange(
   else if (change.publicNetwork !== undefined && areMonitorsStranded(cluster)) {
     throw new MicrocephError(
       "SETTING_REFUSED",
-      `the monitors have no quorum, because their hosts' addresses have changed: add --move to move them to ${publicNetwork}`,
+      `the monitors have no quorum, because their hosts' addresses have changed: add --move to move the monitors to ${publicNetwork}`,
     );
   }
   return { publicNetwork, clusterNetwork };

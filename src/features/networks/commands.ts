@@ -54,7 +54,7 @@ function replyText({ publicNetwork, clusterNetwork, restarted, pending, moved }:
     ...(moved
       ? [
           "The monitors have moved, and the other daemons are restarting: check `microceph status`.",
-          "Clients outside the cluster need the new monitor addresses: run `microceph connect` again for each.",
+          "Clients outside the cluster need the new monitor addresses: run `microceph connect` again for each client.",
         ]
       : []),
     ...(pending

@@ -44,7 +44,7 @@ function outsidePublicNetwork(
   if (network === null || addresses.length === 0 || addressIn(addresses, network) !== null) return [];
   const remedy = areMonitorsStranded(cluster)
     ? "restore that network, or move Ceph to another subnet: microceph cluster network set --public SUBNET --move"
-    : `to add its subnet, run: microceph cluster network set --public ${network},SUBNET`;
+    : `to add this host's subnet to the public network, run: microceph cluster network set --public ${network},SUBNET`;
   const text = `${name} has no address in Ceph's public network ${network} (it has ${addresses.join(", ")}), so its daemons are unreachable; ${remedy}`;
   return [{ ...warning("OUTSIDE_PUBLIC_NETWORK", text), subject: { node: name } }];
 }

@@ -39,7 +39,7 @@ async function follow(
   if (body !== null && member.mayHaveMonitor && (await catchUp(cephNode, body, isLast))) {
     log.info(
       { move: body.entry },
-      "updated the map of a monitor that was offline while the others changed address",
+      "updated the monitor map of a monitor that was offline when the other monitors moved to new addresses",
     );
   }
   if (body === null || access === null) return cephNode.followMove(null, isLast);

@@ -41,7 +41,7 @@ export function planMonitorMove(
     const links = nodes[host.peer]?.cephLinks;
     if (links === undefined) {
       return {
-        refusal: `${name} runs an earlier version of microcephd: upgrade it before you move the monitors`,
+        refusal: `${name} runs an earlier version of microcephd: upgrade ${name} before you move the monitors`,
       };
     }
     if (address === null || links.some((link) => link.address === address && link.outage !== undefined)) {

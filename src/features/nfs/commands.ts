@@ -63,7 +63,7 @@ export const commands: CliCommand[] = [
 function openAccessText({ clients, read_only, squash }: NfsExportRow): string {
   if (clients.length > 0) return "";
   const access = `${read_only ? "read" : "read and write"} this export${squash === "none" ? " as root" : ""}`;
-  return `Warning: everybody on the network may ${access}. To limit access, remove the export and create it again with --client.\n`;
+  return `Warning: everybody on the network can ${access}. To limit access, remove the export and create it again with --client.\n`;
 }
 
 function exportTable(rows: readonly NfsExportRow[]): Table {

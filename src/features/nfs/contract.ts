@@ -18,7 +18,7 @@ export const enableNfsRequest = placementRequest.extend({
   bind_address: ipAddress
     .optional()
     .describe(
-      "address that the gateway listens on, or 0.0.0.0 for all addresses. It applies to the one target, or to this node if no target is given (default: the current address, or all addresses if none is set)",
+      "address that the gateway listens on, or 0.0.0.0 for all addresses. The address applies to the single member in `targets`, or to this node if `targets` is empty (default: the current address, or all addresses if none is set)",
     ),
   bind_port: z
     .int()
@@ -47,7 +47,9 @@ const nfsExportRow = z.object({
   squash: nfsSquash.describe("which client users are mapped to the user nobody"),
   clients: z
     .array(nfsClient)
-    .describe("addresses and networks that may mount the export; an empty list allows all clients"),
+    .describe(
+      "addresses and networks that are allowed to mount the export; an empty list allows all clients",
+    ),
 });
 export type NfsExportRow = Shape<typeof nfsExportRow>;
 
@@ -61,7 +63,9 @@ export const nfsExportRequest = z.strictObject({
     .array(typedNfsClient)
     .max(64)
     .default([])
-    .describe("addresses and networks that may mount the export; `*` or an empty list allows all clients"),
+    .describe(
+      "addresses and networks that are allowed to mount the export; `*` or an empty list allows all clients",
+    ),
   update: z
     .boolean()
     .optional()

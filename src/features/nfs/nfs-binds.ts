@@ -60,6 +60,6 @@ function foreignAddressError(
     "USAGE",
     owner === undefined
       ? `${address} is not assigned to any interface of ${name}: use one of its addresses, or 0.0.0.0 for all`
-      : `${address} is an address of ${owner.name}, not of ${name}; to run a gateway on that address, run: microceph enable nfs --target ${owner.name} --bind-address ${address}`,
+      : `${address} is an address of ${owner.name}, not of ${name}; to run a gateway on that address, run: microceph enable nfs --cluster-id NAME --target ${owner.name} --bind-address ${address}`,
   );
 }

@@ -189,7 +189,7 @@ export async function createExport(
       "NAME_TAKEN",
       `the export ${pseudo} already exists, for directory ${same.path} of file system ${same.fs}`,
       {
-        hint: "Choose another pseudo path, or remove the export first with `microceph nfs export remove`.",
+        hint: "Choose another path for clients to mount, or first remove the existing export with `microceph nfs export remove`.",
         data: { pseudo_path: pseudo },
       },
     );
@@ -244,13 +244,13 @@ export function exportConditions(state: Pick<ClusterState, "services" | "virtual
   const reasons = [
     ...hiddenExports(served).map(({ pseudo, behind }) => ({
       pseudo,
-      why: `this export has the same ID as the export ${behind}, because both were created at the same time; remove the export and create it again with \`microceph nfs export\``,
+      why: `this export has the same ID as the export ${behind}, because both were created at the same time; remove this export with \`microceph nfs export remove\`, then create it again`,
     })),
     ...exportsOf(state.services)
       .filter(({ pseudo }) => !served.some((one) => one.pseudo === pseudo))
       .map(({ pseudo }) => ({
         pseudo,
-        why: "the export is restricted to certain clients, but the ingress hides the clients' addresses from the gateways; remove NFS from the ingress (microceph enable ingress --service), and let one gateway follow the virtual IP (microceph enable nfs --follow-vip)",
+        why: "the export is restricted to certain clients, but the ingress hides the clients' addresses from the gateways; remove NFS from the ingress (microceph enable ingress --vip ADDRESS --service rgw --service dashboard), and let one gateway follow the virtual IP (microceph enable nfs --cluster-id NAME --follow-vip)",
       })),
   ];
   return reasons.map(({ pseudo, why }) =>

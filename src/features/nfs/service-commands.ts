@@ -23,7 +23,7 @@ export const serviceCommands: CliCommand[] = [
     )
     .option(
       "--bind-address <address>",
-      "address that the gateway binds to on the target member (default: the current address, or all addresses if none is set)",
+      "address that the gateway binds to on the member given with --target, or on this node (default: the current address, or all addresses if none is set)",
     )
     .option(
       "--bind-port <port>",

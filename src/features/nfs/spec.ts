@@ -50,6 +50,6 @@ export function refuseVirtualPort(port: number, virtualPorts: readonly number[])
   if (!virtualPorts.includes(port)) return;
   throw new MicrocephError(
     "USAGE",
-    `NFS gateways and ingress cannot both listen on port ${port}: move the gateways to another port (enable nfs --bind-port 12049)`,
+    `NFS gateways and ingress cannot both listen on port ${port}: move the gateways to another port (microceph enable nfs --cluster-id NAME --bind-port 12049)`,
   );
 }

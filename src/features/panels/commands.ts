@@ -8,7 +8,7 @@ export const commands: CliCommand[] = [
   command("enable dashboard", "Enable the Ceph dashboard on the active manager, with TLS and an admin user")
     .option(
       "--ssl-port <port>",
-      "HTTPS port of the dashboard on the managers; on the virtual IP, the dashboard uses the next higher port (default: the current port, or 8443 if none is set)",
+      "HTTPS port of the dashboard on the managers; on the virtual IP, the dashboard uses this port plus 1 (default: the current port, or 8443 if none is set)",
       panelPort,
     )
     .option(...certificateOption)
@@ -22,7 +22,7 @@ export const commands: CliCommand[] = [
   command("enable prometheus", "Export Ceph's metrics for Prometheus from the active manager")
     .option(
       "--port <port>",
-      "port for the metrics on the managers; on the virtual IP, the metrics use the next higher port (default: the current port, or 9283 if none is set)",
+      "port for the metrics on the managers; on the virtual IP, the metrics use this port plus 1 (default: the current port, or 9283 if none is set)",
       panelPort,
     )
     .run(({ client, print }, { port }) => print(client.enablePrometheus({ port }), panelText)),

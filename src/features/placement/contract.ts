@@ -33,7 +33,7 @@ const roles = z.strictObject({
   storage_eligible: z
     .boolean()
     .nullish()
-    .describe("whether disks may be added to the member while a placement policy is set"),
+    .describe("whether adding disks to the member is allowed while a placement policy is set"),
 });
 
 export const placementPolicy = z.strictObject({

@@ -93,7 +93,7 @@ export function requireStorageRole(cluster: KnowsMembers): void {
     return;
   throw new MicrocephError(
     "PLACEMENT_REFUSED",
-    `${cluster.handle} is not storage_eligible in the placement policy, so it may not have OSDs`,
+    `${cluster.handle} is not storage_eligible in the placement policy, so it is not allowed to have OSDs`,
   );
 }
 
@@ -108,7 +108,7 @@ export function placementStatus(cluster: KnowsMembers): PlacementStatus {
   const differing = members
     .filter(({ control, hasMonitor }) => control !== null && control !== hasMonitor)
     .map(({ name, hasMonitor }) => `${name} ${hasMonitor ? "keeps its" : "has no"} monitor`);
-  const rule = `the number of monitors in a cluster of ${members.length} is ${quorumSize(members.length)}`;
+  const rule = `the number of monitors in a ${members.length}-member cluster is ${quorumSize(members.length)}`;
   return {
     active: policy !== undefined,
     ...(policy === undefined ? {} : { policy }),

@@ -46,7 +46,7 @@ export async function estimateClassChange(
       : []),
     ...(overlappingPools(applyChanges(snapshot, changes)).length > 0
       ? [
-          "Ceph may stop adjusting placement groups while only some pools have a device class. Give the remaining pools a class too: name them, or use --default",
+          "Ceph might stop adjusting placement groups while some pools have a device class and others have none. Give every pool a class: add the pools without one to this command, or use --default",
         ]
       : []),
   ];

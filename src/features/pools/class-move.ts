@@ -43,13 +43,13 @@ export function planClassMove(
   if (request.pools.length === 0 && !request.default) {
     throw new MicrocephError(
       "USAGE",
-      "name the pools to move, or use --default to move all pools that use the default class",
+      "specify the pools to move, or use --default to move all pools that use the default class",
     );
   }
   if (deviceClass === null && !request.default) {
     throw new MicrocephError(
       "USAGE",
-      "--class any requires --default, because Ceph's autoscaler works only if either all pools or no pools have a class",
+      "--class any requires --default, because Ceph's autoscaler does not work while some pools have a class and others have none",
     );
   }
   if (inClass(placedDisks(snapshot), deviceClass).length === 0) {

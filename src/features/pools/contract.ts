@@ -77,7 +77,7 @@ export const replicasRequest = z.strictObject({
   follow_default: z
     .boolean()
     .optional()
-    .describe("if true, also raise the default number of replicas for new pools, to at most three"),
+    .describe("if true, also raise the default for new pools to `size`, provided that `size` is at most 3"),
 });
 
 export const replicasPlan = z.object({
@@ -91,7 +91,9 @@ export const replicasPlan = z.object({
       from: z.int(),
       to: z.int(),
       crush_rule: z.string(),
-      failure_domain: z.string().describe("the level over which replicas are spread"),
+      failure_domain: z
+        .string()
+        .describe("the type of failure domain, such as host, across which replicas are spread"),
       places: z.int().describe("number of failure domains with running OSDs"),
       pg_num: z.int(),
       bytes: z

@@ -9,9 +9,9 @@ const named = 3;
 /** Copies that a lost host may take together, with what keeps them apart. */
 export function copyConditions(found: readonly SharedHosts[]): Condition[] {
   return found.map(({ pools, hosts, mendedBy }): Condition => {
-    const which = `copies of ${listedPools(pools)} may be stored on the same host`;
+    const which = `copies of ${listedPools(pools)} might be stored on the same host`;
     if (mendedBy === "hosts") {
-      const text = `all ${which} and be lost if it fails; add disks on a third host to keep them apart`;
+      const text = `all ${which} and be lost if that host fails; add disks on a third host to keep the copies apart`;
       return { code: "COPIES_SHARE_HOST", severity: "info", text: hosts === 2 ? text : `all ${which}` };
     }
     if (mendedBy === "class") {

@@ -144,7 +144,7 @@ export function checkOlderLeader(
     if (disksPerHost(disks).length >= fewestPlaces || !isMixed()) continue;
     throw new MicrocephError(
       "CLASS_NEEDED",
-      `${edit.deviceClass} cannot become the default class, because it is on fewer than three hosts and a member runs an earlier version of MicroCeph Mesh`,
+      `${edit.deviceClass} cannot become the default class, because its disks are on fewer than three hosts. A member runs an earlier version of MicroCeph Mesh that does not support such a default class`,
       { hint: "Upgrade MicroCeph Mesh on every member first, or omit --class. Nothing was changed." },
     );
   }

@@ -27,8 +27,8 @@ export function layoutConditions({
     // Ceph's balancer takes the replicas to be in pairs. Next to a single replica, it may add a third one to a pair.
     const isAtRisk = [...disks.values()].includes(1);
     const benefit = isAtRisk
-      ? "Ceph's balancer may put three of the four copies on one host, whose failure would then block I/O; to keep three copies on different hosts"
-      : "to keep three copies on different hosts and free a quarter of their space";
+      ? "Ceph's balancer might put three of the four copies on one host, whose failure would then block I/O; to keep three copies on different hosts"
+      : "to keep three copies on different hosts and free a quarter of the space that this data uses";
     const text = `${disks.size} hosts have disks, but the cluster still keeps four copies of ${wide}; ${benefit}, run: microceph pool convert --yes`;
     return [(isAtRisk ? warning : info)("POOLS_KEEP_FOUR_COPIES", text)];
   }
@@ -37,7 +37,7 @@ export function layoutConditions({
   if (fitsTwoHosts(osds)) {
     const exposed = names(poolsToConvert("two-hosts", pools));
     if (exposed === null) return [];
-    const text = `only ${[...disks.keys()].join(" and ")} have disks, and if one of them fails, part of ${exposed} stops working or is lost; to keep two copies on each host, run: microceph pool convert`;
+    const text = `only ${[...disks.keys()].join(" and ")} have disks, and if either host fails, some data in ${exposed} becomes unavailable or is lost; to keep two copies on each host, run: microceph pool convert`;
     return [warning("POOLS_NEED_BOTH_HOSTS", text)];
   }
   const hasThreeCopies = pools.some(
@@ -50,11 +50,11 @@ export function layoutConditions({
 export function oneDiskText(disks: ReadonlyMap<string, number>): string {
   const [[small = ""] = [], [large = "", count = 0] = []] = [...disks].sort(([, a], [, b]) => a - b);
   if (count === 1) {
-    return `${small} and ${large} have one disk each. If either host or disk fails, reads and writes stop until it is back, but no data is lost. To keep working, add a disk to a third host, or a second disk to both hosts`;
+    return `${small} and ${large} have one disk each. If one of these hosts or disks fails, reads and writes stop until it is back, but no data is lost. To keep working, add a disk to a third host, or a second disk to both hosts`;
   }
   const loss =
     count >= fullSize
       ? `. Some data has all its copies on ${large}, and is lost if the disks of ${large} are lost`
       : "";
-  return `${small} has only one disk, so it cannot hold two copies. If ${large} fails, reads and writes stop until it is back${loss}. The failure of ${small} or of any one disk loses no data. To survive the failure of either host, add a second disk to ${small}, or a disk to a third host`;
+  return `${small} has only one disk, so it cannot hold two copies. If ${large} fails, reads and writes stop until it is back${loss}. No data is lost if ${small} or any single disk fails. To survive the failure of either host, add a second disk to ${small}, or a disk to a third host`;
 }

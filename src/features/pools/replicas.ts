@@ -98,7 +98,9 @@ export async function previewReplicas(
       .map(({ pool }) => `while one disk or host is down, ${pool} would keep only one copy of new data`),
     ...weakened.map(({ name }) => `${name} would no longer survive the failure of a host`),
     ...(leavesLayout
-      ? ["new pools would no longer keep two copies on each host; `microceph pool convert` restores that"]
+      ? [
+          "new pools would no longer keep two copies on each host; `microceph pool convert` restores that layout",
+        ]
       : []),
     ...(isDefault && rows.length === 0 && running.length < size
       ? [`only ${running.length} OSDs are running, but new pools would need ${size}`]

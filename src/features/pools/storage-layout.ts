@@ -213,7 +213,7 @@ function erasureTarget(
   const profile = erasure === "auto" ? best : erasure;
   if (profile === null) {
     notes.push(
-      `The data is replicated, because there are too few disks for erasure coding that stays redundant after a host fails. Erasure coding needs ${kind} on four hosts, or two on each of three hosts.`,
+      `The data is replicated, because there are too few disks for erasure coding that stays redundant after a host fails. Erasure coding needs ${kind} on four hosts, or two ${kind} on each of three hosts.`,
     );
     return null;
   }
@@ -230,7 +230,7 @@ function erasureTarget(
     spread.domain === "host" && spread.pairs === undefined ? hostOrRack(facts, disks, size) : spread.domain;
   if (facts.defaults.rule === ourRules.rack && domain !== "rack") {
     notes.push(
-      `There are fewer than ${size} zones with ${kind}, so the failure of a zone can stop or lose this data.`,
+      `There are fewer than ${size} zones with ${kind}, so the failure of a zone can make this data unavailable or destroy it.`,
     );
   }
   const rule = ruleName({ ...spread, erasure: true, domain, deviceClass: chosen ?? null });
@@ -285,9 +285,9 @@ function checkAutoscaler(
   ];
   throw new MicrocephError(
     "CLASS_NEEDED",
-    `some existing pools are not restricted to a device class (${names.slice(0, 3).join(", ")}${names.length > 3 ? ", …" : ""}), and if only some pools have a device class, Ceph stops adjusting the placement groups of every pool`,
+    `some existing pools are not restricted to a device class (${names.slice(0, 3).join(", ")}${names.length > 3 ? ", …" : ""}); while some pools have a class and others have none, Ceph stops adjusting the placement groups of every pool`,
     {
-      hint: `Omit --class, or first give those pools a class with \`${command.join(" ")}\`. Nothing was created.`,
+      hint: `Omit --class, or first give the unrestricted pools a class with \`${command.join(" ")}\`. Nothing was created.`,
     },
   );
 }

@@ -45,7 +45,7 @@ function survivalText(
   keepsData: StorageSummary["keeps_data"],
 ): string {
   const [working, kept] = [failuresText(tolerates), failuresText(keepsData)];
-  return working === kept ? working : `${working}; after ${kept}, I/O may stop, but no data is lost`;
+  return working === kept ? working : `${working}; after ${kept}, I/O might stop, but no data is lost`;
 }
 
 function failuresText({ hosts, osds }: StorageSummary["tolerates"]): string {

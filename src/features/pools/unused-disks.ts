@@ -19,7 +19,7 @@ export function unusedDiskConditions({ pools, rules, osds }: DiskUse): Condition
   return [...Map.groupBy(unused, ({ deviceClass }) => deviceClass)].map(([deviceClass, members]) =>
     info(
       "DISK_UNUSED",
-      `no pool uses the ${deviceClass} disks (${listedPools(members.map(({ name }) => name))}); create a pool with --class ${deviceClass}, or give them the class of the existing pools with: microceph disk set-class OSD --class ${used[0]}`,
+      `no pool uses the ${deviceClass} disks (${listedPools(members.map(({ name }) => name))}); create a pool with --class ${deviceClass}, or give these disks the class of the existing pools with: microceph disk set-class OSD --class ${used[0]}`,
     ),
   );
 }

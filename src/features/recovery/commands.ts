@@ -30,14 +30,20 @@ export const commands: CliCommand[] = [
       );
     }),
 
-  command("cluster recover", "Recover from the permanent loss of most voters; run it on a remaining voter")
+  command(
+    "cluster recover",
+    "Recover after a majority of the voters is permanently lost; run this command on a surviving voter",
+  )
     .preset("--lost <node>", "a voter that is permanently lost; repeat for each one", collect, [])
     .option(
       "--dry-run",
       "show each member's last known state and the recovery steps, without changing anything",
     )
     .option("--monitors-from-osds", "rebuild a monitor from the OSDs after all Ceph monitors are lost")
-    .option("--rolled-back", "recover after the only monitor's host was rolled back to a snapshot")
+    .option(
+      "--rolled-back",
+      "recover a cluster with a single monitor, after the monitor's host was rolled back to a snapshot",
+    )
     .option("--yes-i-really-mean-it", "confirm --monitors-from-osds or --rolled-back")
     .run(async (session, options) => {
       if (options.rolledBack && options.monitorsFromOsds) {
@@ -73,7 +79,8 @@ async function rebuild(session: Session, options: RecoverOptions): Promise<void>
   const unnamed = plan.lost.filter((name) => !options.lost.includes(name));
   if (unnamed.length > 0 || options.yesIReallyMeanIt !== true) {
     const flags = [...plan.lost.map((name) => `--lost ${name}`), "--yes-i-really-mean-it"].join(" ");
-    const first = unnamed.length > 0 ? `${unnamed.join(", ")} must be permanently lost; ` : "";
+    const first =
+      unnamed.length > 0 ? `continue only if you have permanently lost ${unnamed.join(", ")}; ` : "";
     throw new MicrocephError(
       "RECOVERY_UNCONFIRMED",
       `${first}to confirm, run: microceph cluster recover --monitors-from-osds ${flags}`,

@@ -7,7 +7,7 @@ const recoveryRequest = z.strictObject({
     .array(nodeReference)
     .min(1)
     .max(100)
-    .describe("every unreachable voter, by name or PeerId; each must be permanently lost"),
+    .describe("every unreachable voter, by name or PeerId; list only those that are permanently lost"),
 });
 
 /** What a member last knew of the journal. */
@@ -57,7 +57,7 @@ const rebuildRequest = z.strictObject({
   lost: z
     .array(nodeReference)
     .max(100)
-    .describe("unreachable OSD hosts, by name or PeerId; each must be permanently lost"),
+    .describe("unreachable OSD hosts, by name or PeerId; list only those that are permanently lost"),
 });
 
 /** What rebuilding the monitors would do; nothing has been changed. */

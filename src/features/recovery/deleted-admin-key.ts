@@ -72,7 +72,7 @@ export function adminKeyConditions({ cluster }: Pick<NodeContext, "cluster">): C
   return [
     warning(
       "ADMIN_KEY_RESTORED",
-      "The key of client.admin was deleted from Ceph. The cluster cannot work without it and has restored it, so every copy of that key is valid again. To replace it, run: microceph cluster rotate-keys",
+      "The key of client.admin was deleted from Ceph. The cluster needs this key and has restored it, so every copy of the key is valid again. To replace the key, run: microceph cluster rotate-keys",
     ),
   ];
 }

@@ -85,7 +85,7 @@ export class DiskKeyWatch extends Poller implements Resident {
 }
 
 export function lostKeyText(osd: number, host: string): string {
-  return `The monitors have no key that opens the encrypted osd.${osd} on ${host}, so the OSD's data will be unreadable forever once ${host} restarts. Replace osd.${osd} before ${host} restarts, one OSD at a time. On ${host}, run: microceph disk replace ${osd} PATH --encrypt`;
+  return `The monitors have no key that opens the encrypted osd.${osd} on ${host}, so the OSD's data will be unreadable forever once ${host} restarts. Replace osd.${osd} before ${host} restarts. If several OSDs are affected, replace one at a time. On ${host}, run: microceph disk replace ${osd} PATH --encrypt`;
 }
 
 /** The fault ends when a key opens the OSD again, or when the OSD is removed or replaced, which changes its UUID. */

@@ -53,7 +53,7 @@ export function rebuildRefusal(hosts: readonly OsdHost[], lost: readonly PeerId[
   const away = holding.filter(({ peer, alive }) => !alive && !lost.includes(peer));
   if (away.length > 0) {
     const names = away.map(({ handle }) => handle).join(", ");
-    return `${names} has OSDs but is unreachable, and it may hold the only copy of the newest cluster map. If it is permanently lost, specify it with --lost`;
+    return `${names} has OSDs but is unreachable, and it might hold the only copy of the newest cluster map. If the host is permanently lost, specify it with --lost`;
   }
   if (!holding.some(({ alive }) => alive)) return "no reachable member has an OSD";
   return null;

@@ -69,7 +69,7 @@ async function survey(cluster: MemberContext, signal: AbortSignal): Promise<Surv
     if (quorum.report().ok || there.length * 2 > voting.length) {
       const majority = `a majority of the voters is reachable (${names || "another side"})`;
       return cluster.cephView.silent && fsidOf(journal.entries()) !== null
-        ? `${majority}, but Ceph's monitors do not answer; to see how the cluster will repair them, run: microceph plan`
+        ? `${majority}, but Ceph's monitors do not answer; to see how the cluster will repair the monitors, run: microceph plan`
         : `${majority}, so no recovery is needed`;
     }
     if (!cluster.voter.votes) {
@@ -197,7 +197,7 @@ export const recoverJob = defineJob({
         await cluster.voter.recover(generation);
       }
       while (!isSaid()) {
-        tools.report(40, "becoming the leader and recording the remaining members");
+        tools.report(40, "becoming the leader and recording the surviving members");
         cluster.wake("recovery");
         await daemon.events.next(tools.signal, 500);
       }

@@ -86,7 +86,7 @@ export const commands: CliCommand[] = [
 
   imageCommand("disable rbd", "Stop mirroring a pool or one image")
     .argument("<resource>", "POOL or POOL/IMAGE")
-    .option("--force", "confirm that the other site may delete its copies of the images")
+    .option("--force", "agree that the other site will delete its copies of the images")
     .run(async ({ client, print }, resource, options) => {
       const reply = await client.disableReplication({ ...resourceOf(resource), confirmed: options.force });
       await print(reply, () => `${resource} is no longer mirrored.\n`);
@@ -138,7 +138,7 @@ export const commands: CliCommand[] = [
 
   imageCommand(
     "resync rbd",
-    "Replace this site's images with new copies from the remote site, after both sites have changed them (split brain)",
+    "Replace this site's images with new copies from the remote site, after both sites have changed the same images (split brain)",
   )
     .argument("<resource>", "POOL or POOL/IMAGE")
     .option(confirmOption, "agree to lose the changes that were written only at this site")

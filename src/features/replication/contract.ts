@@ -117,7 +117,7 @@ export const enableFileReplicationRequest = z.strictObject({ volume, remote: sit
 export const disableFileReplicationRequest = z.strictObject({
   volume,
   ...mirroredPath,
-  force: flag("disable the whole file system even if directories are still mirrored"),
+  force: flag("stop mirroring the whole file system, even if directories are still mirrored"),
 });
 
 /** The status of a directory, as the mirror daemon that replicates it reports it. */

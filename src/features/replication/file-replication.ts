@@ -161,7 +161,7 @@ export const enableFileReplication: Handler<"enableFileReplication"> = async (
   const stranger = others.find((name) => name !== site);
   if (stranger !== undefined) {
     throw new MicrocephError("REPLICATION_CONFLICT", `${volume} is already mirrored to ${stranger}`, {
-      hint: "A file system can be mirrored to only one site. Run `microceph replication list cephfs` to see its directories.",
+      hint: "A file system can be mirrored to only one site. Run `microceph replication list cephfs` to see the mirrored directories.",
       data: { volume, remote: stranger },
     });
   }

@@ -109,7 +109,7 @@ export const importRemote: Handler<"importRemote"> = async (
   if (before !== null && before.fsid !== remote.fsid) {
     throw new MicrocephError(
       "NAME_TAKEN",
-      `the name ${name} already refers to a different site; to replace it, first run: microceph remote remove ${name}`,
+      `the name ${name} already refers to a different site; to replace that site, first run: microceph remote remove ${name}`,
     );
   }
   const said = await CephProgram.foreign(cluster.deps.cephNode.deps.paths, remote, (site) =>

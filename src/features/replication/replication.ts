@@ -183,10 +183,10 @@ export const enableReplication: Handler<"enableReplication"> = async (asked, ask
       if ((await rbd.pool(pool)).peers.some(({ site_name }) => site_name === otherName)) return;
       throw new MicrocephError(
         "REPLICATION_CONFLICT",
-        `${asked.remote} would never copy ${pool}/${image}, because its Ceph site name is ${otherName}, and the pool has no peer with that name yet`,
+        `${asked.remote} would never copy ${pool}/${image}, because that site is called ${otherName} in Ceph, and the pool has no peer with that name yet`,
         {
           data: { pool },
-          hint: `Add a schedule, such as \`--schedule 1h\`. Alternatively, run \`microceph enable rbd-mirror\` at ${asked.remote}, and repeat this command after a minute.`,
+          hint: `Add a schedule, such as \`--schedule 1h\`. Alternatively, run \`microceph enable rbd-mirror\` at the site ${asked.remote}, and repeat this command after a minute.`,
         },
       );
     }

@@ -29,14 +29,15 @@ export const rollbackEndpoints = {
     reply: rollbackPlan,
   },
   recoverFromRollback: {
-    summary: "Recover the only voter and monitor after its host was rolled back to a snapshot",
+    summary:
+      "Recover a cluster with a single voter and monitor, after their host was rolled back to a snapshot",
     body: z.strictObject({
       confirm: flag("accept the losses that the preview lists"),
       lost: z
         .array(nodeReference)
         .max(100)
         .default([])
-        .describe("unreachable members, by name or PeerId; each must be permanently lost"),
+        .describe("unreachable members, by name or PeerId; list only those that are permanently lost"),
     }),
   },
 } as const satisfies Record<string, Endpoint>;

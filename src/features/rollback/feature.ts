@@ -26,7 +26,7 @@ const recoverFromRollback: Handler<"recoverFromRollback"> = async (request, call
   if (missing !== undefined) {
     throw new MicrocephError(
       "RECOVERY_REFUSED",
-      `${missing} is unreachable, and it may have the newest decisions and data`,
+      `${missing} is unreachable, and it might have the newest cluster changes and data`,
       { hint: `Bring ${missing} online. If it is permanently lost, add \`--lost ${missing}\`.` },
     );
   }

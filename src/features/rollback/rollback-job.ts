@@ -301,7 +301,7 @@ async function releaseOsds(
       for (const start of starts) if (start.status === "rejected") throw start.reason;
       return;
     }
-    const skip = `to stop waiting and risk the newest data, run: microceph disk start ${held[0]}`;
+    const skip = `to stop waiting and risk losing the newest data, run: microceph disk start ${held[0]}`;
     report(80, `waiting for ${obstacle} before this node's OSDs start; ${skip}`);
     await daemon.events.next(signal, 2_000);
   }

@@ -59,7 +59,7 @@ export function rollbackConditions(members: readonly RollbackMember[], isHalted:
     return [fault("MONITOR_ROLLED_BACK", `${cause}${advice} ${remedy}`)];
   }
   if (host === undefined || !members.some(({ missesDecisions }) => missesDecisions)) return [];
-  const text = `the only voter, ${host.name}, is missing recent cluster changes that another member has recorded, so it was probably rolled back to a snapshot; to let the cluster make changes again, ${remedy}`;
+  const text = `the only voter, ${host.name}, is missing recent cluster changes that another member has recorded, so ${host.name} was probably rolled back to a snapshot; to let the cluster make changes again, ${remedy}`;
   return [fault("VOTER_ROLLED_BACK", text)];
 }
 
@@ -82,7 +82,7 @@ export function rollbackPlan(members: readonly RollbackMember[], journal: Journa
     rebuildsMonitor: maps !== undefined,
     lost: unreachable,
     steps: [
-      "copy the cluster changes (decisions) that were made since the snapshot from the other members",
+      "copy from the other members the cluster changes (decisions) that were made since the snapshot",
       ...(dropped.length === 0 ? [] : droppedSteps),
       ...(maps === undefined ? [] : rebuildSteps),
       ...unreachable.map(

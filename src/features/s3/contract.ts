@@ -59,7 +59,10 @@ const s3BucketParams = z.strictObject({
   bucket: printableName.regex(/^(?:[^/]+\/)?[^/]+$/, "must be NAME or TENANT/NAME"),
 });
 const bucketChange = z.strictObject({
-  versioning: z.boolean().optional().describe("keep the earlier versions of objects; omitted: unchanged"),
+  versioning: z
+    .boolean()
+    .optional()
+    .describe("keep the earlier versions of objects (default: the current setting)"),
   quota_bytes: z.int().positive().nullable().optional().describe("null: no limit; omitted: unchanged"),
   quota_objects: z.int().positive().nullable().optional().describe("null: no limit; omitted: unchanged"),
 });
@@ -68,7 +71,9 @@ export type BucketChange = Shape<typeof bucketChange>;
 export const enableGatewayRequest = placementRequest.extend({
   port: port
     .optional()
-    .describe("HTTP port; omitted: unchanged, initially 80, or no HTTP if a certificate is given"),
+    .describe(
+      "HTTP port (default: the current port, or 80 if none is set). With a certificate, HTTP is off unless you set this port",
+    ),
   ssl_port: port.optional().describe("HTTPS port; omitted: unchanged, initially 443"),
   ...certificateFields.partial().shape,
   ...storageFields,
@@ -133,7 +138,7 @@ export const s3Endpoints = {
     reply: s3User,
   },
   removeS3User: {
-    summary: "Remove an S3 user; a user who owns buckets requires purge_data. Job result: {name}",
+    summary: "Remove an S3 user; if the user owns buckets, purge_data is required. Job result: {name}",
     params: s3UserParams,
     body: z.strictObject({
       purge_data: flag("also delete the user's buckets and all their objects"),

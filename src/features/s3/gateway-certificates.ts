@@ -31,7 +31,7 @@ export function recipients(
   if (named.length > 0 || renewed.length > 0) return named;
   throw new MicrocephError(
     "USAGE",
-    "the gateways have different certificates, and each of those certificates lists a host name that the new certificate lacks; choose a gateway with `microceph certificate set rgw --target NODE`",
+    "the gateways have different certificates, and it is unclear which one to replace, because each lists a host name that the new certificate lacks; choose a gateway with `microceph certificate set rgw --target NODE`",
   );
 }
 

@@ -69,7 +69,11 @@ export async function planHostNames(
   const hosts = members.flatMap(({ id, name }) => [name, nodes[id]?.name ?? name]);
   const value = hostNamesValue(names, hosts);
   if (configChange.shape.value.safeParse(value).success) return { ...option, value };
-  throw new MicrocephError("SETTING_REFUSED", `--domain cannot list the names of ${members.length} members`, {
-    hint: `Set the gateways' host names yourself with \`microceph cluster config set ${option.key} NAMES\`.`,
-  });
+  throw new MicrocephError(
+    "SETTING_REFUSED",
+    `--domain cannot be used, because the host names of ${members.length} members do not fit in the Ceph option ${option.key}`,
+    {
+      hint: `Set the gateways' host names yourself with \`microceph cluster config set ${option.key} NAMES\`.`,
+    },
+  );
 }

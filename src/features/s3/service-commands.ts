@@ -25,7 +25,7 @@ export const serviceCommands: CliCommand[] = [
     .option(...zoneOption)
     .option(
       "--port <port>",
-      "HTTP port (default: unchanged, initially 80; with a certificate, HTTP is off unless you set this)",
+      "HTTP port (default: the current port, or 80 if none is set); with a certificate, HTTP is off unless you set this port",
       portNumber,
     )
     .option("--ssl-port <port>", "HTTPS port (default: unchanged, initially 443)", portNumber)

@@ -35,9 +35,9 @@ function disableCore(daemon: CoreDaemon, instead: string): CliCommand {
 
 export const commands: CliCommand[] = [
   command("enable", "Enable services, and choose where they run"),
-  enableCore("mon", "; it replaces a monitor that the cluster placed automatically"),
-  enableCore("mgr", "; up to three are placed automatically"),
-  enableCore("mds", "; up to three are placed automatically"),
+  enableCore("mon", "; each new monitor replaces one that the cluster placed automatically"),
+  enableCore("mgr", "; the cluster places up to three managers automatically"),
+  enableCore("mds", "; the cluster places up to three metadata servers automatically"),
 
   command("disable", "Disable services"),
   disableCore("mon", "; another member starts a replacement first"),

@@ -5,7 +5,11 @@ import { nodeReference } from "../../api/contract/shape.ts";
 
 const countedParams = z.strictObject({ daemon: z.enum(["mon", "mgr", "mds"]) });
 export const countedRequest = z.strictObject({
-  targets: z.array(nodeReference).max(1000).default([]).describe("members; empty means this node"),
+  targets: z
+    .array(nodeReference)
+    .max(1000)
+    .default([])
+    .describe("the members to change; an empty list means this node"),
 });
 
 const countedReport = placedReport.extend({

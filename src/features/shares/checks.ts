@@ -87,7 +87,7 @@ export async function refuseOpeningKeptFiles(
     "SHARE_EXPOSED",
     `the files of an earlier share named ${name} still exist, and the new share would open them to every user`,
     {
-      hint: `Create the share with --user, so that only the users you name have access. To allow every user afterwards, run \`microceph share set ${shellWord(name)} --all-users true\`. Nothing was changed.`,
+      hint: `Create the share with --user, so that only the users that you specify have access. To allow every user afterwards, run \`microceph share set ${shellWord(name)} --all-users true\`. Nothing was changed.`,
       data: { share: name },
     },
   );

@@ -10,7 +10,8 @@ import type { ShareChange } from "./contract.ts";
 import { shareTable, shareText, unconfirmedText } from "./share-text.ts";
 import { chooseVirtualIp, type VirtualIpChoice } from "./virtual-ip-question.ts";
 
-const clientHelp = "address or network that may connect, such as 192.0.2.0/24, or '*' for all; repeatable";
+const clientHelp =
+  "address or network that is allowed to connect, such as 192.0.2.0/24, or '*' for all; repeatable";
 
 export const commands: CliCommand[] = [
   command("share", "Share directories with Windows, macOS and Linux"),
@@ -21,16 +22,16 @@ export const commands: CliCommand[] = [
     .option("--nfs", "offer the share by NFS; requires --client")
     .option(
       "--writer <protocol>",
-      "protocol whose clients may write if the share is offered by both SMB and NFS; the other protocol is read-only (default: smb)",
+      "protocol that has write access if the share is offered by both SMB and NFS; the other protocol is read-only (default: smb)",
       ["smb", "nfs"],
     )
     .preset(
       "--user <name>",
-      "user who may read and write; repeatable (default: all users, unless --read-only is given)",
+      "user who gets read-write access; repeatable (default: all users, unless --read-only is given)",
       collect,
       [],
     )
-    .preset("--read-only <name>", "user who may only read; repeatable", collect, [])
+    .preset("--read-only <name>", "user who gets read-only access; repeatable", collect, [])
     .preset("--client <address>", clientHelp, collect, [])
     .option("--quota <size>", "maximum size of the share, such as 500G or 2T", quota)
     .option("--time-machine", "offer the share to macOS as a backup target")
@@ -73,14 +74,14 @@ export const commands: CliCommand[] = [
     .argument("<name>", "share to show")
     .run(({ client, print }, name) => print(client.share({ name }), shareText)),
 
-  command("share set", "Change a share; if anybody loses access, its SMB clients have to reconnect")
+  command("share set", "Change a share; if anybody loses access, the share's SMB clients have to reconnect")
     .argument("<name>", "share to change")
-    .preset("--user <name>", "let this user read and write; repeatable", collect, [])
-    .preset("--read-only <name>", "let this user only read; repeatable", collect, [])
+    .preset("--user <name>", "give this user read-write access; repeatable", collect, [])
+    .preset("--read-only <name>", "give this user read-only access; repeatable", collect, [])
     .preset("--remove-user <name>", "remove this user from the share; repeatable", collect, [])
     .option(
       "--all-users <bool>",
-      "whether all users may read and write, including those not given with --user",
+      "whether all users have read-write access, including those not given with --user",
       truth,
     )
     .preset("--client <address>", `${clientHelp}; replaces the current list`, collect, [])

@@ -35,12 +35,14 @@ const shareRow = z.object({
   writer: protocol.describe("the only protocol through which files can be changed"),
   all_users: z
     .boolean()
-    .describe("whether every user may read and write through SMB, except those who are listed as read-only"),
+    .describe(
+      "whether every user has read-write access through SMB, except those who are listed as read-only",
+    ),
   users: z.array(z.string()),
   read_only_users: z.array(z.string()),
   clients: z
     .array(z.string())
-    .describe("addresses and networks that may connect; an empty list allows all clients"),
+    .describe("addresses and networks that are allowed to connect; an empty list allows all clients"),
   quota_bytes: z.number().nullable(),
   used_bytes: z.number().nullable().describe("the space that the share uses; null if Ceph did not answer"),
   time_machine: z.boolean(),
@@ -58,21 +60,23 @@ export const createShareRequest = z.strictObject({
   writer: protocol
     .optional()
     .describe(
-      "the protocol whose clients may write if the share is offered by both SMB and NFS (default: smb)",
+      "the protocol that has write access if the share is offered by both SMB and NFS (default: smb)",
     ),
   fs: fileSystem.optional().describe("the file system, which is created if necessary"),
   users: userNames.describe(
-    "users who may read and write; if no users and no read-only users are given, all users may read and write",
+    "users who get read-write access (default: all users, unless read-only users are given)",
   ),
   read_only_users: userNames,
   clients: clients
     .default([])
-    .describe("addresses and networks that may connect, or `*` for all clients; required for NFS"),
+    .describe("addresses and networks that are allowed to connect, or `*` for all clients; required for NFS"),
   quota_bytes: quota.optional(),
   time_machine: flag("offer the share to macOS as a backup target"),
   vip: enableIngressRequest.shape.vip
     .optional()
-    .describe("give the cluster this virtual IP, at which shares survive the loss of a host"),
+    .describe(
+      "give the cluster this virtual IP, so that shares stay available at the same address when a host fails",
+    ),
 });
 export type CreateShareRequest = Shape<typeof createShareRequest>;
 
@@ -80,13 +84,13 @@ export const setShareRequest = z.strictObject({
   smb: z.boolean().optional(),
   nfs: z.boolean().optional(),
   all_users: z.boolean().optional(),
-  add_users: userNames.describe("users who may read and write from now on"),
-  add_read_only_users: userNames.describe("users who may only read from now on"),
+  add_users: userNames.describe("users who get read-write access"),
+  add_read_only_users: userNames.describe("users who get read-only access"),
   remove_users: userNames.describe("users to remove from the share's read-write and read-only lists"),
   clients: clients
     .min(1)
     .optional()
-    .describe("the new list of addresses and networks that may connect, or `*` for all clients"),
+    .describe("the new list of addresses and networks that are allowed to connect, or `*` for all clients"),
   quota_bytes: quota.nullable().optional().describe("the maximum size of the share; null removes the quota"),
   time_machine: z.boolean().optional(),
 });

@@ -57,7 +57,7 @@ export function refuseSecondWriter(services: DesiredServices, requested: Exporte
   if (share === undefined) return;
   throw new MicrocephError(
     "SECOND_WRITER",
-    `the export ${requested.pseudo} would let NFS clients change the files of the share ${share.name}, which only SMB clients may change`,
+    `the export ${requested.pseudo} would let NFS clients change the files of the share ${share.name}, which is writable only through SMB`,
     { data: { share: share.name, pseudo_path: requested.pseudo } },
   );
 }

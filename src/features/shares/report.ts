@@ -99,13 +99,14 @@ async function readStorage(
   const subvolume = ceph === null ? undefined : await readSubvolume(ceph, share, call).catch(() => undefined);
   if (subvolume === undefined)
     return { usedBytes: null, problem: `the file system ${share.fs} could not be checked` };
-  if (subvolume?.path !== share.path) return { usedBytes: null, problem: "its directory no longer exists" };
+  if (subvolume?.path !== share.path)
+    return { usedBytes: null, problem: "the share's directory no longer exists" };
   return { usedBytes: subvolume.usedBytes, problem: null };
 }
 
 function conflictAt(cluster: Member, address: string | null): string | null {
   const isContested = address === specOf(cluster, ingressKind)?.vip && virtualIpHolders(cluster).length > 1;
-  return isContested ? `several members hold ${address}, so some clients may not reach the gateway` : null;
+  return isContested ? `several members hold ${address}, so some clients might not reach the gateway` : null;
 }
 
 function gatewayProblem({ wanted, nodes }: PlacedReport, title: string): string | null {
@@ -141,7 +142,8 @@ function nfsGateway(cluster: Member, share: Share): Gateway {
     shownExports(clusterState(cluster)).some((one) => one.pseudo === pseudo) &&
     !Object.values(cluster.document.view().nodes).some((node) => node.missingExports?.includes(pseudo));
   const problem =
-    gatewayProblem(report, nfsKind.title) ?? (isExported ? null : "the NFS gateway does not export it");
+    gatewayProblem(report, nfsKind.title) ??
+    (isExported ? null : "the NFS gateway does not export the share");
   const ingress = specOf(cluster, ingressKind);
   if (ingress?.nfsPort !== undefined) {
     const isMovable =

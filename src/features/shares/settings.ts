@@ -54,7 +54,7 @@ export function changedSettings<Settings extends ShareSettings>(
   if (!smb) refuseUsersForNfs([...writers, ...readers]);
   if (allUsers && removed.length > 0) {
     throw usage(
-      `${removed.join(", ")} would still have access, because the share is open to all users: add --all-users false, and name the users who keep access with --user`,
+      `${removed.join(", ")} would still have access, because the share is open to all users: add --all-users false, and add --user for each user who keeps access`,
     );
   }
   if (nfs && !before.nfs && before.clients.length === 0 && change.clients === undefined)
@@ -77,7 +77,7 @@ export function changedSettings<Settings extends ShareSettings>(
 function checked<Settings extends ShareSettings>(settings: Settings): Settings {
   const { smb, nfs, writer, timeMachine } = settings;
   if (!smb && !nfs)
-    throw usage("a share needs SMB or NFS; to stop sharing it, run `microceph share remove NAME`");
+    throw usage("a share needs SMB or NFS; to stop offering the share, run `microceph share remove NAME`");
   if (timeMachine && !(smb && writer === "smb"))
     throw usage("--time-machine requires a share that can be written through SMB");
   return settings;
@@ -98,7 +98,7 @@ function refuseRepeated(...lists: readonly (readonly string[])[]): void {
   const all = lists.flatMap(sorted);
   const repeated = all.find((name, index) => all.indexOf(name) !== index);
   if (repeated !== undefined)
-    throw usage(`the user ${repeated} is named in two options that contradict each other`);
+    throw usage(`the user ${repeated} appears in two options that contradict each other`);
 }
 
 function clientList(clients: readonly string[]): string[] {

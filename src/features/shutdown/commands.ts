@@ -4,7 +4,10 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { ShutdownPlan, ShutdownReport } from "./contract.ts";
 
 export const commands: CliCommand[] = [
-  command("cluster shutdown", "Stop the gateways and Ceph on all members in order, and power the hosts off")
+  command(
+    "cluster shutdown",
+    "Stop the gateways and Ceph on all members in a safe order, and power the hosts off",
+  )
     .option("--yes", "confirm the shutdown")
     .option("--dry-run", "show the members and clients that the shutdown would affect")
     .option(

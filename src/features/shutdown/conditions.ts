@@ -21,6 +21,6 @@ export function shutdownConditions({ cluster }: NodeContext): Condition[] {
     return [warning("CLUSTER_SHUT_DOWN", text)];
   }
   if (absent.length === 0) return [];
-  const text = `The cluster is starting after a shutdown, and waits for these members or their OSDs: ${names(absent)}. Power them on. If they are still missing ${returnTimeoutMinutes} minutes after the monitors have started, Ceph restores their replicas elsewhere.`;
+  const text = `The cluster is starting after a shutdown, and waits for these members or their OSDs: ${names(absent)}. Power them on. If they have not returned within ${returnTimeoutMinutes} minutes after the monitors have started, Ceph restores their replicas elsewhere.`;
   return [warning("CLUSTER_STARTING", text)];
 }

@@ -4,7 +4,9 @@ import { flag, name, type Shape } from "../../api/contract/shape.ts";
 
 const shutdownPlan = z.object({
   members: z.array(name).describe("the members that would shut down"),
-  unreachable: z.array(name).describe("the members that cannot be told to shut down"),
+  unreachable: z
+    .array(name)
+    .describe("the members that would keep running, because they are unreachable or run an earlier version"),
   clients: z.array(z.string()).describe("the connected clients, which would lose access"),
 });
 export type ShutdownPlan = Shape<typeof shutdownPlan>;
@@ -43,7 +45,7 @@ export const shutdownEndpoints = {
   },
   shutDownCluster: {
     summary:
-      "Stop Ceph on all members in order, and power them off. The job's result is a ShutdownReport object",
+      "Stop Ceph on all members in a safe order, and power the hosts off. The job's result is a ShutdownReport object",
     body: shutdownRequest,
   },
   cancelShutdown: { summary: "Start the daemons that a shutdown has stopped, on all running members" },

@@ -5,7 +5,10 @@ import { changeService, type ServiceView, waitOption } from "../../cli/service-c
 const view: ServiceView = { read: (client) => client.smb(), none: "No SMB gateway configured." };
 
 export const commands: CliCommand[] = [
-  command("enable smb", "Enable or move the SMB gateway; `share create` enables it when it is needed")
+  command(
+    "enable smb",
+    "Enable or move the SMB gateway; `share create` enables the gateway automatically when a share needs it",
+  )
     .option(
       "--target <node>",
       "member that always runs the gateway (default: the member that holds the virtual IP, or any member if there is no virtual IP)",

@@ -44,7 +44,7 @@ export const commands: CliCommand[] = [
     .option("--to <name>", "new path or image name (default: the original name with the current time)")
     .option(
       "--in-place",
-      "replace the current data, after taking a snapshot of it; files that were created later are kept",
+      "replace the current data, after taking a snapshot of it; files that do not exist in the restored snapshot are kept",
     )
     .run(({ client, printResult }, target, snapshot, path, { to, inPlace }) =>
       printResult<Restored>(
@@ -64,7 +64,7 @@ export const commands: CliCommand[] = [
       ),
     ),
 
-  command("snapshot policy", "Take and remove snapshots on a schedule"),
+  command("snapshot policy", "Manage the schedules that take new snapshots and remove old ones"),
 
   command(
     "snapshot policy set",
@@ -73,7 +73,7 @@ export const commands: CliCommand[] = [
     .argument("<target>", targetHelp)
     .option(
       "--keep <counts>",
-      `number of snapshots to keep for each period: min (minute), h (hour), d (day), w (week), mo (month) (default: ${defaultKeep})`,
+      `how many snapshots to keep; for example, 24h,7d keeps 24 hourly and 7 daily snapshots. The units are min, h, d, w and mo (default: ${defaultKeep})`,
     )
     .option(confirmOption, "agree that the new policy removes existing snapshots")
     .run(({ client, print }, target, { keep = defaultKeep, yesIReallyMeanIt: confirmed }) =>
@@ -84,7 +84,10 @@ export const commands: CliCommand[] = [
     .alias("ls")
     .list(({ client, print }) => print(client.snapshotPolicies(), policyTable)),
 
-  command("snapshot policy remove", "Stop taking and removing snapshots; existing snapshots are kept")
+  command(
+    "snapshot policy remove",
+    "Remove a snapshot policy, which ends its schedule; existing snapshots are kept",
+  )
     .argument("<target>", targetHelp)
     .run(({ client, print }, target) =>
       print(client.removeSnapshotPolicy({ target }), (removed) =>

@@ -8,7 +8,7 @@ import { snapshotTarget as target } from "./target.ts";
 const snapshotRow = z.object({
   name: z.string(),
   created_at: time,
-  origin: origin.describe("a policy removes only scheduled snapshots"),
+  origin: origin.describe("why the snapshot was taken; a policy removes only scheduled snapshots"),
 });
 export type SnapshotRow = Shape<typeof snapshotRow>;
 
@@ -108,14 +108,14 @@ export const snapshotEndpoints = {
     body: z.strictObject({
       target,
       keep: keepText.describe(
-        "how many snapshots to keep in each unit (min, h, d, w, mo), such as 24h,7d,4w",
+        "how many snapshots to keep; for example, 24h,7d keeps 24 hourly and 7 daily snapshots. The units are min, h, d, w and mo",
       ),
       confirmed: flag("agree that the policy removes existing snapshots"),
     }),
     reply: policyRow,
   },
   removeSnapshotPolicy: {
-    summary: "Stop taking and removing snapshots on a schedule; the existing snapshots are kept",
+    summary: "Remove a snapshot policy, which ends its schedule; the existing snapshots are kept",
     body: z.strictObject({ target }),
     reply: z.object({ target: z.string() }),
   },

@@ -12,7 +12,7 @@ export function refuseLoss(names: readonly string[], current: Policy | undefined
   const expiredAlready = current?.keep ? expiredSnapshots(names, parseKeep(current.keep)) : [];
   const lost = expiredSnapshots(names, keep).filter((name) => !expiredAlready.includes(name));
   if (lost.length === 0) return;
-  const replaced = current?.keep ? `replacing ${current.keep} with it ` : "it ";
+  const replaced = current?.keep ? `replacing the current policy (${current.keep}) ` : "it ";
   throw new MicrocephError(
     "DATA_LOSS_UNCONFIRMED",
     `the policy was not set, because ${replaced}would remove ${counted(lost.length, "existing snapshot")}, the oldest of which is ${lost.at(-1)}`,
@@ -32,7 +32,7 @@ export function refuseTooMany(services: DesiredServices, { target, fs }: FileSou
   if (totalKept(keep) <= left) return;
   throw new MicrocephError(
     "SNAPSHOT_LIMIT",
-    `this policy may keep at most ${left} snapshots, because the policy of the file system ${fs} and the policy of any one of its shares may keep only ${mostKept} in total`,
+    `this policy can keep at most ${left} snapshots, because each share is limited to ${mostKept} scheduled snapshots, including those of its file system ${fs}`,
     { hint: "Choose smaller numbers for --keep." },
   );
 }

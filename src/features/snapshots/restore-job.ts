@@ -96,7 +96,7 @@ export async function runRestore(
     if (safety !== null && (isSuperseded || pauseMs > longestPauseMs))
       throw new MicrocephError(
         "RESTORE_FAILED",
-        "the restore was not resumed, because the data may have changed during its long interruption",
+        "the restore was not resumed, because the data might have changed during the long interruption",
       );
     cluster.document.setService(holdKey(id), hold);
     beat();
@@ -126,7 +126,7 @@ export async function runRestore(
 function partlyRestored(error: unknown, { target }: RestorePlan, safety: string): MicrocephError {
   return new MicrocephError(
     isMicrocephError(error, "CANCELLED") ? "CANCELLED" : "RESTORE_FAILED",
-    `${messageOf(error)}. As a result, ${targetTitle(parseTarget(target))} may be partly restored. Run the restore again, or restore the snapshot ${safety} in place to undo the restore`,
+    `${messageOf(error)}. As a result, ${targetTitle(parseTarget(target))} might be partly restored. Run the restore again, or restore the snapshot ${safety} in place to undo the restore`,
     { cause: error },
   );
 }

@@ -77,7 +77,7 @@ async function planImage(
 ): Promise<Details> {
   const node = cluster.deps.cephNode;
   if (request.path !== "")
-    throw new MicrocephError("USAGE", "an image can only be restored as a whole, without a path");
+    throw new MicrocephError("USAGE", "an image can only be restored as a whole, so omit the path");
   const to = request.to ?? restoredImageName(source.name, cluster.deps.now());
   if (!rbdName.safeParse(to).success) {
     throw new MicrocephError(
@@ -128,7 +128,7 @@ async function refuseOverQuota(
     "RESTORE_REFUSED",
     `the copy needs about ${formatBytes(bytes)}, but the quota of ${share.name} leaves only ${formatBytes(free)}`,
     {
-      hint: "Raise the quota with `microceph share set --quota`, restore a smaller part, or use --in-place.",
+      hint: "Raise the quota with `microceph share set NAME --quota SIZE`, restore a smaller part, or use --in-place.",
     },
   );
 }
@@ -146,7 +146,7 @@ function refuseShareFiles(cluster: ReachesSources, { fs }: FileSource, written: 
     "RESTORE_REFUSED",
     `the restore would write to ${sharesDirectory}, which holds the shares of ${fs}`,
     {
-      hint: "Restore from a snapshot of the share itself, or choose a path outside that directory with --to.",
+      hint: `Restore from a snapshot of the share itself, or choose a path outside ${sharesDirectory} with --to.`,
     },
   );
 }

@@ -23,7 +23,7 @@ export async function refuseSnapshotsInUse(
     "SNAPSHOT_IN_USE",
     `a ${restore === undefined ? "backup" : "restore"} is reading the snapshot ${used} of the share ${share.name}`,
     {
-      hint: "Wait until that operation has ended. If an interrupted backup has left the snapshot behind, remove it with `microceph snapshot remove --force`.",
+      hint: "Wait until that operation has ended. If an interrupted backup has left the snapshot behind, remove the snapshot with `microceph snapshot remove SHARE SNAPSHOT --force`.",
     },
   );
 }

@@ -17,7 +17,7 @@ export function statusConditions({ cluster, loop }: NodeContext, mesh: MeshStatu
     found.push(warning("QUORUM_LOST", "the voters are electing a leader, so changes wait for a few seconds"));
   } else if (lease.quorum === "lost") {
     const since = lease.lostSince ? ` since ${lease.lostSince}` : "";
-    const text = `a majority of the voters is unreachable${since}, so the cluster cannot make changes; if they are permanently lost, run: microceph cluster recover --dry-run`;
+    const text = `a majority of the voters is unreachable${since}, so the cluster cannot make changes; if those voters are permanently lost, run: microceph cluster recover --dry-run`;
     found.push(fault("QUORUM_LOST", text));
   }
   const hasCeph = cluster !== null && fsidOf(cluster.journal.entries()) !== null;
@@ -39,7 +39,7 @@ export function statusConditions({ cluster, loop }: NodeContext, mesh: MeshStatu
   }
   if (loop.slow) {
     const text =
-      "microcephd on this node is overloaded or short of CPU time, so it responds and detects failures late";
+      "microcephd on this node is overloaded or short of CPU time, so it is slow to respond and slow to detect failures";
     found.push(warning("EVENT_LOOP_SLOW", text));
   }
   for (const { path, text } of cluster?.document.problems() ?? []) {

@@ -42,7 +42,7 @@ export const readyQuery = z.strictObject({
 /** MicroCeph's row of a service. */
 export const service = z.object({
   service: z.string(),
-  location: z.string().describe("name of its node"),
+  location: z.string().describe("name of the node that runs the service"),
   group_id: z.string(),
   info: z.string(),
 });
@@ -57,11 +57,13 @@ const statusReport = meshStatus.extend({
   health: cephHealth.nullable(),
   headroom: headroom
     .optional()
-    .describe("what the cluster survives and can still store; omitted without disks"),
+    .describe(
+      "which failures the cluster tolerates, and how much more data it can store; omitted if the cluster has no disks",
+    ),
   backups: z
     .array(shareProtection)
     .optional()
-    .describe("when each share was last backed up; omitted without a backup target"),
+    .describe("when each share was last backed up; omitted if no backup target is configured"),
   disks: z.array(configuredDisk),
   services: z.array(service),
   conditions: z.array(condition),
@@ -141,7 +143,7 @@ export const statusEndpoints = {
     reply: settings,
   },
   journal: {
-    summary: "The cluster's decisions (journal entries) that this node has stored, newest last",
+    summary: "The entries of the decision journal that this node has stored, newest last",
     query: z.strictObject({
       limit: z.coerce
         .number<number>()

@@ -59,7 +59,7 @@ async function whatIsMissing(
       { signal: session.io.signal },
     );
     if (state.ready && (!storage || state.storage)) return undefined;
-    return state.waitingFor ?? (state.ready ? "more OSDs that are up" : "Ceph's monitors");
+    return state.waitingFor ?? (state.ready ? "not enough OSDs are up" : "Ceph's monitors");
   } catch (error) {
     // Rights do not come by waiting; a daemon does.
     if (isMicrocephError(error, "PERMISSION_DENIED") || isMicrocephError(error, "USAGE")) throw error;

@@ -47,11 +47,19 @@ const series = z.array(z.number().nullable());
 const trafficTrend = z.object({
   stepSeconds: z.int(),
   times: z.array(z.int()).describe("the start of each interval, in seconds since the epoch"),
-  observedSeconds: z.array(z.number()).describe("how much of each interval was observed; 0 in a gap"),
-  readBytesPerSecond: series.describe("null in a gap"),
-  writeBytesPerSecond: series.describe("before replication; null in a gap"),
-  readLatencyMs: series.describe("mean time that an OSD took to answer; null in a gap and without reads"),
-  writeLatencyMs: series.describe("the same for writes, including replication"),
+  observedSeconds: z
+    .array(z.number())
+    .describe("number of seconds that were measured in each interval; 0 if the interval was not measured"),
+  readBytesPerSecond: series.describe("read throughput; null for an interval that was not measured"),
+  writeBytesPerSecond: series.describe(
+    "write throughput before replication; null for an interval that was not measured",
+  ),
+  readLatencyMs: series.describe(
+    "mean time that an OSD took to answer a read; null for an interval that had no reads or was not measured",
+  ),
+  writeLatencyMs: series.describe(
+    "mean time that an OSD took to answer a write, including replication; null for an interval that had no writes or was not measured",
+  ),
 });
 export type TrafficTrend = Shape<typeof trafficTrend>;
 
@@ -65,26 +73,41 @@ const usageItem = z.object({
   freeBytes: z
     .number()
     .nullable()
-    .describe("what can still be written if nothing else grows; null if unknown"),
-  growthBytesPerDay: z.number().nullable().describe("trend of up to 14 days; null during the first day"),
-  fullAt: time.nullable().describe("when its quota or its pool runs full; null without growth or history"),
-  history: series.describe("the stored bytes at each of `times`; null in a gap"),
+    .describe("bytes that can still be written to this item if no other item grows; null if unknown"),
+  growthBytesPerDay: z
+    .number()
+    .nullable()
+    .describe("daily growth, based on up to 14 days of history; null during the first day"),
+  fullAt: time
+    .nullable()
+    .describe(
+      "when the item is expected to reach its quota or fill its pool; null if the item is not growing or has no history",
+    ),
+  history: series.describe("the stored bytes at each of `times`; null where there is no measurement"),
 });
 export type UsageItem = Shape<typeof usageItem>;
 
 const usageTrend = z.object({
-  times: z.array(z.int()).describe("seconds since the epoch; the last one is now"),
-  items: z.array(usageItem).describe("the cluster, and then the largest of each kind first"),
+  times: z
+    .array(z.int())
+    .describe("the times of the samples, in seconds since the epoch; the last entry is the current time"),
+  items: z
+    .array(usageItem)
+    .describe(
+      "the whole cluster, followed by the shares, buckets and pools; each kind is sorted by size, largest first",
+    ),
   omitted: z.int().describe("how many smaller items are not listed"),
   measuring: z.boolean().describe("true while shares and buckets are being measured; ask again soon"),
-  unmeasured: z.array(z.enum(["share", "bucket"])).describe("kinds whose sizes Ceph did not report"),
+  unmeasured: z
+    .array(z.enum(["share", "bucket"]))
+    .describe("the kinds of item whose sizes Ceph did not report"),
 });
 export type UsageTrend = Shape<typeof usageTrend>;
 
 const linkFaults = z.object({
   broken: z
     .array(z.object({ from: name, to: name }))
-    .describe("running members that do not reach each other"),
+    .describe("pairs of running members that cannot reach each other"),
   slow: z.array(z.object({ node: name, interface: z.string(), megabits: z.number() })),
 });
 export type LinkFaults = Shape<typeof linkFaults>;

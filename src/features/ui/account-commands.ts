@@ -52,7 +52,10 @@ export const accountCommands: CliCommand[] = [
       );
     }),
 
-  command("account set-role", "Change an account's role, also for its current sessions")
+  command(
+    "account set-role",
+    "Change an account's role; the new role also applies to the account's current sessions",
+  )
     .argument("<name>", "account to change")
     .argument("<role>", "role of the account; a viewer cannot see secrets or change anything", roles)
     .run(({ client, print }, name, role) =>
@@ -71,7 +74,7 @@ export const accountCommands: CliCommand[] = [
       ),
     ),
 
-  command("account history", "List who signed in to the web page and changed what")
+  command("account history", "List the sign-ins to the web page, and the changes that each person made")
     .option("--limit <n>", "number of most recent entries to show (default: 50)", numberFromOne)
     .list(({ client, print }, { limit }) =>
       print(client.activity({ limit }), (entries) => ({
@@ -88,11 +91,11 @@ export const accountCommands: CliCommand[] = [
 
   command(
     "certificate authority",
-    "Print the certificate that makes browsers trust the web page; the first use creates the authority",
+    "Print the certificate that makes browsers trust the web page; the first run creates the cluster's certificate authority",
   )
     .option(
       "--replace",
-      "create a new authority for the cluster's current names and networks; every device must then install the new certificate",
+      "create a new certificate authority for the cluster's current names and networks; every device must then install the new certificate",
     )
     .run(async ({ client, print, tell }, { replace }) => {
       const authority = await (replace ? client.replacePageAuthority() : client.createPageAuthority());
@@ -116,10 +119,10 @@ function changedText(sentence: (account: ChangedAccount) => string): (account: C
 }
 
 function authorityText({ sha256, names, networks, uncovered }: AuthorityReport): string {
-  const missing = `The authority does not cover ${uncovered.join(", ")}. To create one that does, run \`microceph certificate authority --replace\`.`;
+  const missing = `The certificate authority does not cover ${uncovered.join(", ")}. To create one that does, run \`microceph certificate authority --replace\`.`;
   return [
     `SHA-256 fingerprint: ${sha256}`,
-    `The authority can vouch only for ${[...names, ...networks].join(", ")}.`,
+    `The certificate authority is valid only for ${[...names, ...networks].join(", ")}.`,
     ...(uncovered.length === 0 ? [] : [missing]),
   ]
     .map(line)

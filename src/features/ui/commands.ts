@@ -11,7 +11,7 @@ export const commands: CliCommand[] = [
   command("ui", "Enable the cluster's web page and print a one-time sign-in link")
     .option(
       "--port <port>",
-      "port of the web page on every member (default: unchanged, initially 7445)",
+      "port of the web page on every member (default: the current port, or 7445 if none is set)",
       portNumber,
     )
     .option(...certificateOption)

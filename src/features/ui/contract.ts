@@ -10,7 +10,7 @@ export const pagePort = z.int().min(1024).max(65_535);
 export const openPageRequest = certificateRequest.partial().extend({
   port: pagePort
     .optional()
-    .describe("port of the web page on every member (default: unchanged, initially 7445)"),
+    .describe("port of the web page on every member (default: the current port, or 7445 if none is set)"),
 });
 
 const pageCertificate = z.object({ node: name, sha256: z.string() });
@@ -18,11 +18,13 @@ const pageCertificate = z.object({ node: name, sha256: z.string() });
 const pageLinks = z.object({
   links: z
     .array(z.string())
-    .describe("links to the virtual IP, if there is one, and to this node; together they allow one sign-in"),
+    .describe(
+      "links to the virtual IP, if there is one, and to this node; using one link invalidates the others",
+    ),
   until: time.describe("when the links expire"),
   certificates: z
     .array(pageCertificate)
-    .describe("certificates of the nodes that may respond at those addresses"),
+    .describe("certificates of the nodes that might respond at the addresses in the links"),
 });
 export type PageLinks = Shape<typeof pageLinks>;
 
@@ -50,7 +52,9 @@ export type ChangedAccount = Shape<typeof changedAccount>;
 
 const accountParams = z.strictObject({ name: userName });
 const accountChange = z.strictObject({
-  recorded: flag("used by the web page, which has already recorded the change under its user's name"),
+  recorded: flag(
+    "set by the web page when it has already recorded the change in its history, under the signed-in account",
+  ),
 });
 
 const activityRow = z.object({
@@ -69,9 +73,13 @@ const authorityReport = z.object({
   expires_at: time,
   names: z
     .array(name)
-    .describe("the only DNS names for which the authority can vouch, with their subdomains"),
-  networks: z.array(name).describe("the only networks for whose addresses the authority can vouch"),
-  uncovered: z.array(name).describe("names and addresses of the page that are outside these limits"),
+    .describe("the certificate authority is valid only for these DNS names and their subdomains"),
+  networks: z
+    .array(name)
+    .describe("the certificate authority is valid only for IP addresses in these networks"),
+  uncovered: z
+    .array(name)
+    .describe("names and addresses of the web page that the certificate authority does not cover"),
 });
 export type AuthorityReport = Shape<typeof authorityReport>;
 
@@ -93,7 +101,7 @@ export const uiEndpoints = {
     reply: pageCertificate,
   },
   redeemPageLink: {
-    summary: "Exchange the code of a sign-in link from this node for a session",
+    summary: "Start a session, using the code of a sign-in link that this node created",
     body: z.strictObject({ code: loginCode }),
     reply: z.object({ session: z.string() }),
   },
@@ -113,7 +121,7 @@ export const uiEndpoints = {
     reply: changedAccount,
   },
   setAccountRole: {
-    summary: "Change an account's role, also for its current sessions",
+    summary: "Change an account's role; the new role also applies to the account's current sessions",
     params: accountParams,
     body: accountChange.extend({ role }),
     reply: changedAccount,
@@ -125,7 +133,7 @@ export const uiEndpoints = {
     reply: changedAccount,
   },
   activity: {
-    summary: "Who signed in to the web page and changed what; newest last",
+    summary: "The sign-ins to the web page, and the changes that each person made; newest last",
     query: z.strictObject({ limit: z.coerce.number<number>().int().min(1).max(10_000).default(50) }),
     reply: z.array(activityRow),
   },
@@ -139,7 +147,8 @@ export const uiEndpoints = {
     reply: authorityReport,
   },
   replacePageAuthority: {
-    summary: "Replace the certificate authority of the web page with one for today's names and networks",
+    summary:
+      "Replace the certificate authority of the web page with one for the cluster's current names and networks",
     body: accountChange,
     reply: authorityReport,
   },

@@ -84,7 +84,7 @@ export function unknownVerdict(reason: string): Verdict {
     tone: "unknown",
     label: "Unknown",
     sentence: `Health is unknown: ${reason}.`,
-    more: ["The cluster itself may still be working. This page keeps trying to reconnect."],
+    more: ["The cluster itself might still be working. This page keeps trying to reconnect."],
   };
 }
 

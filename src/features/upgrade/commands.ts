@@ -36,7 +36,7 @@ export const commands: CliCommand[] = [
 
   command(
     "cluster upgrade check",
-    "Check that all data is healthy and available, so that this node can be updated. Otherwise the exit status is 4",
+    "Check that all data is healthy and available, so that this node can be updated. The exit status is 4 if the check fails",
   ).run(async ({ client, print }) => {
     const obstacles = refreshObstacles(await client.status());
     if (obstacles.length > 0) throw new MicrocephError("UPGRADE_BLOCKED", obstacles.join("; "));

@@ -17,7 +17,7 @@ export function upgradeConditions(node: NodeContext): Condition[] {
   const pending = refresh?.pending ?? null;
   if (pending !== null) {
     const snap = settings.snap ?? "microceph";
-    const text = `snapd is ready to install ${pending} of this snap, and may do so at any time. Run \`snap refresh --hold ${snap}\` on each member, and then \`snap refresh ${snap}\` on one member at a time.`;
+    const text = `snapd is ready to install ${pending} of this snap, and might do so at any time. Run \`snap refresh --hold ${snap}\` on each member, and then \`snap refresh ${snap}\` on one member at a time.`;
     found.push(info("REFRESH_READY", text));
   }
   if (cluster === null) return found;

@@ -53,7 +53,7 @@ export const upgradeRequest = z.strictObject({
   all: flag("restart every daemon, even those that already run the installed version"),
   force: flag("continue even if data is degraded or becomes unavailable (default: wait, then fail)"),
   shut_out: flag(
-    "also replace the older keys of clients, except keys that you chose to keep or that are in use. The previous keys stop working",
+    "also replace client keys of the older type (aes), except keys that you chose to keep or that are in use. The previous keys stop working",
   ),
   disconnect_clients: disconnectClients,
 });

@@ -138,7 +138,8 @@ async function nextSafeStep(
     const use = first.act === "tickets" ? null : describeUse(clients, entity);
     return {
       step: first,
-      notes: use === null ? [] : [`${use} Its key was replaced, so these clients need the new key.`],
+      notes:
+        use === null ? [] : [`${use} The key of ${entity} was replaced, so these clients need the new key.`],
     };
   }
   const candidates = ["client.admin", ...(shutOut ? olderClients(facts) : [])];

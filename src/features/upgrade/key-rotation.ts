@@ -85,13 +85,14 @@ export const rotationJob = defineJob({
       done.push(holder.entity);
       tools.remember(memory);
     }
-    await rolling.calm(90, "replacing the keys of client.admin and mon.");
+    await rolling.calm(90, "replacing the keys of client.admin and of the monitors");
     // A client may have connected during the restarts. A resumed job does not check again once the change has begun.
     if (!memory.checked) {
       const clients = await connectedClients(cluster, signal);
       if (!mayDisconnect) checkUnused(clients, "client.admin");
       const use = describeUse(clients, "client.admin");
-      if (use !== null) warnings.push(`${use} Its key was replaced, so these clients need the new key.`);
+      if (use !== null)
+        warnings.push(`${use} The key of client.admin was replaced, so these clients need the new key.`);
       memory.checked = true;
       tools.remember(memory);
     }

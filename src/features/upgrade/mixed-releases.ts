@@ -24,7 +24,7 @@ export function mixedReleaseConditions(members: readonly MemberPrograms[]): Cond
     .join("; ");
   const advice =
     Math.max(...releases) - Math.min(...releases) > longestLeap
-      ? "Releases this far apart cannot work together, so daemons on the newer members will not start. Upgrade the members with the older Ceph by at most two releases at a time, or install the older release on all members."
+      ? "Releases this far apart cannot work together, so daemons on the newer members will not start. On the older members, upgrade Ceph by at most two releases at a time, or install the older release on all members."
       : "Install the same package on every member, then run: microceph cluster upgrade run";
   return [warning("CEPH_RELEASES_DIFFER", `Members have different Ceph releases: ${list}. ${advice}`)];
 }

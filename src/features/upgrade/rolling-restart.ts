@@ -109,7 +109,7 @@ export function rollingOf(tools: MemberWork, force: boolean, warnings: string[],
 
   /** Once it is calm. `rekey`: the entity that gets another key. A member that does not know how throws NOT_FOUND. */
   async function restart(percent: number, { type, id, host }: Restarted, rekey?: string): Promise<void> {
-    await calm(percent, rekey ?? `${type}.${id}`, type === "osd" ? Number(id) : null);
+    await calm(percent, `restarting ${rekey ?? `${type}.${id}`}`, type === "osd" ? Number(id) : null);
     const member = namedMembers(cluster).find(({ handle }) => handle === host);
     if (member === undefined) return;
     tools.report(percent, `restarting ${type}.${id} on ${member.name}${rekey ? " with a new key" : ""}`);

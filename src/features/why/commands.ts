@@ -36,7 +36,7 @@ export const commands: CliCommand[] = [
     command(path, "Explain the state and placement of a member, daemon, pool or service")
       .argument(
         "<name>",
-        "what to explain: a member, a daemon (such as osd.3 or mon.n1), a pool, a CRUSH rule, or a subject that `microceph plan` lists (such as mon or rgw)",
+        "what to explain: a member, a daemon (such as osd.3 or mon.n1), a pool, a CRUSH rule, or an item that `microceph plan` lists (such as mon or rgw)",
       )
       .run(({ client, print }, subject) => print(client.explain({ subject }), explanationText)),
   ),

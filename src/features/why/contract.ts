@@ -26,7 +26,9 @@ export const clusterPlan = z.object({
       }),
     )
     .describe("decisions that are being carried out, oldest first"),
-  planned: z.array(explanation).describe("the plan for each subject, and what it is waiting for"),
+  planned: z
+    .array(explanation)
+    .describe("the plan for each item (such as mon or rgw), and what that plan is waiting for"),
   incidents: incidentList.optional(),
 });
 export type ClusterPlan = Shape<typeof clusterPlan>;
@@ -46,7 +48,7 @@ export const whyEndpoints = {
     summary: "Explain the state and placement of a member, daemon, pool or service",
     params: z.strictObject({
       subject: subject.describe(
-        "a member, a daemon (osd.3, mon.n1), a pool, a CRUSH rule, or a subject from `microceph plan` (mon, rgw …)",
+        "a member, a daemon (osd.3, mon.n1), a pool, a CRUSH rule, or an item that `microceph plan` lists (mon, rgw …)",
       ),
     }),
     reply: explanation,

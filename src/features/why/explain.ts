@@ -223,7 +223,7 @@ async function plannedReasons(
     const subjects = [...known.keys()].map(shownSubject).sort().join(", ") || "nothing yet";
     const text = isPlanned(cluster, subject)
       ? `nothing is planned for ${shownSubject(subject)}; there are plans for: ${subjects}`
-      : `there is nothing named ${subject}: specify a member, a daemon (osd.3, mon.n1), a pool, a CRUSH rule, or a planned subject (${subjects})${suggestion(cluster, subject)}`;
+      : `there is nothing named ${subject}: specify a member, a daemon (osd.3, mon.n1), a pool, a CRUSH rule, or an item of the cluster's plan (${subjects})${suggestion(cluster, subject)}`;
     throw new MicrocephError("NOT_FOUND", text);
   }
   return { subject, reasons: [...reasons, ...(subject === "seats" ? monitorsNow(cluster) : [])] };

@@ -762,7 +762,7 @@ describe("services", () => {
 
   test("an export for all clients comes with a warning", async () => {
     await using api = await runServer();
-    const warning = "everybody on the network may read and write this export as root";
+    const warning = "everybody on the network can read and write this export as root";
     const rows = api.operations.exportRows;
     api.operations.exportRows = rows.map((row) => ({
       ...row,

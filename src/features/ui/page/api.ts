@@ -70,7 +70,11 @@ export async function callConfirmed<Name extends PageCall>(
     const { code, message } = Refusal.of(error);
     if (code === "LOGIN_NEEDED") document.dispatchEvent(new Event(sessionEnded));
     if (code !== "NO_ANSWER" || !changes) throw error;
-    throw new Refusal(code, `${message}, but it may have made the change`, "Check before you try again.");
+    throw new Refusal(
+      code,
+      `${message}, but it might have made the change`,
+      "Check whether the change was made before you try again.",
+    );
   }
 }
 

@@ -182,7 +182,10 @@ export class Replica {
     } catch (error) {
       hasFailed = !isMicrocephError(error, "NOT_FOUND");
       if (!hasFailed) this.#answers.set(peer.id, "no accounts");
-      this.#deps.log.debug({ error: messageOf(error) }, "could not exchange the web page's accounts");
+      this.#deps.log.debug(
+        { error: messageOf(error) },
+        "could not exchange the web page's accounts with another member",
+      );
     }
     const last = this.#exchanges.get(peer.id);
     if (last !== undefined) Object.assign(last, { at: this.#deps.steadyNow(), hasFailed });

@@ -61,7 +61,8 @@ export function issueAuthority(
   { names, networks }: { readonly names: readonly string[]; readonly networks: readonly Subnet[] },
   now: number,
 ): CertificatePair {
-  if (names.length === 0 || networks.length === 0) throw new RangeError("an authority needs constraints");
+  if (names.length === 0 || networks.length === 0)
+    throw new RangeError("a certificate authority needs name constraints");
   const permitted = [...names.map(dnsName), ...networks.map((one) => ipName([...one.bytes, ...maskOf(one)]))];
   const subtrees = der.tagged(0xa0, ...permitted.map((name) => der.sequence(name)));
   const signsCertificatesAndLists = der.bitString(Buffer.from([0b0000_0110]), 1);

@@ -31,7 +31,7 @@ describe("the addresses of NFS gateways", () => {
 
   it("are no other's", () => {
     expect(() => binds("10.0.0.2", [], null)).toThrow(
-      "10.0.0.2 is an address of n2, not of n1; to run a gateway on that address, run: microceph enable nfs --target n2 --bind-address 10.0.0.2",
+      "10.0.0.2 is an address of n2, not of n1; to run a gateway on that address, run: microceph enable nfs --cluster-id NAME --target n2 --bind-address 10.0.0.2",
     );
     expect(() => binds("10.0.0.2", [n2, n1], null)).toThrow("not of n1");
     expect(() => binds("10.0.0.9", [n2], null)).toThrow("10.0.0.9 is not assigned to any interface of n2");

@@ -133,7 +133,7 @@ describe("set-class", () => {
     const plan = await poolPlan({ pools: ["fast"], class: "hdd" });
     expect(plan).toMatchObject({
       outlook: { moved_bytes: 3 * gib },
-      warnings: [expect.stringContaining("only some pools have a device class")],
+      warnings: [expect.stringContaining("some pools have a device class and others have none")],
     });
     expect(() => checkClassPlan(plan, false)).toThrow("3.00 GiB would move");
     expect(() => checkClassPlan(plan, true)).not.toThrow();

@@ -8,8 +8,8 @@ it("names what keeps copies apart", () => {
     { pools: ["a"], hosts: 2, mendedBy: "hosts" },
   ]).map(({ severity, text }) => `${severity}: ${text}`);
   expect(texts).toEqual([
-    "warning: copies of a, b, c and 2 more may be stored on the same host, although 4 hosts have disks; to fix this, run: microceph cluster failure-domain set auto",
-    "warning: copies of mine may be stored on the same host, although 3 hosts have disks; to fix this, run: ceph osd pool set mine crush_rule replicated_rule",
-    "info: all copies of a may be stored on the same host and be lost if it fails; add disks on a third host to keep them apart",
+    "warning: copies of a, b, c and 2 more might be stored on the same host, although 4 hosts have disks; to fix this, run: microceph cluster failure-domain set auto",
+    "warning: copies of mine might be stored on the same host, although 3 hosts have disks; to fix this, run: ceph osd pool set mine crush_rule replicated_rule",
+    "info: all copies of a might be stored on the same host and be lost if that host fails; add disks on a third host to keep the copies apart",
   ]);
 });

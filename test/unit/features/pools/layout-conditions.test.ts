@@ -34,7 +34,10 @@ it("urges the conversion if the third host has one disk", () => {
 });
 
 it.each([
-  ["n1 n2", /If either host or disk fails, reads and writes stop until it is back, but no data is lost\./],
+  [
+    "n1 n2",
+    /If one of these hosts or disks fails, reads and writes stop until it is back, but no data is lost\./,
+  ],
   ["n1 n2 n2", /If n2 fails, reads and writes stop until it is back\. .* second disk to n1/],
   ["n1 n1 n1 n2", /If n1 fails, .* all its copies on n1, and is lost .* second disk to n2/],
 ])("says what disks on %s survive", (hosts, text) => {

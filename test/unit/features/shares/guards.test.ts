@@ -17,7 +17,7 @@ it.each(["/", "/volumes", photos.path, `${photos.path}/2026`])(
   "refuses a writable export of %s beside an SMB share, whichever comes first",
   (path) => {
     const exported = { ...writable, path };
-    expect(() => refuseSecondWriter(servicesWith(photos), exported)).toThrow("only SMB clients may change");
+    expect(() => refuseSecondWriter(servicesWith(photos), exported)).toThrow("writable only through SMB");
     expect(() => refuseConflictingExports({ [exportKey("/x")]: exported }, photos)).toThrow(
       "the existing export /x",
     );

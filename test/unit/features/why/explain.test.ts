@@ -141,7 +141,7 @@ describe("why something is as it is", () => {
     expect(asked).toEqual(["n2 /1.0/mesh/explain/rgw"]);
     await expect(why("rgw", null)).rejects.toMatchObject({ code: "NO_QUORUM" });
     await expect(why("nothing")).rejects.toThrow(
-      /there is nothing named nothing: .*a planned subject \(rgw\)/,
+      /there is nothing named nothing: .*an item of the cluster's plan \(rgw\)/,
     );
   });
 

@@ -55,7 +55,7 @@ function Authority({ authority }: AuthorityProps): VNode {
     <>
       <p>
         Install the cluster's certificate on each of your devices to stop the browser's warning. The
-        certificate can vouch only for {[...names, ...networks].join(", ")}.
+        certificate is valid only for {[...names, ...networks].join(", ")}.
       </p>
       {uncovered.length > 0 && (
         <Notice tone="warning">
@@ -116,7 +116,7 @@ function Install({ authority }: AuthorityProps): VNode {
           ["Linux, Firefox", "In the browser's settings, import the file as a certificate authority."],
         ]}
       />
-      <p>Reload this page afterwards. Until then, the page may report that the node does not answer.</p>
+      <p>Reload this page afterwards. Until then, the page might report that the node does not answer.</p>
     </Dialog>
   );
 }

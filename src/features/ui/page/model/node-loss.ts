@@ -11,7 +11,7 @@ export function lossObstacle(diskCount: number, incidents: readonly Pick<Inciden
   const states = incidents.flatMap(({ data }) => data?.state ?? []);
   const isAvailable = states.length > 0 && states.every((state) => state === "safe" || state === "reduced");
   if (diskCount === 0 || isAvailable) return null;
-  return "The cluster cannot confirm that all data is available without this node, so its disks may hold the only copy of some data. Try to bring the node back first.";
+  return "The cluster cannot confirm that all data is available without this node, so the node's disks might hold the only copy of some data. Try to bring the node back first.";
 }
 
 /** Fewer nodes have only one monitor, so the cluster depends on that monitor's node, wherever the data is. */

@@ -77,7 +77,7 @@ export function AddTarget(): VNode {
       <Check
         label="I have stored the passphrase outside this cluster"
         name="kept"
-        hint="If the cluster is lost, nobody can read the backups without it."
+        hint="If the cluster is lost, nobody can read the backups without the passphrase."
       />
     </FormDialog>
   );
@@ -216,7 +216,7 @@ export function ChangeRetention({ target: { name, plan } }: { readonly target: B
       onConfirm={save}
     >
       <KeepFields rule={plan.keep} units={["d", "w", "mo", "y"]} />
-      <Notice tone="info">After the next backup, the backups beyond these numbers are deleted.</Notice>
+      <Notice tone="info">After the next backup, older backups that exceed these limits are deleted.</Notice>
     </ConfirmDialog>
   );
 }

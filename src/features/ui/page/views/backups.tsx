@@ -34,7 +34,7 @@ export function Backups(): VNode {
   return (
     <View
       title="Backups"
-      lead="Encrypted copies of your shares, buckets and virtual disks outside the cluster."
+      lead="Encrypted copies of your shares, buckets and virtual disks, stored outside the cluster."
       actions={(answer.value?.length ?? 0) > 0 && add}
     >
       <Shown answer={answer}>

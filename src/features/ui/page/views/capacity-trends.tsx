@@ -20,7 +20,7 @@ export function CapacityTrends(): VNode {
   return (
     <View
       title="Capacity"
-      lead="What takes up the space, how fast it grows, and when it will run full."
+      lead="What takes up the space, how fast your data grows, and when the space will run out."
       actions={<RangeSwitch<UsageRange> ranges={["month", "year"]} value={range} onChange={setRange} />}
     >
       <Shown answer={answer}>{(trend) => <Usage trend={trend} />}</Shown>
@@ -37,7 +37,7 @@ function Usage({ trend }: { readonly trend: UsageTrend }): VNode {
           <UsageFigures item={cluster} />
           <UsageChart item={cluster} times={trend.times} />
           <small>
-            Sizes count each file once, without its copies. The forecast continues the last two weeks, and
+            Sizes count each file once, without its copies. The forecast is based on the last two weeks, and
             appears after the first day.
           </small>
           {trend.items.some(({ kind }) => kind === "pool") && (

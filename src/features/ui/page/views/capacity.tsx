@@ -38,7 +38,7 @@ export function FreeSpace({ report }: Props): VNode {
       {free !== null && <Meter label="Used space" used={stored} size={stored + free} />}
       {free !== null && (
         <p class="quiet">
-          You store {size(stored)}. The space for extra copies is already subtracted.{" "}
+          You store {size(stored)}. The free space shown already allows for the extra copies.{" "}
           {main?.fullAt &&
             `At the current rate, the cluster is full on ${new Date(main.fullAt).toLocaleDateString()}.`}
         </p>
@@ -48,7 +48,7 @@ export function FreeSpace({ report }: Props): VNode {
         {usage && (
           <p>
             {size(usage.usedBytes)} of {size(usage.totalBytes)} is used on all disks, including copies. The
-            pools share the disks, so their free space does not add up.
+            pools use the same disks, so you cannot add their free space together.
           </p>
         )}
         <Facts

@@ -121,7 +121,8 @@ function SetupState({ client: { known_monitors: known, monitors } }: { readonly 
     <>
       <Badge tone={known === 0 ? "error" : "warning"}>Outdated</Badge>
       <small>
-        The client knows {known} of the cluster's {monitors} addresses. Paste its setup again.
+        The client knows {known} of the cluster's {monitors} addresses. Paste the setup commands on the client
+        again.
       </small>
     </>
   );

@@ -115,7 +115,7 @@ export function AddDisk({ initial }: { readonly initial?: string }): VNode {
       ready={!answer.refusal && (chosen !== undefined || (isTrial && usesFile))}
       onConfirm={add}
     >
-      <p class="quiet">The cluster uses the whole disk, and moves a part of its data there.</p>
+      <p class="quiet">The cluster uses the whole disk, and moves some of your data onto it.</p>
       <Shown answer={answer}>
         {() =>
           usable.length > 0 ? (

@@ -83,10 +83,13 @@ export function ReplaceDisk({ osd }: { readonly osd: number }): VNode {
       ready={Boolean(plan.value) && !plan.value?.refused && !plan.refusal}
       onConfirm={async (typed, report) => {
         await finish(await callConfirmed("replaceDisk", request, typed, node), report, node);
-        return `Replaced disk ${osd}. The cluster is copying its data to the new disk.`;
+        return `Replaced disk ${osd}. The cluster is copying the data to the new disk.`;
       }}
     >
-      <p class="quiet">The cluster stops using the old disk, and fills the new disk from the other copies.</p>
+      <p class="quiet">
+        The cluster stops using the old disk, and rebuilds the data on the new disk from the copies on other
+        disks.
+      </p>
       <Shown answer={old}>{(disk) => <DiskFacts disk={disk} />}</Shown>
       {node !== undefined && (
         <Shown answer={unused}>
@@ -105,7 +108,9 @@ export function ReplaceDisk({ osd }: { readonly osd: number }): VNode {
         <EncryptCheck onChange={setEncrypt} />
       </div>
       {plan.refusal?.code === "NOT_FOUND" && (
-        <Notice tone="info">If {node} runs an earlier version of MicroCeph Mesh, update it first.</Notice>
+        <Notice tone="info">
+          If {node} runs an earlier version of MicroCeph Mesh, update that node first.
+        </Notice>
       )}
       <Shown answer={plan}>
         {(found) =>

@@ -91,7 +91,7 @@ function Approve({ node: { id, name, fingerprint, windowOpen } }: { readonly nod
       <p class="figure">{fingerprint}</p>
       {!windowOpen && (
         <Notice tone="info">
-          This node joins only after you also run <code>microceph mesh join</code> on it.
+          The new node joins only after you also run <code>microceph mesh join</code> on it.
         </Notice>
       )}
     </FormDialog>

@@ -56,10 +56,7 @@ export function KeepFields({
 export function keepRuleOf(fields: Fields): string {
   const counts = allUnits.map((unit) => ({ unit, count: Number(fields.text(`keep-${unit}`)) }));
   if (counts.some(({ count }) => count < 0) || counts.every(({ count }) => count === 0)) {
-    throw new Refusal(
-      "USAGE",
-      "the numbers to keep must not be negative, and at least one must be above zero",
-    );
+    throw new Refusal("USAGE", "the numbers must not be negative, and at least one must be above zero");
   }
   return counts.flatMap(({ unit, count }) => (count > 0 ? [`${count}${unit}`] : [])).join();
 }

@@ -53,7 +53,7 @@ export function StartMaintenance({ name }: Named): VNode {
       ready={plan.value !== undefined && !plan.refusal}
       onConfirm={async (_, report) => {
         await runMaintenance(request, report);
-        return `You can now restart ${name} or switch it off. End the maintenance when it is back.`;
+        return `You can now restart ${name} or switch it off. End the maintenance when the node is back.`;
       }}
     >
       <p class="quiet">
@@ -107,7 +107,7 @@ export function RemoveNode({ name }: Named): VNode {
         <Notice tone="info">{name} serves this page. To remove it, open the page of another node.</Notice>
       )}
       {dead && isInMaintenance && (
-        <Notice tone="warning">{name} is off for maintenance, so it may come back.</Notice>
+        <Notice tone="warning">{name} is off for maintenance, so it might come back.</Notice>
       )}
       <Shown answer={plan}>
         {({ outlook, steps, refused, osds }) => (

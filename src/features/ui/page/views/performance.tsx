@@ -92,8 +92,8 @@ function Traffic({ trend }: { readonly trend: TrafficTrend }): VNode {
           binary={false}
         />
         <small>
-          Each point is an average over {stepText(trend.stepSeconds)}. The lines pause while nobody reads or
-          writes.
+          Each point is an average over {stepText(trend.stepSeconds)}. The lines have gaps where nobody was
+          reading or writing.
         </small>
         <Details>
           <p>

@@ -86,7 +86,7 @@ export function RemoveShare({ share: { name, used_bytes } }: { readonly share: S
           {
             value: "keep",
             label: "Keep the files",
-            hint: "They still use space. A new share with the same name contains them again.",
+            hint: "The files still use space. They reappear if you create a share with the same name.",
           },
           {
             value: "delete",

@@ -87,7 +87,7 @@ export function ShareDialog({ share }: Props): VNode {
         <Check
           name="nfs"
           label="NFS"
-          hint={`For Linux servers. There is no password.${(share?.writer ?? (smb ? "smb" : "nfs")) === "smb" ? " NFS can only read a share that SMB writes." : ""}`}
+          hint={`For Linux servers. There is no password.${(share?.writer ?? (smb ? "smb" : "nfs")) === "smb" ? " The share is read-only through NFS, because SMB has the write access." : ""}`}
           checked={nfs}
           onChange={setNfs}
         />
@@ -95,7 +95,7 @@ export function ShareDialog({ share }: Props): VNode {
       {losesWriter && (
         <Notice tone="warning">
           If you turn {share.writer.toUpperCase()} off, the share becomes read-only, because the other
-          protocol can only read it.
+          protocol has no write access.
         </Notice>
       )}
       {/* These fields must keep what the user has chosen, even if a later request for the users fails. */}
@@ -181,7 +181,7 @@ function Access({ names, share, who, onChange }: AccessProps): VNode {
     if (readers.includes(name)) return "read";
     return share?.all_users || share?.users.includes(name) ? "write" : "none";
   };
-  const exception = readers.length > 0 ? ` ${readers.join(", ")} can still only read.` : "";
+  const exception = readers.length > 0 ? ` ${readers.join(", ")} will keep read-only access.` : "";
   return (
     <>
       <Choice

@@ -107,7 +107,7 @@ function TargetSnapshots({ target }: { readonly target: string }): VNode {
   return (
     <View
       title={`Snapshots of ${target}`}
-      lead="To get a file back, browse a snapshot from before it was lost."
+      lead="To get a file back, browse a snapshot from before the file was lost."
       actions={<ActionButton label="Take a snapshot" icon={Camera} run={take} />}
     >
       <Shown answer={answer}>

@@ -42,8 +42,8 @@ export function System(): VNode {
       </Card>
       <Card title="Shut the cluster down" actions={shutDown}>
         <p class="quiet">
-          Before a power cut or a move, this stops all nodes in a safe order. To start the cluster again,
-          switch the nodes on in any order.
+          This stops all nodes in a safe order. Use it before a planned power cut, or before you move the
+          machines. To start the cluster again, switch the nodes on in any order.
         </p>
       </Card>
     </View>
@@ -108,7 +108,7 @@ export function Upgrade(): VNode {
           <>
             <p>
               The cluster restarts {counted(steps.length, "service")}, one at a time, and waits until all data
-              is safe before each restart. Clients may pause briefly. An upgrade cannot be undone.
+              is safe before each restart. Clients might pause briefly. An upgrade cannot be undone.
             </p>
             <Plan
               when="Afterwards"
@@ -178,7 +178,7 @@ function SharedAddressNotice(): VNode | null {
   return (
     <Notice tone="warning">
       <p>
-        This address may stop answering during the shutdown. To see the result, open this page at the IP
+        This address might stop answering during the shutdown. To see the result, open this page at the IP
         address of any node.
       </p>
       <Button label={`Continue on ${own.node}`} onClick={() => continueAt(own.url)} />

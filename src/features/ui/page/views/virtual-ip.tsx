@@ -83,7 +83,7 @@ function AddVirtualIp(): VNode {
         return "Added the virtual IP.";
       }}
     >
-      <p class="quiet">Computers that are connected to a share may have to reconnect at the new address.</p>
+      <p class="quiet">Computers that are connected to a share might have to reconnect at the new address.</p>
       <Shown answer={answer}>{({ suggestion }) => <AddressField suggestion={suggestion ?? ""} />}</Shown>
     </FormDialog>
   );
