@@ -5,20 +5,20 @@ import type { AdminRequest } from "../command/admin-socket.ts";
 import type { MonStatus } from "../command/commands.ts";
 import { parseMonStatus } from "../command/schemas.ts";
 import { answersAt, greets, type Listens } from "./listens.ts";
+import type { PaxosInterval } from "./paxos-interval.ts";
 
-/** Seconds, until others have taken over. Both are build timers, too: a daemon that was killed takes them back. */
-const timers = {
-  // How long monitors wait in this election for the one that is gone; five by default.
-  mon_election_timeout: "1",
-  // Peering and a metadata server's takeover need five maps, each gathered for a second by default.
-  paxos_propose_interval: "0.1",
-};
+/**
+ * How long an election waits for a missing monitor, which is five seconds by default. This is also a build timer, so the
+ * next run of microcephd restores it after a crash.
+ */
+const electionTimeout = "mon_election_timeout";
 
 type Monitor = MonStatus["monMap"]["monitors"][number];
 
 export interface ElectDeps {
   /** Ask this node's monitor over its admin socket. */
   readonly ask: (request: AdminRequest) => Promise<Json>;
+  readonly paxosInterval: PaxosInterval;
   /** Whether a daemon answers there; default by trying. */
   readonly listens?: Listens;
   /** Whether others reach the silent host: then only the link to it is broken. Default: no. */
@@ -43,29 +43,21 @@ export async function electWithout(failed: string, deps: ElectDeps): Promise<boo
   if (answers) return false;
   // It lives, and wins against this one: two that hurry would undo each other's elections.
   if ((!before.electsByRank || other.rank < before.rank) && (await deps.isReached?.())) return false;
-  // A peon with a shorter timer than its leader gives up on each election before the leader ends it.
-  const shortened = leads ? Object.entries(timers) : [];
-  try {
-    for (const [name, value] of shortened) await ask({ prefix: "config set", var: name, val: [value] });
+  const elect = async (): Promise<boolean> => {
     const now = await status();
     // An election that began before the timer was shortened is called again.
     if (now.quorum.includes(failed) || (leads && now.state === "electing")) await callElection(ask);
     await pause(takeOverMs, undefined, { signal, ref: false }).catch(() => undefined);
     return isWithout(await status(), failed);
+  };
+  // A peon with a shorter timer than its leader gives up on each election before the leader ends it.
+  if (!leads) return elect();
+  try {
+    await ask({ prefix: "config set", var: electionTimeout, val: ["1"] });
+    return await deps.paxosInterval.shortenDuring(elect);
   } finally {
-    for (const [name] of shortened) await ask({ prefix: "config unset", var: name });
+    await ask({ prefix: "config unset", var: electionTimeout });
   }
-}
-
-/** Have this node's monitor, should it lead, make maps at once for so many milliseconds. */
-export async function hurryMaps(
-  { ask, signal }: Pick<ElectDeps, "ask" | "signal">,
-  forMs: number,
-): Promise<void> {
-  const name = "paxos_propose_interval";
-  await ask({ prefix: "config set", var: name, val: [timers[name]] });
-  await pause(forMs, undefined, { signal, ref: false }).catch(() => undefined);
-  await ask({ prefix: "config unset", var: name });
 }
 
 /** Have a monitor begin an election, with the timer that it has now. */

@@ -1,6 +1,7 @@
 import { type AdminRequest, askAdminSocket } from "../../ceph/command/admin-socket.ts";
-import { areTorn, electWithout, hurryMaps } from "../../ceph/daemons/elect-without.ts";
+import { areTorn, electWithout } from "../../ceph/daemons/elect-without.ts";
 import { listLocalOsds } from "../../ceph/daemons/osd.ts";
+import { PaxosInterval } from "../../ceph/daemons/paxos-interval.ts";
 import { resetStuckConnections } from "../../ceph/daemons/stuck-connections.ts";
 import { decidedMonitors } from "../../control/monitors/ceph-planner.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
@@ -33,6 +34,7 @@ export class LinkUpkeep {
     const { deps, handle } = this.#member;
     return askAdminSocket(deps.cephNode.deps.paths.adminSocket("mon", handle), request);
   };
+  readonly #paxosInterval = new PaxosInterval(this.#askMonitor);
   #wasBrokenElsewhere = false;
 
   constructor(member: MemberContext) {
@@ -84,7 +86,12 @@ export class LinkUpkeep {
     const silent = journal.members().get(peer)?.handle;
     if (silent === undefined || !decidedMonitors(journal.entries()).has(handle)) return;
     const signal = AbortSignal.any([this.#stop.signal, over.signal]);
-    electWithout(silent, { ask: this.#askMonitor, isReached: () => presence.isReached(peer), signal })
+    electWithout(silent, {
+      ask: this.#askMonitor,
+      paxosInterval: this.#paxosInterval,
+      isReached: () => presence.isReached(peer),
+      signal,
+    })
       .then((called) => {
         if (called)
           log.info({ silent }, "the monitors formed a new quorum that excludes the unresponsive host");
@@ -107,12 +114,14 @@ export class LinkUpkeep {
     const was = this.#wasBrokenElsewhere;
     this.#wasBrokenElsewhere = isBrokenElsewhere(this.#member);
     if (was || !this.#wasBrokenElsewhere || !decidedMonitors(journal.entries()).has(handle)) return;
-    hurryMaps({ ask: this.#askMonitor, signal }, detourMs).catch((error) =>
-      deps.log.debug(
-        { error: messageOf(error) },
-        "could not shorten the interval at which the monitor publishes new maps",
-      ),
-    );
+    this.#paxosInterval
+      .shortenFor(detourMs, signal)
+      .catch((error) =>
+        deps.log.debug(
+          { error: messageOf(error) },
+          "could not shorten the interval at which the monitor publishes new maps",
+        ),
+      );
   }
 
   async #reset(): Promise<void> {

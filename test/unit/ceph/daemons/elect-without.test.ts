@@ -1,6 +1,7 @@
 import { beforeEach, expect, it } from "vitest";
 import { parseMonStatus } from "../../../../src/ceph/command/schemas.ts";
-import { areTorn, electWithout, hurryMaps } from "../../../../src/ceph/daemons/elect-without.ts";
+import { areTorn, electWithout } from "../../../../src/ceph/daemons/elect-without.ts";
+import { PaxosInterval } from "../../../../src/ceph/daemons/paxos-interval.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 
@@ -31,6 +32,7 @@ function statusOf(self: string): Json {
 const elect = (self = "n1", elected = [0, 1], silent = "n3") =>
   electWithout(silent, {
     isReached: async () => isReached,
+    paxosInterval: new PaxosInterval(async ({ prefix, var: name }) => asked.push(`${prefix} ${name}`)),
     ask: async ({ prefix, var: name = "" }) => {
       if (prefix !== "mon_status") asked.push(`${prefix} ${name}`.trim());
       if (prefix === "quorum enter") {
@@ -60,7 +62,7 @@ beforeEach(() => {
 
 it("has the monitor elect at once, and gives it its usual time back", async () => {
   expect(await elect()).toBe(true);
-  expect(asked).toEqual([...timers("set"), "quorum enter", ...timers("unset")]);
+  expect(asked).toEqual([...timers("set"), "quorum enter", ...timers("unset").reverse()]);
   expect(tried).toEqual(["192.0.2.3:3300", "192.0.2.3:3300"]);
 });
 
@@ -79,14 +81,14 @@ it("does nothing about one that the others have gone on without", async () => {
 it("shortens the timer of a higher rank, too, where monitors elect by connectivity", async () => {
   strategy = 3;
   expect(await elect("n2")).toBe(true);
-  expect(asked).toEqual([...timers("set"), "quorum enter", ...timers("unset")]);
+  expect(asked).toEqual([...timers("set"), "quorum enter", ...timers("unset").reverse()]);
 });
 
 it("leaves the election to the lower rank where only the link is broken", async () => {
   [isReached, firstLives] = [true, false];
   expect([await elect("n2", [0, 2], "n1"), asked]).toEqual([false, []]);
   expect(await elect("n1")).toBe(true);
-  expect(asked).toEqual([...timers("set"), "quorum enter", ...timers("unset")]);
+  expect(asked).toEqual([...timers("set"), "quorum enter", ...timers("unset").reverse()]);
 });
 
 it("leaves a peon its timer, which must not fire before the leader's", async () => {
@@ -97,11 +99,11 @@ it("leaves a peon its timer, which must not fire before the leader's", async () 
 it("shortens the timer of the lowest rank that is left when those before it are silent, too", async () => {
   firstLives = false;
   await elect("n2");
-  expect(asked).toEqual([...timers("set"), "quorum enter", ...timers("unset")]);
+  expect(asked).toEqual([...timers("set"), "quorum enter", ...timers("unset").reverse()]);
 });
 
 it.each([
-  ["n1", [...timers("set"), "quorum enter", ...timers("unset")]],
+  ["n1", [...timers("set"), "quorum enter", ...timers("unset").reverse()]],
   ["n2", []],
 ])("lets only the next leader hurry an election that another has called: %s", async (self, expected) => {
   quorum = [];
@@ -122,21 +124,4 @@ it.each([
 ])("knows whether monitors that miss each other are torn: %s", async (_case, self, rank, by, lives, torn) => {
   strategy = by;
   expect(await areTorn(parseMonStatus(statusOf(self)), { rank }, async () => lives)).toBe(torn);
-});
-
-it("hurries maps until the daemon stops, and then gives the monitor its pace back", async () => {
-  const stop = new AbortController();
-  const set = Promise.withResolvers<void>();
-  const ask = async ({ prefix, var: name, val = [] }: Record<string, Json>): Promise<Json> => {
-    asked.push(`${prefix} ${name} ${val}`.trim());
-    set.resolve();
-    return {};
-  };
-  const hurried = hurryMaps({ ask, signal: stop.signal }, 3_600_000);
-  await set.promise;
-  await new Promise(setImmediate);
-  expect(asked).toEqual(["config set paxos_propose_interval 0.1"]);
-  stop.abort();
-  await hurried;
-  expect(asked.slice(1)).toEqual(["config unset paxos_propose_interval"]);
 });

@@ -1,0 +1,40 @@
+import { setTimeout as pause } from "node:timers/promises";
+import type { Json } from "../../ids/json.ts";
+import type { AdminRequest } from "../command/admin-socket.ts";
+
+/** This is also a build timer, so the next run of microcephd restores it after a crash. */
+const option = "paxos_propose_interval";
+const shortSeconds = "0.1";
+
+/**
+ * The time for which this node's monitor gathers changes before it commits a map, which is one second by default.
+ * Peering and a metadata server's takeover need five maps, so the interval is shortened after a failure. Failures can
+ * overlap, so the default returns only when no caller needs the short interval any more.
+ */
+export class PaxosInterval {
+  readonly #ask: (request: AdminRequest) => Promise<Json>;
+  #callers = 0;
+
+  /** @param ask sends a request to the monitor's admin socket */
+  constructor(ask: (request: AdminRequest) => Promise<Json>) {
+    this.#ask = ask;
+  }
+
+  async shortenDuring<Result>(work: () => Promise<Result>): Promise<Result> {
+    this.#callers += 1;
+    try {
+      await this.#ask({ prefix: "config set", var: option, val: [shortSeconds] });
+      return await work();
+    } finally {
+      this.#callers -= 1;
+      if (this.#callers === 0) await this.#ask({ prefix: "config unset", var: option });
+    }
+  }
+
+  /** Resolves early if the signal is aborted. */
+  shortenFor(durationMs: number, signal: AbortSignal): Promise<void> {
+    return this.shortenDuring(() =>
+      pause(durationMs, undefined, { signal, ref: false }).catch(() => undefined),
+    );
+  }
+}
