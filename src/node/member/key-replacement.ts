@@ -5,15 +5,16 @@ import type { KeyPair } from "../../mesh/identity/cluster-key.ts";
 import { succeed } from "../../mesh/identity/succession.ts";
 import { replaceKeyKind } from "../../state/journal/seals.ts";
 import { everyVoter, keyReplacedFor } from "./cluster-facts.ts";
+import { expelledBy } from "./expulsions.ts";
 import type { ReadsJournal } from "./member-roles.ts";
 
 /** Members that one decision names at most. */
 const mostRemoved = 1000;
 
 /**
- * Who had a vote has had the cluster's key, and takes it along. Once it is removed for good another key proves
- * membership. The first one goes on signing besides, and the cluster keeps its id: who has not heard of the change, or
- * runs the release before, is refused by nobody.
+ * Replaces the cluster's key after the removal of a member that may know it. Every voter has the key, and a member that
+ * is removed with `--revoke` may have taken it from a backup. The first key keeps signing too, and the cluster keeps its
+ * ID, so that members that have missed the change or run an earlier release are not refused.
  */
 export function keyReplacementPlanner({ journal }: ReadsJournal): Planner {
   return async () => {
@@ -23,8 +24,9 @@ export function keyReplacementPlanner({ journal }: ReadsJournal): Planner {
     // One after the other: each key is vouched for by the one before.
     if (entries.some(({ kind, state }) => kind === replaceKeyKind && state === "open")) return [];
     const [voters, replaced] = [everyVoter(entries), keyReplacedFor(entries)];
+    const revoked = expelledBy(entries);
     const gone = [...tombstones.values()]
-      .filter(({ peer }) => voters.has(peer) && !replaced.has(peer))
+      .filter(({ peer }) => (voters.has(peer) || revoked.has(peer)) && !replaced.has(peer))
       .slice(0, mostRemoved);
     if (gone.length === 0) return [];
     const removed = gone.map(({ peer }) => peer);

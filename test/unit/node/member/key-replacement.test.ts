@@ -8,6 +8,7 @@ import {
   type KeyPair,
 } from "../../../../src/mesh/identity/cluster-key.ts";
 import { keyReplacementOf, successionOf } from "../../../../src/node/member/cluster-facts.ts";
+import { expelKind } from "../../../../src/node/member/expulsions.ts";
 import {
   keyReplacementExecutor,
   keyReplacementPlanner,
@@ -63,6 +64,12 @@ describe("the cluster's key", () => {
   it.each<[string, Entry[], PeerId[], Json[]]>([
     ["stays while nobody is removed", base, [], []],
     ["stays when one goes that never had a vote", base, [plain], []],
+    [
+      "is replaced for a revoked member that never had a vote",
+      [...base, entry(3, expelKind, { peer: plain, leaving: "dead" })],
+      [plain],
+      [{ removed: [plain] }],
+    ],
     ["is replaced for a voter", base, [voter, plain], [{ removed: [voter] }]],
     [
       "is replaced once for several, the founder among them",
