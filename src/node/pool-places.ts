@@ -59,7 +59,7 @@ export async function roomOf(ceph: CephCommands, call: CallOptions, scope?: Scop
 }
 
 export const tooFewGroupsText = (osds: number, room: number, copies: number): string =>
-  `with ${counted(osds, "OSD")}, Ceph's limit on placement groups per OSD leaves capacity for ${counted(room, "more placement group replica")}, but this change needs ${copies}: add a disk, or remove a pool`;
+  `this change needs ${counted(copies, "more placement group replica")}, but with ${counted(osds, "OSD")}, Ceph allows only ${room} more: add a disk, or remove a pool`;
 
 function needed(message: string): MicrocephError {
   return new MicrocephError("OSD_NEEDED", message);

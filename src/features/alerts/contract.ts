@@ -26,7 +26,11 @@ export const destination = z.object({
     .max(2048)
     .describe("the URL to which alerts are sent; for a mail channel, the URL of the SMTP server"),
   to: mailAddress.optional().describe("the recipient of mail"),
-  from: mailAddress.optional().describe("the sender of mail; by default the SMTP user, or the recipient"),
+  from: mailAddress
+    .optional()
+    .describe(
+      "the From address of mail; it defaults to the SMTP user if that is a mail address, and otherwise to the recipient's address",
+    ),
 });
 export type Destination = Shape<typeof destination>;
 

@@ -56,7 +56,7 @@ export function planText(target: BackupTarget): string {
   const follow =
     running === null
       ? ""
-      : `; to see the progress, run \`microceph backup ${running.operation === "backup" ? "run" : "verify"} ${name}\``;
+      : `; to attach to this job and see its progress, run \`microceph backup ${running.operation === "backup" ? "run" : "verify"} ${name}\``;
   const rows = [
     ["Target", `${name}: ${url} (backups run on ${node})`],
     ["Contents", `everything${plan.exclude.length === 0 ? "" : ` except ${plan.exclude.join(", ")}`}`],

@@ -74,7 +74,7 @@ export const commands: CliCommand[] = [
     .option("--limit <size>", "bandwidth limit in bytes per second, such as 2M, or 'none'", bytesOrNone)
     .preset(
       "--exclude <source>",
-      `source to leave out: ${sourceHelp}. Repeat the option for several sources. The given sources replace the current list of exclusions, and 'none' clears the list`,
+      `source to leave out: ${sourceHelp}. The source 'cluster' stands for the cluster's keys and settings. Repeat the option for several sources. The given sources replace the current list of exclusions, and 'none' clears the list`,
       append,
       [],
     )

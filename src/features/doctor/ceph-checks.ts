@@ -46,7 +46,7 @@ export const cephChecks: Readonly<Record<string, { readonly text: string; readon
   OSD_OUT_OF_ORDER_FULL: {
     text: "Ceph's nearfull, backfillfull, full and failsafe ratios are not in ascending order; this is expected while the full ratio is raised above 97 %",
     remedy:
-      "if you raised the full ratio, run microceph capacity restore-full-ratio; otherwise `ceph health detail` shows which ratios are out of order",
+      "if you raised the full ratio, run `microceph capacity restore-full-ratio`; otherwise `ceph health detail` shows which ratios are out of order",
   },
   OSDMAP_FLAGS: {
     text: "a cluster flag prevents Ceph from rebalancing or repairing data",
@@ -73,7 +73,7 @@ export const cephChecks: Readonly<Record<string, { readonly text: string; readon
   },
   TOO_FEW_OSDS: {
     text: "there are fewer OSDs than the configured number of replicas",
-    remedy: "add disks on other hosts with microceph disk add",
+    remedy: "add disks on other hosts with `microceph disk add`",
   },
   PG_AVAILABILITY: {
     text: "some data cannot be read or written now",

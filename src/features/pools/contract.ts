@@ -139,7 +139,9 @@ export const poolClassRequest = z.strictObject({
   ),
   class: z
     .enum([...deviceClass.options, "any"])
-    .describe("the new device class; the value `any` uses the disks of all classes, and requires `default`"),
+    .describe(
+      "the new device class; the value `any` uses the disks of all classes, and is allowed only if the field `default` is true",
+    ),
   consent: flag("accept the data movement"),
 });
 

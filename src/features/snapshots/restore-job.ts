@@ -96,7 +96,7 @@ export async function runRestore(
     if (safety !== null && (isSuperseded || pauseMs > longestPauseMs))
       throw new MicrocephError(
         "RESTORE_FAILED",
-        "the restore was not resumed, because the data might have changed during the long interruption",
+        "the restore was not resumed, because the data might have changed since the restore was interrupted",
       );
     cluster.document.setService(holdKey(id), hold);
     beat();

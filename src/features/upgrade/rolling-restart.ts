@@ -99,7 +99,7 @@ export function rollingOf(tools: MemberWork, force: boolean, warnings: string[],
       ...(out.length > 0 && !missingMonitors ? [`the monitor of ${out.join(", ")} is out of quorum`] : []),
       ...(status.mgr.available ? [] : ["no manager is active"]),
       ...(takingOver.length > 0
-        ? [`the metadata server of ${takingOver.join(", ")} is still taking over a file system`]
+        ? [`the metadata server on ${takingOver.join(", ")} is still taking over a file system`]
         : []),
       ...(ready < pgs.total
         ? [`${pgs.total - ready} of ${pgs.total} placement groups are not ${required}`]

@@ -39,11 +39,10 @@ export function requireElectable(
   const peers = electorateOf(journal.entries());
   const barred = peers === null ? undefined : members.find(({ id }) => !peers.has(id));
   if (barred === undefined) return;
-  throw new MicrocephError(
-    "WISH_CONFLICT",
-    `${barred.name} is not allowed to be a voter or run a monitor; to change that, run \`microceph mesh setting set ${votersSetting} NODE1,NODE2,NODE3\` on a voter`,
-    { data: { node: barred.name } },
-  );
+  throw new MicrocephError("WISH_CONFLICT", `${barred.name} is not allowed to be a voter or run a monitor`, {
+    hint: `To allow it, run \`microceph mesh setting set ${votersSetting} NODE1,NODE2,NODE3\` on a voter, and include ${barred.name} in the list.`,
+    data: { node: barred.name },
+  });
 }
 
 /** All settings of the cluster: those of the document, and who may vote. */

@@ -49,9 +49,7 @@ it("lets the first gateway come only where all pools of S3 have room", async () 
   await expect(checkGatewayCapacity(ceph({ osds: three, pgNum: 187 }), {})).rejects.toMatchObject({
     ...{
       code: "OSD_NEEDED",
-      message: expect.stringContaining(
-        "capacity for 189 more placement group replicas, but this change needs 192",
-      ),
+      message: expect.stringMatching(/needs 192 more placement group replicas, .* only 189 more/),
     },
   });
 });

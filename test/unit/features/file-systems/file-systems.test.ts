@@ -250,7 +250,7 @@ describe("a file system", () => {
     ceph.pools.push({ id: 99, name: "images", applications: ["rbd"], size: 3, pgNum: 249 });
     await expect(createFileSystem(clusterOf(ceph), asked, signal)).rejects.toMatchObject({
       code: "OSD_NEEDED",
-      message: expect.stringContaining("capacity for 3 more placement group replicas"),
+      message: expect.stringContaining("Ceph allows only 3 more"),
     });
     expect(ceph.changes).toBe(0);
     ceph.pools = [{ id: 99, name: "images", applications: ["rbd"], size: 3, pgNum: 225 }];

@@ -71,9 +71,7 @@ it("is refused if Ceph's limit on placement groups leaves no room for more repli
   const cluster = await PoolCluster.of({ hosts: { n1: [10, 10], n2: [10, 10] }, pools });
   await expect(checked(cluster, false, ["data"])).rejects.toMatchObject({
     code: "OSD_NEEDED",
-    message: expect.stringContaining(
-      "capacity for 488 more placement group replicas, but this change needs 512",
-    ),
+    message: expect.stringMatching(/needs 512 more placement group replicas, .* only 488 more/),
   });
 });
 

@@ -53,14 +53,14 @@ describe("an interrupted rollback of an image", () => {
   it("does not continue a day later, and becomes an incident", async () => {
     const cluster = memberWith({ [holdKey("job")]: holdOf(self) }, 86_400_000);
     expect(restoreConditions(cluster)).toEqual([]);
-    await expect(runRestore(cluster, plan, tools)).rejects.toThrow(/long interruption.*snapshot safe/);
+    await expect(runRestore(cluster, plan, tools)).rejects.toThrow(/was interrupted.*snapshot safe/);
     expect(restoreConditions(cluster)).toMatchObject([{ code: "RESTORE_INCOMPLETE" }]);
     expect(() => refuseSecondRestore(cluster, target)).not.toThrow();
   });
 
   it("does not continue after the user has dealt with it on another member", async () => {
     const cluster = memberWith({}, 1000);
-    await expect(runRestore(cluster, plan, tools)).rejects.toThrow("long interruption");
+    await expect(runRestore(cluster, plan, tools)).rejects.toThrow("was interrupted");
     expect(restoreConditions(cluster)).toEqual([]);
   });
 });
