@@ -46,6 +46,8 @@ export const entry = z.object({
   definition,
   at: time,
   snapshot: z.string().regex(/^[0-9a-f]{8}$/),
+  /** The snapshot's identity tag. */
+  identity: z.string().exactOptional(),
   /** The file or directory in the snapshot. */
   path: z.string().regex(/^\/\w[\w.-]*$/),
   bytes: z.number(),
@@ -79,6 +81,27 @@ export async function readCatalog(repository: Pick<Repository, "read">, id: stri
   );
 }
 
+/**
+ * The present ID of an entry's snapshot; undefined if the snapshot is gone. If it differs from the ID in the entry,
+ * restic has copied or repaired the snapshot, and a repair leaves out damaged data.
+ */
+export function currentSnapshotId(
+  { snapshot, identity }: Pick<Entry, "snapshot" | "identity">,
+  snapshots: readonly Snapshot[],
+): string | undefined {
+  if (snapshots.some(({ id }) => id === snapshot)) return snapshot;
+  return snapshots.find((one) => identity !== undefined && one.tags.includes(identity))?.id;
+}
+
+/** The catalog with the present IDs of its snapshots. */
+export function withCurrentIds(stored: Catalog, snapshots: readonly Snapshot[]): Catalog {
+  const entries = stored.entries.map((one) => ({
+    ...one,
+    snapshot: currentSnapshotId(one, snapshots) ?? one.snapshot,
+  }));
+  return { ...stored, entries };
+}
+
 /** Whether a source matches a pattern, in which a final `*` stands for any text. */
 export function matches(source: string, pattern: string): boolean {
   return pattern.endsWith("*") ? source.startsWith(pattern.slice(0, -1)) : source === pattern;
@@ -95,7 +118,7 @@ export function carriedEntries(
 ): Entry[] {
   return previous
     .filter(({ source }) => !now.saved.some((one) => one.source === source))
-    .filter(({ snapshot }) => now.snapshots.some(({ id }) => id === snapshot))
+    .filter((one) => currentSnapshotId(one, now.snapshots) !== undefined)
     .map((one) => ({ ...one, removed: !now.failures.some(({ source }) => matches(one.source, source)) }));
 }
 

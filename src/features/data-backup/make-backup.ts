@@ -151,7 +151,7 @@ export async function makeBackup(work: BackupWork): Promise<StoredBackup> {
     tags.run(progress.run),
     tags.began(progress.at),
     ...(failures.length > 0 ? [tags.incomplete] : []),
-    ...carried.map(({ snapshot }) => tags.uses(snapshot)),
+    ...carried.map(({ identity, snapshot }) => tags.uses(identity ?? snapshot)),
   ];
   await work.confirm();
   const id = await saveCatalog(catalog, catalogTags, work);
@@ -187,7 +187,8 @@ async function saveSource(
 ): Promise<Omit<Entry, "definition"> & { addedBytes: number }> {
   const tag = tags.source(one.source);
   const at = new Date(now()).toISOString();
-  const marks = [`--host=${host}`, `--tag=${tag}`, `--tag=${tags.run(run)}`];
+  const identity = tags.identity(randomBytes(6).toString("hex"));
+  const marks = [`--host=${host}`, `--tag=${tag}`, `--tag=${tags.run(run)}`, `--tag=${identity}`];
   let last: unknown;
   const { path, samples } = await one.save({
     repository,
@@ -205,6 +206,7 @@ async function saveSource(
     source: one.source,
     at,
     snapshot: id.slice(0, 8),
+    identity,
     path,
     bytes,
     samples,

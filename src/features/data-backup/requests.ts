@@ -8,7 +8,7 @@ import { isAlive } from "../../node/member/cluster-report.ts";
 import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import { askMember, readFrom } from "../../node/member-job.ts";
 import { checkCredentials, hostOf, readSecrets, storeSecrets, useRepository } from "./access.ts";
-import { chooseBackup, readCatalog } from "./catalog.ts";
+import { chooseBackup, readCatalog, withCurrentIds } from "./catalog.ts";
 import {
   type BackupContents,
   type BackupRow,
@@ -198,8 +198,9 @@ export async function showBackup(name: string, id: string, call: Request): Promi
     return dataBackupEndpoints.backupContents.reply.parse(answer);
   }
   const catalog = await readTarget(call, target, async (repository) => {
-    chooseBackup(await repository.snapshots(), { id, ownHost: hostOf(cluster), isEverything: false });
-    return readCatalog(repository, id);
+    const snapshots = await repository.snapshots();
+    chooseBackup(snapshots, { id, ownHost: hostOf(cluster), isEverything: false });
+    return withCurrentIds(await readCatalog(repository, id), snapshots);
   });
   const sources = catalog.entries.map(({ source, at, bytes, removed, snapshot }) => ({
     source,

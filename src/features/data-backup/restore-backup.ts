@@ -4,7 +4,14 @@ import { formatBytes } from "../../ids/byte-size.ts";
 import type { CephWork } from "../../node/define-job.ts";
 import { accountKey, accountsOf, passwordKey, uidFor } from "../users/accounts.ts";
 import { restoreBucket, restoreS3User } from "./bucket-sources.ts";
-import { type Catalog, chooseBackup, type Entry, readCatalog, type UserRecord } from "./catalog.ts";
+import {
+  type Catalog,
+  chooseBackup,
+  type Entry,
+  readCatalog,
+  type UserRecord,
+  withCurrentIds,
+} from "./catalog.ts";
 import type { RestoreResult, RestoreSelection, SourceFailure } from "./contract.ts";
 import { restoreFileSystem, restoreShare } from "./file-sources.ts";
 import { restoreImage } from "./image-sources.ts";
@@ -47,8 +54,10 @@ export async function restoreBackup(
   report(0, `opening ${repository.url}`);
   const resumed = restoreProgress.safeParse(work.memory).data;
   const wanted = { id: resumed?.id ?? selection.id, ownHost, isEverything: selection.sources.length === 0 };
-  const { id } = chooseBackup(await repository.snapshots(), wanted);
-  const catalog = await readCatalog(repository, id);
+  const snapshots = await repository.snapshots();
+  const { id } = chooseBackup(snapshots, wanted);
+  const stored = await readCatalog(repository, id);
+  const catalog = withCurrentIds(stored, snapshots);
   const progress = resumed ?? { id, restored: [], skipped: [], checkpoints: {} };
   // JSON leaves out the fields that are undefined.
   const store = (): void => work.remember(JSON.parse(JSON.stringify(progress)));
@@ -89,21 +98,32 @@ export async function restoreBackup(
       hint: "Correct the cause, and run the command again. If you gave --path, check its spelling; the path is relative to the share.",
     });
   }
-  // A source that the backup lacks, or has only from an earlier day, must not go unnoticed.
-  const gaps = (wanted.isEverything ? catalog.failures : []).map(({ source }) => {
-    const older = catalog.entries.find((entry) => entry.source === source);
+  const rewritten = stored.entries
+    .filter(({ source }) => progress.restored.some((one) => one.source === source))
+    .filter(({ snapshot }) => !snapshots.some((one) => one.id === snapshot))
+    .map(({ source }) => ({
+      source,
+      reason:
+        "restic has copied or repaired this backup. If it was repaired, the damaged data is missing from what was restored",
+    }));
+  const skipped = [...progress.skipped, ...rewritten, ...(wanted.isEverything ? gapsOf(catalog) : [])];
+  return { id, at: catalog.at, restored: progress.restored, skipped };
+}
+
+/** The sources that a restore of everything leaves out, or has only from an earlier day. */
+function gapsOf({ failures, entries }: Catalog): RestoreResult["skipped"] {
+  const failed = failures.map(({ source }) => {
+    const older = entries.find((entry) => entry.source === source);
     const rest = older === undefined ? "" : `, so the newest copy is from ${older.at}`;
     return { source, reason: `the backup of this source failed${rest}` };
   });
-  for (const { source, removed, definition } of wanted.isEverything ? catalog.entries : []) {
-    if (removed && definition.kind !== "cluster")
-      gaps.push({
-        source,
-        reason:
-          "this source was deleted or excluded before the backup; to restore its last copy, specify the source in the command",
-      });
-  }
-  return { id, at: catalog.at, restored: progress.restored, skipped: [...progress.skipped, ...gaps] };
+  const gone = entries
+    .filter(({ removed, definition }) => removed && definition.kind !== "cluster")
+    .map(({ source }) => ({
+      source,
+      reason: `not restored, because it was deleted or excluded before the backup; to restore its last copy, add ${source} to the command`,
+    }));
+  return [...failed, ...gone];
 }
 
 export function failureText(failures: readonly SourceFailure[]): string {

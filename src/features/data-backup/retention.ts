@@ -22,6 +22,9 @@ export const tags = {
   /** When the backup began. The time of the catalog's snapshot is when the backup ended. */
   began: (time: string): string => `began:${time}`,
   run: (id: string): string => `run:${id}`,
+  /** Identifies a source's snapshot even after `restic copy` or `restic repair` has given it another ID. */
+  identity: (random: string): string => `identity:${random}`,
+  /** Takes a snapshot's identity tag, or its ID if it has none. */
   uses: (snapshot: string): string => `uses:${snapshot}`,
   /** restic separates tags with commas. */
   source: (source: string): string => source.replaceAll(",", "%2C"),
@@ -82,7 +85,9 @@ export function expiredSnapshots(all: readonly Snapshot[], { host, keep, now }: 
   ]);
   const keptTags = new Set([...kept].flatMap((one) => one.tags));
   const isUsed = (one: Snapshot): boolean =>
-    one.time >= newest.time || keptTags.has(runOf(one) ?? "") || keptTags.has(tags.uses(one.id));
+    one.time >= newest.time ||
+    keptTags.has(runOf(one) ?? "") ||
+    [one.id, ...one.tags].some((name) => keptTags.has(tags.uses(name)));
   return [
     ...catalogs.filter((one) => !kept.has(one)),
     ...own.filter((one) => !one.tags.includes(tags.catalog) && !isUsed(one)),

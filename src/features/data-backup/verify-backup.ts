@@ -33,7 +33,7 @@ export async function verifyBackup({ repository, host, part, report }: VerifyWor
     if (missing !== undefined)
       throw new MicrocephError(
         "BACKUP_DAMAGED",
-        `the backup ${id} lacks the restic snapshot of ${missing.source}`,
+        `the backup ${id} lacks the original restic snapshot of ${missing.source}. After \`restic repair\` or \`restic copy\`, make a new backup before the check`,
       );
     const chosen = entries
       .filter(({ removed }) => !removed)

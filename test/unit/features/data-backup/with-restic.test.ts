@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { sample } from "../../../../src/features/data-backup/catalog.ts";
+import { sample, withCurrentIds } from "../../../../src/features/data-backup/catalog.ts";
 import { helperCommand } from "../../../../src/features/data-backup/helper.ts";
 import {
   type BackupSource,
@@ -198,6 +198,18 @@ describe.skipIf(!isInstalled("restic"))(
       );
       const verified = use((repository) => verifyBackup({ repository, host, part: "all", report() {} }));
       expect(await verified).toEqual({ id, samples: 1, read: "all" });
+    });
+
+    it("keeps and finds the last copy of a deleted source after restic has changed its ID twice", async () => {
+      for (const time of ["2020-01-01 00:00:00", "2020-01-02 00:00:00"])
+        await use((one) =>
+          one.run({ argv: one.restic("rewrite", "--forget", "--tag=fs:b", `--new-time=${time}`) }),
+        );
+      const { catalog } = await backUp(directory("a"));
+      await prune();
+      const [, b] = withCurrentIds(catalog, await use((one) => one.snapshots())).entries;
+      expect(b?.snapshot).not.toBe(first.catalog.entries[1]?.snapshot);
+      expect(await use((one) => one.read(["dump", `${b?.snapshot}`, "/b/note"]))).toBe("in b");
     });
 
     it("fails the check if a restored sample differs from what the source had", async () => {
