@@ -68,17 +68,24 @@ rootSuite("a backup target over its lifetime", "mounts", () => {
     });
   });
 
-  it("knows the backups of a target that was removed and added again", async () => {
+  it("knows the backups and the plan of a target that was removed and added again", async () => {
     const before = await protection();
     await host.sh(`
-      microceph backup target remove usb; microceph backup target add usb ${repository}
-      microceph backup plan --every off --verify-every off --exclude 'fs:*'`);
+      microceph backup plan --every off --keep 7d,5y
+      microceph backup target remove usb; microceph backup target add usb ${repository}`);
     const [newest] = await host.json<BackupRow[]>("backup list");
     expect(await host.target("usb")).toMatchObject({
+      plan: { keep: "7d,5y", exclude: ["fs:*"] },
       last_success_at: newest?.at,
       last_backup: { error: null },
     });
     expect(await protection()).toEqual(before);
+  });
+
+  it("refuses another repository in the place of its own", async () => {
+    await host.sh(`mv ${repository} ${repository}.own; restic -r ${repository} init`);
+    expect(await host.refusal("microceph backup run")).toMatch(/another\s+repository/);
+    await host.sh(`rm -r ${repository}; mv ${repository}.own ${repository}; microceph backup run`);
   });
 
   it("counts a restored share as backed up, but not a new share with the same name", async () => {
@@ -118,6 +125,22 @@ rootSuite("a backup target over its lifetime", "mounts", () => {
     await startRestore({ sources: ["bucket:docs"], as: "copy" });
     await crashed();
     expect(await restoredAfterRestart()).toEqual(["bucket:copy"]);
+  });
+
+  it("restores a snapshot whose ID restic has changed, and warns that it may be incomplete", async () => {
+    await host.sh(`restic -r ${repository} tag --tag image:vms/disk --add changed`);
+    expect(await host.json<RestoreResult>("backup restore image:vms/disk --as changed")).toMatchObject({
+      restored: [{ to: "image:vms/changed" }],
+      skipped: [{ reason: expect.stringContaining("copied or repaired") }],
+    });
+  });
+
+  it("remembers a failed check when the target is removed and added again", async () => {
+    expect(await host.refusal("microceph backup verify")).toContain("BACKUP_DAMAGED");
+    await host.sh(`microceph backup target remove usb; microceph backup target add usb ${repository}`);
+    expect(await protection()).toContainEqual({ share: "photos", protected_at: null });
+    await host.sh("microceph backup run; microceph backup verify");
+    expect(await protection()).toContainEqual({ share: "photos", protected_at: expect.any(String) });
   });
 
   it("replaces the passphrase after kill -9 at both changes of a key, and keeps both passphrases out of its files", async () => {

@@ -1,5 +1,5 @@
 import { Exclusive } from "../../ceph/disks/exclusive.ts";
-import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { CephWork } from "../../node/define-job.ts";
 import type { Resident } from "../../node/node-context.ts";
 import { readSecrets, requireDiskOf, useRepository } from "./access.ts";
@@ -32,6 +32,21 @@ const fields = {
   verify: { attempt: "verifyAttemptedAt", outcome: "lastVerify" },
 } as const;
 const longestErrorText = 1500;
+
+/** The target's state says nothing about another disk at the same mount point. Throws BACKUP_TARGET_UNREACHABLE. */
+async function requireSameRepository(
+  { name, url, repositoryId }: Target,
+  repository: Repository,
+): Promise<void> {
+  if (repositoryId === undefined || repositoryId === (await repository.id())) return;
+  throw new MicrocephError(
+    "BACKUP_TARGET_UNREACHABLE",
+    `${url} holds another repository than when the backup target ${name} was added`,
+    {
+      hint: `Mount the original disk. To use this repository instead, run \`microceph backup target add ${name} ${url}\` again.`,
+    },
+  );
+}
 
 /**
  * Runs an operation on the target's runner, and publishes that it runs and how it ended. An operation that is interrupted
@@ -73,9 +88,10 @@ export function operate<T>(
       const result = await watched(work, confirm, async (signal) => {
         const secrets = await readSecrets({ ceph: work.ceph, signal }, id);
         const access = { location: target, secrets, limitBytes: target.plan.limit_bytes };
-        return useRepository({ daemon, signal }, access, (repository) =>
-          act({ target, repository, passphrase: secrets.passphrase, signal, confirm, record }),
-        );
+        return useRepository({ daemon, signal }, access, async (repository) => {
+          await requireSameRepository(target, repository);
+          return act({ target, repository, passphrase: secrets.passphrase, signal, confirm, record });
+        });
       });
       end(null);
       return result;

@@ -70,6 +70,13 @@ export const settingsKey = (name: string): string => `backup.target.${name}`;
 export const runnerKey = (id: string): string => `backup.runner.${id}`;
 export const stateKey = (id: string): string => `backup.state.${id}`;
 
+/** What a removed target leaves behind, for the case that its repository is added again. */
+export const removedKey = (repositoryId: string): string => `backup.removed.${repositoryId}`;
+export const removedTarget = z.object({
+  plan: backupPlan,
+  checks: targetState.pick({ damage: true, passedChecks: true }),
+});
+
 /** The targets in the document, sorted by name. Entries that cannot be parsed are skipped. */
 export function targetsOf(services: DesiredServices): Target[] {
   return Object.keys(services)

@@ -24,6 +24,8 @@ import { nextBackupAt } from "./schedule.ts";
 import {
   defaultPlan,
   initialState,
+  removedKey,
+  removedTarget,
   runnerKey,
   settingsKey,
   stateKey,
@@ -67,6 +69,8 @@ export function targetRow(cluster: KnowsMembers, target: Target, now: number): B
   };
 }
 
+const planJson = (plan: BackupPlan): Json => ({ ...plan, exclude: [...plan.exclude] });
+
 function storeSettings(cluster: Pick<WritesDocument, "document">, target: TargetSettings): void {
   const { name, id, kind, url, repositoryId, addedAt, plan } = target;
   const stored: Json = {
@@ -76,7 +80,7 @@ function storeSettings(cluster: Pick<WritesDocument, "document">, target: Target
     url,
     ...(repositoryId !== undefined && { repositoryId }),
     addedAt,
-    plan: { ...plan, exclude: [...plan.exclude] },
+    plan: planJson(plan),
   };
   cluster.document.setService(settingsKey(name), stored);
 }
@@ -156,8 +160,10 @@ export async function addTarget(
   const id = existing?.id ?? randomBytes(6).toString("hex");
   await storeSecrets(call, id, { ...given, host_keys: hostKeys });
   if (existing === undefined) {
+    // The default plan could delete years of backups, and a check of one tenth would probably miss known damage.
+    const removed = removedTarget.safeParse(cluster.document.view().services[removedKey(repositoryId)]).data;
     cluster.document.setService(runnerKey(id), { node: runner });
-    cluster.document.setService(stateKey(id), state);
+    cluster.document.setService(stateKey(id), { ...state, ...removed?.checks });
     const addedAt = new Date(daemon.now()).toISOString();
     storeSettings(cluster, {
       name,
@@ -166,8 +172,9 @@ export async function addTarget(
       url: location.url,
       repositoryId,
       addedAt,
-      plan: before?.plan ?? defaultPlan,
+      plan: removed?.plan ?? before?.plan ?? defaultPlan,
     });
+    if (removed !== undefined) cluster.document.setService(removedKey(repositoryId), null);
   }
   return { ...targetRow(cluster, targetNamed(cluster, name), daemon.now()), created };
 }
@@ -177,8 +184,13 @@ export async function removeTarget(
   name: string,
   call: Pick<Call, "cluster" | "ceph" | "signal">,
 ): Promise<void> {
-  const { id } = targetNamed(call.cluster, name);
+  const { id, repositoryId, plan, state } = targetNamed(call.cluster, name);
   await removeSecrets(call, id);
+  if (repositoryId !== undefined)
+    call.cluster.document.setService(removedKey(repositoryId), {
+      plan: planJson(plan),
+      checks: { damage: state.damage, passedChecks: state.passedChecks },
+    });
   for (const key of [settingsKey(name), runnerKey(id), stateKey(id)])
     call.cluster.document.setService(key, null);
 }
