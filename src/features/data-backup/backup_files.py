@@ -41,6 +41,9 @@ def random_file(excluded: list[str]) -> str | None:
 
 def save(request: Request) -> None:
     """Reports samples that were read without restic, and then replaces this process with restic."""
+    # An empty backup would become the newest, and the repeated restore would use it.
+    if is_empty() and os.listdir("."):
+        raise OSError("a restore into it is unfinished; repeat the restore")
     sampled: set[str] = set()
     for _ in range(4 * SAMPLE_COUNT):
         try:

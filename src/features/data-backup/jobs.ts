@@ -2,12 +2,14 @@ import { z } from "zod";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { defineJob } from "../../node/define-job.ts";
 import { hostOf, readSecrets, removeSecrets, useRepository } from "./access.ts";
-import { type BackupResult, restoreSelection, type VerifyResult } from "./contract.ts";
+import { announceRestore, isBeingRestoredFrom } from "./active-restores.ts";
+import { type BackupResult, type RestoreResult, restoreSelection, type VerifyResult } from "./contract.ts";
 import { inventoryOf } from "./inventory.ts";
 import { backupProgress, deleteExpired, makeBackup } from "./make-backup.ts";
 import { BackupTurns, operate } from "./operations.ts";
 import { shareTimes } from "./protection.ts";
 import { failureText, restoreBackup } from "./restore-backup.ts";
+import type { Snapshot } from "./retention.ts";
 import { verifyBackup } from "./verify-backup.ts";
 import { watched } from "./watched.ts";
 
@@ -24,9 +26,13 @@ export const backupJob = defineJob({
       const { cluster, daemon, report } = work;
       const host = hostOf(cluster);
       const now = (): number => daemon.now();
-      // Deleting could destroy what a repair needs.
-      const mayDelete = target.state.damage === null;
-      const retention = (isFull: boolean) => ({ host, keep: target.plan.keep, now: now(), isFull });
+      const prune = async (all: readonly Snapshot[], isFull: boolean): Promise<string | null> => {
+        // Deleting could destroy what a repair needs.
+        if (target.state.damage !== null) return null;
+        if (isBeingRestoredFrom(cluster.document.view().services, target.url, now()))
+          return "a restore is reading the backups";
+        return deleteExpired(repository, all, { host, keep: target.plan.keep, now: now(), isFull });
+      };
       const { id, catalog, addedBytes, snapshots } = await makeBackup({
         repository,
         host,
@@ -40,10 +46,10 @@ export const backupJob = defineJob({
         signal,
       }).catch(async (error: unknown) => {
         // Otherwise a plan that keeps less could never free any space.
-        if (mayDelete && isMicrocephError(error, "BACKUP_TARGET_FULL")) {
+        if (isMicrocephError(error, "BACKUP_TARGET_FULL")) {
           await repository
             .snapshots()
-            .then((all) => deleteExpired(repository, all, retention(true)))
+            .then((all) => prune(all, true))
             .catch((cause: unknown) =>
               daemon.log.warn({ error: messageOf(cause) }, "could not delete old backups"),
             );
@@ -57,7 +63,7 @@ export const backupJob = defineJob({
         lastSuccessAt: catalog.failures.length === 0 ? catalog.at : state.lastSuccessAt,
       }));
       report(97, "deleting old backups");
-      const reason = mayDelete ? await deleteExpired(repository, snapshots, retention(false)) : null;
+      const reason = await prune(snapshots, false);
       on.record(({ postponedDeletion }) => ({
         postponedDeletion: reason === null ? null : { since: postponedDeletion?.since ?? catalog.at, reason },
       }));
@@ -110,16 +116,17 @@ export const restoreJob = defineJob({
     try {
       const secrets = await readSecrets(job, secretsId);
       job.report(0, "waiting for another restore");
-      return await daemon.resident(BackupTurns).run(["restore"], () =>
-        watched(
-          job,
-          async () => undefined,
-          (signal) =>
-            useRepository({ daemon, signal }, { location, secrets }, (repository) =>
-              restoreBackup(repository, selection, hostOf(cluster), { ...job, signal }),
-            ),
-        ),
-      );
+      const restore = (signal: AbortSignal): Promise<RestoreResult> =>
+        useRepository({ daemon, signal }, { location, secrets }, (repository) =>
+          restoreBackup(repository, selection, hostOf(cluster), { ...job, signal }),
+        );
+      return await daemon
+        .resident(BackupTurns)
+        .run(["restore"], () =>
+          announceRestore(cluster, { url: location.url, now: daemon.now() }, () =>
+            watched(job, async () => undefined, restore),
+          ),
+        );
     } finally {
       // A stopping daemon resumes the job at its next start.
       if (isTemporary && !job.signal.aborted) {

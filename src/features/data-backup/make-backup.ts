@@ -256,7 +256,7 @@ export async function deleteExpired(
   { isFull, ...retention }: Retention & { readonly isFull: boolean },
 ): Promise<string | null> {
   const expired = expiredSnapshots(snapshots, retention);
-  if (expired.length === 0) return null;
+  if (expired.length === 0 && !isFull) return null;
   // The data of a catalog that restic could not list would look unused.
   if (repository.hasUnreadableSnapshots) return "restic cannot read one of the snapshots";
   const catalogs = catalogsOf(expired);
@@ -266,7 +266,9 @@ export async function deleteExpired(
   try {
     // Catalogs go first, so that an interruption never leaves a backup without its data.
     if (catalogs.length > 0) await forget(catalogs);
-    if (data.length > 0) await forget(data, "--prune", ...(isFull ? ["--max-repack-size=0"] : []));
+    if (data.length > 0) await forget(data, ...(isFull ? [] : ["--prune"]));
+    // Even if nothing has expired, an earlier prune may have failed for lack of space.
+    if (isFull) await repository.run({ argv: repository.restic("prune", "--max-repack-size=0") });
     return null;
   } catch (error) {
     if (!isMicrocephError(error, "BACKUP_TARGET_LOCKED")) throw asFullTarget(error, repository.url);

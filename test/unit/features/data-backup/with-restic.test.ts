@@ -76,13 +76,13 @@ describe.skipIf(!isInstalled("restic"))(
           signal,
         }),
       );
-    const prune = (): Promise<string | null> =>
+    const prune = (isFull = false): Promise<string | null> =>
       use(async (repository) =>
         deleteExpired(repository, await repository.snapshots(), {
           host,
           keep: "1d",
           now: Infinity,
-          isFull: false,
+          isFull,
         }),
       );
     const snapshotIds = async (): Promise<string[]> =>
@@ -210,6 +210,25 @@ describe.skipIf(!isInstalled("restic"))(
       const [, b] = withCurrentIds(catalog, await use((one) => one.snapshots())).entries;
       expect(b?.snapshot).not.toBe(first.catalog.entries[1]?.snapshot);
       expect(await use((one) => one.read(["dump", `${b?.snapshot}`, "/b/note"]))).toBe("in b");
+    });
+
+    it("frees the unused data of a full repository although no backup has expired", async () => {
+      const files = async () => (await readdir(join(base, "repository/data"), { recursive: true })).length;
+      const before = await snapshotIds();
+      await use((one) => one.run({ argv: one.restic("backup", "--stdin") }, { input: "unused" }));
+      const added = (await snapshotIds()).filter((id) => !before.includes(id));
+      await use((one) => one.run({ argv: one.restic("forget", ...added) }));
+      const whenFull = await files();
+      await prune(true);
+      expect(await files()).toBeLessThan(whenFull);
+    });
+
+    it("does not store a directory as empty while a restore into it is unfinished", async () => {
+      await mkdir(join(base, "unfinished/.microceph-restore-01234567"), { recursive: true });
+      const { catalog } = await backUp(directory("unfinished"));
+      expect(catalog.failures).toEqual([
+        { source: "fs:unfinished", error: expect.stringContaining("repeat the restore") },
+      ]);
     });
 
     it("fails the check if a restored sample differs from what the source had", async () => {
