@@ -16,7 +16,7 @@ import type { SourceFailure } from "./contract.ts";
 import { fileSystemBackup, shareBackup } from "./file-sources.ts";
 import { imageBackups } from "./image-sources.ts";
 import type { BackupSource, Inventory } from "./make-backup.ts";
-import type { TargetSettings } from "./stored-targets.ts";
+import { type TargetSettings, targetsIn } from "./stored-targets.ts";
 
 const callTimeoutMs = 30_000;
 const clusterFile = "cluster.backup";
@@ -34,7 +34,8 @@ export async function inventoryOf(
   const { cluster, ceph, signal } = work;
   const node = cluster.deps.cephNode;
   const call = { deadlineMs: callTimeoutMs, signal };
-  const owner = { targetId: target.id, log: cluster.deps.log, signal };
+  const isTarget = (id: string): boolean => targetsIn(cluster).some((one) => one.id === id);
+  const owner = { targetId: target.id, isTarget, log: cluster.deps.log, signal };
   const isIncluded = (source: string): boolean =>
     !target.plan.exclude.some((pattern) => matches(source, pattern));
   const failures: SourceFailure[] = [];

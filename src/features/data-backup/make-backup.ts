@@ -99,6 +99,11 @@ export async function makeBackup(work: BackupWork): Promise<StoredBackup> {
   const [{ snapshots, previous }, inventory] = await Promise.all([open(), work.inventory()]);
   const fresh = { run: randomBytes(4).toString("hex"), at: new Date(work.now()).toISOString() };
   let progress: BackupProgress = work.resumed ?? { ...fresh, saved: [], addedBytes: 0 };
+  const committed = catalogsOf(snapshots).find((one) => one.tags.includes(tags.run(progress.run)));
+  if (committed !== undefined) {
+    const { id } = committed;
+    return { id, catalog: await readCatalog(repository, id), addedBytes: progress.addedBytes, snapshots };
+  }
   const failures = [...inventory.failures];
   const entries: Entry[] = [];
 

@@ -20,14 +20,17 @@ function pastTime(time: string, now: number): number {
 export function nextBackupAt(
   { addedAt, plan, state }: Planned,
   now: number,
-  utcOffsetMinutes = -new Date(now).getTimezoneOffset(),
+  utcOffsetMinutes = (time: number): number => -new Date(time).getTimezoneOffset(),
 ): number | null {
   if (plan.every_seconds === null) return null;
   const everyMs = plan.every_seconds * 1000;
   const [hours = 0, minutes = 0] = plan.at.split(":").map(Number);
-  const anchor = (hours * 60 + minutes - utcOffsetMinutes) * 60_000;
+  const anchor = (hours * 60 + minutes - utcOffsetMinutes(now)) * 60_000;
   const last = pastTime(state.attemptedAt ?? addedAt, now);
-  const slot = anchor + (Math.floor((last - anchor) / everyMs) + 1) * everyMs;
+  // When daylight saving time ends, the local time of the last backup can come round again.
+  const setBackMs = Math.max(0, utcOffsetMinutes(last) - utcOffsetMinutes(now)) * 60_000;
+  const after = last + Math.min(setBackMs, everyMs / 2);
+  const slot = anchor + (Math.floor((after - anchor) / everyMs) + 1) * everyMs;
   const { lastBackup } = state;
   if (lastBackup === null || lastBackup.error === null) return slot;
   return Math.min(slot, Math.max(last, pastTime(lastBackup.at, now)) + retryMs);

@@ -9,17 +9,20 @@ const removalTimeoutMs = 30_000;
 export interface SnapshotOwner {
   /** The ID of the backup target. */
   readonly targetId: string;
+  /** Whether a backup target with this ID exists. */
+  readonly isTarget: (id: string) => boolean;
   readonly log: Pick<Logger, "warn">;
   readonly signal: AbortSignal;
 }
 
 /**
- * Runs the work on a new snapshot in Ceph, after removing those that interrupted backups to the same target have left.
+ * Runs the work on a new snapshot in Ceph, after removing the snapshots that interrupted backups to the same target
+ * or to a removed target have left.
  * Each name is used once, so that a member that has lost its role cannot put another snapshot in the place of its successor's.
  */
 export async function withSnapshot<T>(
   store: Pick<SnapshotStore, "names" | "create" | "remove">,
-  { targetId, log, signal }: SnapshotOwner,
+  { targetId, isTarget, log, signal }: SnapshotOwner,
   work: (snapshot: string) => Promise<T>,
 ): Promise<T> {
   const prefix = `backup-${targetId}-`;
@@ -30,7 +33,10 @@ export async function withSnapshot<T>(
       .catch((error: unknown) =>
         log.warn({ snapshot, error: messageOf(error) }, "could not remove a backup's snapshot"),
       );
-  for (const left of await store.names(signal)) if (left.startsWith(prefix)) await remove(left);
+  for (const left of await store.names(signal)) {
+    const owner = /^backup-([0-9a-f]{12})-[0-9a-f]{6}$/.exec(left)?.[1];
+    if (left.startsWith(prefix) || (owner !== undefined && !isTarget(owner))) await remove(left);
+  }
   try {
     await store.create(name, signal);
     const result = await work(name);

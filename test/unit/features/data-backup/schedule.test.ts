@@ -28,15 +28,20 @@ const succeeded = (time: string): Partial<TargetState> => ({
 
 describe("the schedule of a target", () => {
   it("follows the time of day in the runner's time zone", () => {
-    expect(nextBackupAt(target(), at("01T12:00"), 60)).toBe(at("02T01:00"));
-    expect(nextBackupAt(target(succeeded("02T02:00")), at("02T03:00"), 0)).toBe(at("03T02:00"));
+    expect(nextBackupAt(target(), at("01T12:00"), () => 60)).toBe(at("02T01:00"));
+    expect(nextBackupAt(target(succeeded("02T02:00")), at("02T03:00"), () => 0)).toBe(at("03T02:00"));
     const often = { ...defaultPlan, every_seconds: 6 * 3600 };
-    expect(nextBackupAt(target({}, often), at("01T12:00"), 0)).toBe(at("01T14:00"));
+    expect(nextBackupAt(target({}, often), at("01T12:00"), () => 0)).toBe(at("01T14:00"));
+  });
+
+  it("backs up once in the night in which the clocks are set back", () => {
+    const offset = (time: number): number => (time < at("02T01:00") ? 120 : 60);
+    expect(nextBackupAt(target(succeeded("02T00:00")), at("02T01:00"), offset)).toBe(at("03T01:00"));
   });
 
   it("tries a failed backup again after an hour", () => {
     const failed = { attemptedAt: iso("02T02:00"), lastBackup: { at: iso("02T02:30"), error: "full" } };
-    expect(nextBackupAt(target(failed), at("02T03:00"), 0)).toBe(at("02T03:30"));
+    expect(nextBackupAt(target(failed), at("02T03:00"), () => 0)).toBe(at("02T03:30"));
   });
 
   it("is not postponed by a time from a wrong clock", () => {

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { sample, withCurrentIds } from "../../../../src/features/data-backup/catalog.ts";
 import { helperCommand } from "../../../../src/features/data-backup/helper.ts";
 import {
+  type BackupProgress,
   type BackupSource,
   deleteExpired,
   makeBackup,
@@ -30,6 +31,7 @@ describe.skipIf(!isInstalled("restic"))(
   () => {
     let base: string;
     let first: StoredBackup;
+    let progress: BackupProgress;
 
     function use<T>(work: (repository: Repository) => Promise<T>, passphrase = "snapshot"): Promise<T> {
       const location = { kind: "directory", url: join(base, "repository") } as const;
@@ -61,15 +63,18 @@ describe.skipIf(!isInstalled("restic"))(
       };
     }
 
-    const backUp = (...sources: BackupSource[]): Promise<StoredBackup> =>
+    const backUp = (...sources: BackupSource[]): Promise<StoredBackup> => resume(null, sources);
+    const resume = (resumed: BackupProgress | null, sources: BackupSource[]): Promise<StoredBackup> =>
       use((repository) =>
         makeBackup({
           repository,
           host,
           clusterName: "home",
           inventory: async () => ({ sources, users: [], s3Users: [], failures: [] }),
-          resumed: null,
-          remember() {},
+          resumed,
+          remember(latest) {
+            progress = latest;
+          },
           report() {},
           async confirm() {},
           now: Date.now,
@@ -121,6 +126,10 @@ describe.skipIf(!isInstalled("restic"))(
       first = await backUp(directory("a"), directory("b"));
     }, 120_000);
     afterAll(() => rm(base, { recursive: true, force: true }));
+
+    it("stores no second catalog when it resumes after the catalog was stored", async () => {
+      expect((await resume(progress, [directory("a"), directory("b")])).id).toBe(first.id);
+    });
 
     it("reports a wrong passphrase, and leaves no secret on disk", async () => {
       await expect(use((one) => one.exists(), "mistaken")).rejects.toMatchObject({
