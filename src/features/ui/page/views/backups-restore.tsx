@@ -45,6 +45,11 @@ export function RestoreBackup({ name }: { readonly name: string }): VNode {
         <Notice tone="ok">
           The restore has finished: <b>{titleOf(restored[0].to)}</b>
         </Notice>
+        {skipped.map(({ reason }) => (
+          <Notice key={reason} tone="warning">
+            {reason}.
+          </Notice>
+        ))}
       </Dialog>
     );
   };
