@@ -119,7 +119,7 @@ const removalReply = z.object({
     .string()
     .optional()
     .describe(
-      "explains why the failure domain was not lowered although you confirmed the downgrade, or why the Ceph key of the member's kernel client was not deleted",
+      "explains an optional step that failed. The optional steps are lowering the failure domain, and deleting the Ceph key of the member's kernel client",
     ),
 });
 export type RemovalReply = Shape<typeof removalReply>;

@@ -6,7 +6,7 @@ export function leftOutConditions(
   members: readonly { readonly name: string; readonly leftOut: Readonly<Record<string, number>> }[],
 ): Condition[] {
   return members.flatMap(({ name, leftOut }): Condition[] => {
-    const counts = Object.entries(leftOut).map(([what, count]) => `${count} ${what}`);
+    const counts = Object.entries(leftOut).map(([what, count]) => `${count} of its ${what}`);
     if (counts.length === 0) return [];
     return [
       warning(

@@ -10,7 +10,7 @@ it("names each member of which something is left out, and how much", () => {
     {
       code: "FACTS_LEFT_OUT",
       severity: "warning",
-      text: "n2 has more disks, addresses or other items than it can report, so the other members do not list 12 addresses, 1 disks",
+      text: "n2 has more disks, addresses or other items than it can report, so the other members do not list 12 of its addresses, 1 of its disks",
     },
   ]);
 });

@@ -195,7 +195,8 @@ function ConfirmPolicy({
     >
       <Notice tone="warning">{refusalSentence(reason)}</Notice>
       <p>
-        If you save the schedule anyway, those snapshots are deleted, and {target} keeps {keepText(keep)}.
+        If you save the schedule anyway, those snapshots are deleted. The new schedule keeps {keepText(keep)}{" "}
+        snapshots.
       </p>
     </ConfirmDialog>
   );
