@@ -4,7 +4,7 @@ import type { CephCommands } from "../../ceph/command/commands.ts";
 import { parseAnswer } from "../../ceph/command/schemas.ts";
 import { whileLoading, whileRefused } from "../../ceph/command/while-refused.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import { intervals } from "./retention.ts";
+import { cephRetention, intervalOf, intervals, type Keep } from "./retention.ts";
 
 // Drives the manager's snap_schedule module, which takes and prunes CephFS snapshots even while microcephd is stopped.
 
@@ -69,17 +69,42 @@ export async function refuseForeignSchedule(
   );
 }
 
+const versionsSchema = z.object({ mgr: z.record(z.string(), z.number()).default({}) });
+
+/** Before 17.2.8 and 18.2.4, the module reads `M` as minutes and `m` as months. */
+function hasCurrentLetters(version: string): boolean {
+  const [major = 0, minor = 0, patch = 0] = /\d+\.\d+\.\d+/.exec(version)?.[0].split(".").map(Number) ?? [];
+  return major > 18 || (minor >= 2 && ((major === 18 && patch >= 4) || (major === 17 && patch >= 8)));
+}
+
+/** Ceph's schedule for a policy; null if the active manager or a standby might misread the policy's units. */
+export async function scheduleFor(
+  ceph: Ceph,
+  keep: Keep,
+  signal: AbortSignal,
+): Promise<DesiredSchedule | null> {
+  if ("min" in keep || "mo" in keep) {
+    const answer = await ceph.run(["versions"], { deadlineMs: timeoutMs, signal });
+    const versions = Object.keys(parseAnswer("versions", versionsSchema, answer).mgr);
+    if (versions.length === 0 || !versions.every(hasCurrentLetters)) return null;
+  }
+  return { schedule: intervals[intervalOf(keep)].schedule, retention: cephRetention(keep) };
+}
+
 function retentionText(retention: DesiredSchedule["retention"]): string {
   return Object.entries(retention)
     .map(([letter, count]) => `${count}${letter}`)
     .join("");
 }
 
-/** Makes Ceph's schedule of a directory the desired one. Idempotent. Throws SNAPSHOT_SCHEDULE_CONFLICT. */
+/**
+ * Makes Ceph's schedule of a directory the desired one. If `desired` is null, Ceph neither takes nor prunes snapshots.
+ * Idempotent. Throws SNAPSHOT_SCHEDULE_CONFLICT.
+ */
 export async function applySchedule(
   ceph: Ceph,
   directory: ScheduledDirectory,
-  desired: DesiredSchedule,
+  desired: DesiredSchedule | null,
   signal: AbortSignal,
 ): Promise<void> {
   const { fs, root } = directory;
@@ -88,6 +113,10 @@ export async function applySchedule(
     ceph.run(["fs", "snap-schedule", ...words, `--fs=${fs}`], call);
   await enableSchedules(ceph, fs, signal);
   let schedules = await refuseForeignSchedule(ceph, directory, signal);
+  if (desired === null) {
+    if (schedules.some(({ active }) => active)) await run("deactivate", root);
+    return;
+  }
   if (schedules.length !== 1 || schedules[0]?.schedule !== desired.schedule) {
     if (schedules.length > 0) await run("remove", root);
     if (desired.schedule === intervals.minute.schedule)

@@ -4,9 +4,9 @@ import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microc
 import type { HasClocks, WritesDocument, WritesLog } from "../../node/member/member-roles.ts";
 import type { QuorumView } from "../../node/member/quorum-view.ts";
 import { subvolumeDirectory } from "../shares/subvolumes.ts";
-import { applySchedule, removeSchedule } from "./ceph-schedule.ts";
+import { applySchedule, removeSchedule, scheduleFor } from "./ceph-schedule.ts";
 import { isRunning, type KnowsHolds, pruningHolds } from "./holds.ts";
-import { cephRetention, intervalOf, intervals, parseKeep } from "./retention.ts";
+import { parseKeep } from "./retention.ts";
 import { dueSlot, dueSnapshot, runSlot, type Schedule } from "./slots.ts";
 import { cephOf, hasFileSystem, type ReachesSources, resolveSource } from "./sources.ts";
 import { snapshotStore } from "./store.ts";
@@ -145,15 +145,19 @@ export class Scheduler {
       if (dueSnapshot(schedule, names, cluster.deps.now()) === null) return;
       throw new MicrocephError("NOT_READY", "an in-place restore of the image has not ended yet");
     }
-    const desired = {
-      schedule: intervals[intervalOf(schedule.keep)].schedule,
-      retention: holds.length > 0 ? {} : cephRetention(schedule.keep),
-    };
-    await applySchedule(cephOf(node), source, desired, signal).catch(async (error: unknown) => {
+    try {
+      const desired = await scheduleFor(cephOf(node), schedule.keep, signal);
+      await applySchedule(
+        cephOf(node),
+        source,
+        desired && holds.length > 0 ? { ...desired, retention: {} } : desired,
+        signal,
+      );
+    } catch (error) {
       // The files are still protected while the manager's module is broken.
       if (!isMicrocephError(error, "SNAPSHOT_SCHEDULE_CONFLICT")) await slot(false);
       throw error;
-    });
+    }
     await slot(true);
   }
 

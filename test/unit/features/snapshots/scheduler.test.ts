@@ -41,13 +41,14 @@ function cluster() {
     /** Every retention that Ceph had at some moment. */
     retentions: [] as object[],
     isModuleBroken: false,
+    managers: ["20.2.0"],
   };
   const changeSchedule = ([verb, ...args]: readonly string[]): Json => {
     const [first] = state.schedules;
     if (verb === "add")
       state.schedules.push({ schedule: args[1] ?? "", start: args[2] ?? "", active: true, retention: {} });
     if (verb === "remove") state.schedules = [];
-    if (verb === "activate" && first) first.active = true;
+    if (verb?.endsWith("activate") && first) first.active = verb === "activate";
     if (verb === "retention" && first) {
       for (const [, count, letter = ""] of (args[2] ?? "").matchAll(/(\d+)(\D)/g)) {
         if (args[0] === "add") first.retention[letter] = Number(count);
@@ -59,6 +60,8 @@ function cluster() {
   };
   const run = async (words: readonly string[]): Promise<Json> => {
     const [, group, , verb, , , name = ""] = words;
+    if (words[0] === "versions")
+      return { mgr: Object.fromEntries(state.managers.map((one) => [`ceph version ${one} (0a1b)`, 1])) };
     if (group === "module" && state.isModuleBroken)
       throw refusedError(words, { errno: "ENOENT", message: "cannot load" });
     if (group === "module") return { enabled_modules: ["snap_schedule"] };
@@ -157,6 +160,33 @@ describe("the schedule of a share", () => {
     delete state.services[holdKey("job")];
     await advance(60);
     expect([state.schedules[0]?.retention, state.snapshots.length]).toEqual([{ h: 1 }, 1]);
+  });
+
+  it.each([
+    ["16.2.15", "18.2.7"],
+    ["17.2.7", "17.2.8"],
+    ["18.2.2", "18.2.4"],
+  ])("keeps months without Ceph %s, and hands them over to Ceph %s", async (older, newer) => {
+    const { state, keep, advance } = cluster();
+    state.managers = [newer, older];
+    await keep("7d");
+    expect(state.schedules).toMatchObject([{ active: true }]);
+    await keep("12mo");
+    for (let day = 0; day < 40; day++) await advance(24 * 60);
+    expect(state.schedules).toMatchObject([{ active: false }]);
+    expect(state.snapshots).toEqual(["scheduled-2026-03-31-10_30_00_UTC", scheduledName(state.now)]);
+    state.managers = [newer];
+    await advance(60);
+    expect(state.schedules).toMatchObject([{ active: true, retention: { M: 12 } }]);
+  });
+
+  it("keeps minutes without Ceph 16", async () => {
+    const { state, keep, advance } = cluster();
+    state.managers = ["16.2.15"];
+    await keep("5min");
+    expect(state.schedules).toEqual([]);
+    await advance(2);
+    expect(state.snapshots).toHaveLength(2);
   });
 
   it("is reported after five minutes of failure, and the files still get their snapshots", async () => {
