@@ -165,7 +165,11 @@ labSuite("shares", () => {
     expect(await session("tcon photos")).toMatch(/NT_STATUS_(?:BAD_NETWORK_NAME|ACCESS_DENIED)/);
     expect(await run("nfs", "export", "list")).not.toContain("photos");
     expect(await refusal("share", "create", "Photos")).toContain("[SHARE_EXPOSED]");
+    const listMetadata = "fs subvolume metadata ls shares photos --group_name=microceph-shares".split(" ");
+    const metadata = await cluster.cephJson("n1", ...listMetadata);
+    expect(metadata).toHaveProperty("microceph-generation");
     await run("share", "create", "Photos", "--user", "alice");
+    expect(await cluster.cephJson("n1", ...listMetadata)).not.toEqual(metadata);
     expect(await smb.read("alice", "photos", "album/note")).toBe("from carol");
     expect((await show("photos")).used_bytes).toBeGreaterThan(40_000_000);
     await run("share", "remove", "photos");

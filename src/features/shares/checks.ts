@@ -26,7 +26,7 @@ import {
   shareSettings,
   sharesOf,
 } from "./stored-shares.ts";
-import { changeTimeoutMs, readSubvolume } from "./subvolumes.ts";
+import { changeTimeoutMs, readSubvolume, subvolumeIdentity } from "./subvolumes.ts";
 
 // Everything that can refuse a request about a share, before anything is changed.
 
@@ -143,7 +143,10 @@ export async function checkRemoval(
   }
   if (deleteFiles && share !== undefined)
     await refuseSnapshotsInUse(call.cluster, call.ceph, share, call.signal);
-  return { name: share?.name ?? name, fs, createdAt: share?.createdAt ?? null, deleteFiles };
+  const removal = { name: share?.name ?? name, fs, createdAt: share?.createdAt ?? null, deleteFiles };
+  if (!deleteFiles) return removal;
+  const options = { deadlineMs: callTimeoutMs, signal: call.signal };
+  return { ...removal, subvolume: await subvolumeIdentity(call.ceph, removal, options) };
 }
 
 /** The file system in which a removed share has left its files. Throws NOT_FOUND, USAGE. */

@@ -1,5 +1,6 @@
 import { z } from "zod";
 import type { Shape } from "../../api/contract/shape.ts";
+import { whileLoading } from "../../ceph/command/while-refused.ts";
 import { waitUntil } from "../../ceph/daemons/wait-until.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { type CephWork, defineJob } from "../../node/define-job.ts";
@@ -23,10 +24,18 @@ import { enableGateways, enableVirtualIp } from "./gateways.ts";
 import { refuseConflictingExports, refuseExposure } from "./guards.ts";
 import { changedSettings } from "./settings.ts";
 import { findShare, pseudoPathOf, type Share, share, shareKey, shareSettings } from "./stored-shares.ts";
-import { deleteSubvolume, ensureSubvolume, setQuota } from "./subvolumes.ts";
+import {
+  changeTimeoutMs,
+  deleteSubvolume,
+  ensureSubvolume,
+  setQuota,
+  subvolumeIdentity,
+} from "./subvolumes.ts";
 
 const callTimeoutMs = 30_000;
 const mdsTimeoutMs = 180_000;
+/** If a member dies before its removal of a share has reached the other members, clients go on using that share. */
+const confirmationLifetimeMs = 15 * 60_000;
 
 const shareCreation = shareSettings.extend({
   /** Absent when a backup is restored, because its settings belong to the files. */
@@ -83,6 +92,8 @@ const shareRemoval = z.object({
   /** Null if only the files of a removed share are left. */
   createdAt: z.string().nullable(),
   deleteFiles: z.boolean(),
+  /** The `subvolumeIdentity` when the deletion was confirmed. A job without it deletes nothing. */
+  subvolume: z.string().nullable().optional(),
 });
 export type ShareRemoval = Shape<typeof shareRemoval>;
 
@@ -90,24 +101,55 @@ export const removeShareJob = defineJob({
   kind: "share.remove",
   request: shareRemoval,
   needs: "ceph",
-  run: async (removal, { cluster, ceph, report, signal }): Promise<ShareChange> => {
-    const { name } = removal;
-    const existing = shareToRemove(cluster, removal);
-    if (existing !== undefined) {
-      removeExportOf(cluster, existing);
-      cluster.document.setService(shareKey(name), null);
-    }
-    report(30, "disconnecting the share's clients");
-    const applied = await untilApplied(cluster, signal);
-    if (removal.deleteFiles) {
-      shareToRemove(cluster, removal);
-      report(60, "deleting the share's files and snapshots");
-      endPolicy(cluster, { kind: "share", name });
-      await deleteSubvolume(ceph, removal, signal);
-    }
-    return { name, applied };
-  },
+  run: runRemoval,
 });
+
+const removalMemory = z.object({ startedAt: z.number() });
+
+export async function runRemoval(
+  removal: ShareRemoval,
+  work: Omit<CephWork, "daemon">,
+): Promise<ShareChange> {
+  const { cluster, ceph, report, signal } = work;
+  const { name } = removal;
+  const startedAt = removalMemory.safeParse(work.memory).data?.startedAt ?? cluster.deps.now();
+  if (removal.deleteFiles) {
+    work.remember({ startedAt });
+    await refuseStaleDeletion(removal, startedAt, work);
+  }
+  const existing = shareToRemove(cluster, removal);
+  if (existing !== undefined) {
+    removeExportOf(cluster, existing);
+    cluster.document.setService(shareKey(name), null);
+  }
+  report(30, "disconnecting the share's clients");
+  const applied = await untilApplied(cluster, signal);
+  if (removal.deleteFiles) {
+    await refuseStaleDeletion(removal, startedAt, work);
+    shareToRemove(cluster, removal);
+    report(60, "deleting the share's files and snapshots");
+    endPolicy(cluster, { kind: "share", name });
+    await deleteSubvolume(ceph, removal, signal);
+  }
+  return { name, applied };
+}
+
+/** Throws DATA_LOSS_UNCONFIRMED. It asks Ceph, because this member's document may be out of date after a restart. */
+async function refuseStaleDeletion(
+  removal: ShareRemoval,
+  startedAt: number,
+  { cluster, ceph, signal }: Pick<CephWork, "cluster" | "ceph" | "signal">,
+): Promise<void> {
+  const read = () => subvolumeIdentity(ceph, removal, { deadlineMs: changeTimeoutMs, signal });
+  const current = await whileLoading(read, signal);
+  const isRecent = cluster.deps.now() - startedAt <= confirmationLifetimeMs;
+  if (current === null || (current === removal.subvolume && isRecent)) return;
+  throw new MicrocephError(
+    "DATA_LOSS_UNCONFIRMED",
+    `the files of the share ${removal.name} were not deleted, because the share might have been used or created again since the deletion was confirmed`,
+    { hint: "If you still want to delete the files, run the command again.", data: { name: removal.name } },
+  );
+}
 
 /** Throws NAME_TAKEN if the share was created again after this removal had been requested, for example before a crash. */
 export function shareToRemove(

@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { parseAnswer } from "../../ceph/command/schemas.ts";
@@ -46,6 +47,32 @@ export async function readSubvolume(
   return { path, usedBytes };
 }
 
+/** A key in a subvolume's metadata. It gets a new random value whenever a share is created on the subvolume. */
+const generationKey = "microceph-generation";
+const metadataSchema = z.object({ [generationKey]: z.string().default("") });
+/** Early releases of Ceph 16 and 17 have no commands for metadata. */
+const tolerateNoMetadata = tolerate("EINVAL");
+
+function metadataWords(verb: string, share: Located, ...more: string[]): string[] {
+  return words(verb, share, ...more).toSpliced(2, 0, "metadata");
+}
+
+/**
+ * A value that changes when the subvolume is replaced (its path contains a UUID) or is taken over by a new share. Null if
+ * the share has no subvolume. The function writes nothing, so that a share can be deleted from a full cluster.
+ */
+export async function subvolumeIdentity(
+  ceph: Ceph,
+  share: Located,
+  call: CallOptions,
+): Promise<string | null> {
+  const subvolume = await readSubvolume(ceph, share, call);
+  if (subvolume === null) return null;
+  const answer = await ceph.run(metadataWords("ls", share), call).catch(tolerateNoMetadata);
+  const metadata = parseAnswer("fs subvolume metadata ls", metadataSchema, answer ?? {});
+  return `${subvolume.path}#${metadata[generationKey]}`;
+}
+
 /** Creates the subvolume of a share, or takes over the one that a removed share has left. Idempotent. */
 export async function ensureSubvolume(
   ceph: Ceph,
@@ -58,6 +85,7 @@ export async function ensureSubvolume(
   const mode = share.writer === "nfs" ? "777" : "755";
   const owner = [`--uid=${fileOwnerId}`, `--gid=${fileOwnerId}`, `--mode=${mode}`];
   await ceph.run(words("create", share, ...owner), call);
+  await ceph.run(metadataWords("set", share, generationKey, randomUUID()), call).catch(tolerateNoMetadata);
   await setQuota(ceph, share, signal);
   return parseAnswer("fs subvolume info", infoSchema, await ceph.run(words("info", share), call)).path;
 }
