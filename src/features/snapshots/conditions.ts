@@ -36,7 +36,7 @@ export function restoreConditions(cluster: KnowsHolds): Condition[] {
     .map(({ target, snapshots: [snapshot, safety] }) =>
       warning(
         "RESTORE_INCOMPLETE",
-        `an in-place restore has stopped, so ${targetTitle(parseTarget(target))} might be only partly restored; restore the snapshot ${snapshot} in place again, or undo the restore by restoring the snapshot ${safety} in place. To accept the current state, remove the snapshot ${safety}`,
+        `an in-place restore has stopped, so ${targetTitle(parseTarget(target))} might be only partly restored; restore the snapshot ${snapshot} in place again, or undo the restore by restoring the snapshot ${safety} in place. In both cases, restore the same path as before. To accept the current state, remove the snapshot ${safety}`,
       ),
     );
 }

@@ -10,6 +10,8 @@ const holdSchema = z.object({
   /** The snapshot that is restored, and then the safety snapshot if there is one. */
   snapshots: z.array(z.string()),
   inPlace: z.boolean(),
+  /** The restored file or directory. If it is empty, the whole target is restored. */
+  path: z.string().default(""),
   member: z.custom<PeerId>(isPeerId),
   /** The rollback of an image has failed halfway. The entry stays until the user has dealt with that. */
   failed: z.boolean().default(false),

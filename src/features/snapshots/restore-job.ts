@@ -20,7 +20,7 @@ import {
 } from "./holds.ts";
 import { discardFiles, restoreFilesInPlace, restoreFilesTo } from "./restore-files.ts";
 import { discardImage, restoreImageTo, rollBackImage, untilUnmapped } from "./restore-image.ts";
-import { openFilesOf, type RestorePlan, refuseOpenFiles, restorePlan } from "./restore-plan.ts";
+import { contains, openFilesOf, type RestorePlan, refuseOpenFiles, restorePlan } from "./restore-plan.ts";
 import type { Outcome, RestoreWork } from "./restore-work.ts";
 import { type ReachesSources, resolveSource, type Source } from "./sources.ts";
 import { snapshotStore } from "./store.ts";
@@ -63,6 +63,7 @@ export async function runRestore(
     target: plan.target,
     snapshots,
     inPlace: safety !== null,
+    path: plan.path,
     member: cluster.self,
     failed: false,
   };
@@ -104,7 +105,7 @@ export async function runRestore(
     const outcome = await ("to" in mode
       ? restoreCopy(cluster, source, plan, mode.to, work, signal)
       : restoreInPlace(cluster, source, plan, mode.safety, work));
-    if (safety !== null) dropStoppedHolds(cluster, target, () => true);
+    if (safety !== null) dropStoppedHolds(cluster, target, ({ path }) => contains(plan.path, path));
     const place = "to" in mode ? mode.to : source.kind === "image" ? source.name : plan.path;
     const restoredTo = source.kind === "image" ? `${source.pool}/${place}` : place;
     return { target: plan.target, snapshot, restored_to: restoredTo, safety_snapshot: safety, ...outcome };

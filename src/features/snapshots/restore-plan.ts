@@ -133,7 +133,7 @@ async function refuseOverQuota(
   );
 }
 
-function contains(directory: string, path: string): boolean {
+export function contains(directory: string, path: string): boolean {
   return directory === "" || `${path}/`.startsWith(`${directory}/`);
 }
 

@@ -1,10 +1,17 @@
 // What a restore in place does when its job runs again, or meets another restore.
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { restoreConditions } from "../../../../src/features/snapshots/conditions.ts";
 import { holdKey, refuseSecondRestore } from "../../../../src/features/snapshots/holds.ts";
 import { runRestore } from "../../../../src/features/snapshots/restore-job.ts";
+import { removeSnapshot } from "../../../../src/features/snapshots/snapshots.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import { partialMember } from "../../../support/partial-member.ts";
+import { sampleShare, servicesWith } from "../shares/samples.ts";
+
+vi.mock("../../../../src/features/snapshots/restore-files.ts");
+vi.mock("../../../../src/features/snapshots/store.ts", () => ({
+  snapshotStore: () => ({ names: async () => ["safe"], create: vi.fn(), remove: vi.fn() }),
+}));
 
 const self = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";
 const other = "12D3KooWGzh6yQvQ3ujnDnKfXyT5uwbW8TDhJNkzKDFvQJqkV5Ab";
@@ -73,4 +80,24 @@ it("refuses a second restore in place only while the first one's member is onlin
   expect(restoreConditions(afterFailure)).toMatchObject([
     { text: expect.stringContaining("the image vms/disk") },
   ]);
+});
+
+it.each([
+  [{}, "note.txt", 1],
+  [{ path: "" }, "note.txt", 1],
+  [{ path: "album2" }, "album", 1],
+  [{ path: "album" }, "album", 0],
+  [{ path: "album/a" }, "album", 0],
+  [{}, "", 0],
+])("after an interrupted restore of %j, restoring %j leaves %i incidents", async (scope, path, count) => {
+  const stopped = { target: "photos", snapshots: ["old", "safe"], inPlace: true, member: other, ...scope };
+  const services = { ...servicesWith(sampleShare({ smb: false })), [holdKey("theirs")]: stopped };
+  const cluster = memberWith(services, 0, "failed");
+  const writes = vi.spyOn(cluster.document, "setService");
+  await runRestore(cluster, { ...plan, target: "photos", path }, { ...tools, memory: null });
+  expect(restoreConditions(cluster)).toHaveLength(count);
+  expect(writes).toHaveBeenCalledWith(holdKey("job"), expect.objectContaining({ path }));
+  const removal = { name: "safe", confirmed: true, force: false };
+  await removeSnapshot(cluster, { kind: "share", name: "photos" }, removal, tools.signal);
+  expect(restoreConditions(cluster)).toEqual([]);
 });
