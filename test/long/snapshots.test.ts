@@ -152,12 +152,18 @@ labSuite("snapshots", () => {
     await run("snapshot", "create", "photos", "many");
     const id = await beginCopy("again");
     await lab.kill("n1", "daemon");
+    // The leader sends this command during a restore, but may have been killed first.
+    await cluster.ceph("n1", "fs", "snap-schedule", "deactivate", subvolume("photos"), "--fs=shares");
+    expect(await schedulesOf(subvolume("photos"))).toMatchObject([{ active: false }]);
     const mounts = (): unknown[] =>
       lab.processes("n1").filter(({ args }) => args.includes("microceph-files-write"));
     await until("the private mount to end", async () => mounts().length === 0);
     expect(await inShare("photos", "ls")).not.toContain("again");
     await lab.start("n1");
     await until("the job to succeed", async () => (await jobOf(id)).state === "success");
+    await expect
+      .poll(() => schedulesOf(subvolume("photos")), { timeout: 60_000, interval: 2000 })
+      .toMatchObject([{ active: true }]);
     expect(await inShare("photos", `cd again; ${describeTree}`)).toBe(
       await inShare("photos", `cd many; ${describeTree}`),
     );

@@ -18,7 +18,6 @@ export interface ScheduledDirectory {
 export interface DesiredSchedule {
   /** In Ceph's notation, such as `1h`. */
   readonly schedule: string;
-  /** If it is empty, Ceph keeps the newest 99 snapshots. */
   readonly retention: Readonly<Record<string, number>>;
 }
 
@@ -130,8 +129,7 @@ export async function applySchedule(
   if (!isDeepStrictEqual(retention, desired.retention)) {
     // Ceph cannot change a count. Each command covers all units, because a partial retention would prune too much.
     if (retentionText(retention) !== "") await run("retention", "remove", root, retentionText(retention));
-    if (retentionText(desired.retention) !== "")
-      await run("retention", "add", root, retentionText(desired.retention));
+    await run("retention", "add", root, retentionText(desired.retention));
   }
   // Ceph deactivates a schedule for good if its directory is missing once.
   if (!active) await run("activate", root);

@@ -19,8 +19,8 @@ export function refuseLoss(names: readonly string[], current: Policy | undefined
   );
 }
 
-/** Throws SNAPSHOT_LIMIT. A file system's snapshots also count towards the limit of each of its shares. */
-export function refuseTooMany(services: DesiredServices, { target, fs }: FileSource, keep: Keep): void {
+/** How much of a source's limit other policies use. A file system's snapshots also count for each of its shares. */
+export function keptByOthers(services: DesiredServices, { target, fs }: FileSource): number {
   const otherKind = policiesOf(services).flatMap((policy) =>
     policy.fs === fs && policy.keep !== null && parseTarget(policy.target).kind !== target.kind
       ? policy.keep
@@ -28,11 +28,16 @@ export function refuseTooMany(services: DesiredServices, { target, fs }: FileSou
   );
   // A share that is created later gets the default policy.
   const others = [...otherKind, ...(target.kind === "fs" ? [defaultKeep] : [])];
-  const left = mostKept - Math.max(0, ...others.map((text) => totalKept(parseKeep(text))));
+  return Math.max(0, ...others.map((text) => totalKept(parseKeep(text))));
+}
+
+/** Throws SNAPSHOT_LIMIT. */
+export function refuseTooMany(services: DesiredServices, source: FileSource, keep: Keep): void {
+  const left = mostKept - keptByOthers(services, source);
   if (totalKept(keep) <= left) return;
   throw new MicrocephError(
     "SNAPSHOT_LIMIT",
-    `this policy can keep at most ${left} snapshots, because each share is limited to ${mostKept} scheduled snapshots, including those of its file system ${fs}`,
+    `this policy can keep at most ${left} snapshots, because each share is limited to ${mostKept} scheduled snapshots, including those of its file system ${source.fs}`,
     { hint: "Choose smaller numbers for --keep." },
   );
 }

@@ -6,9 +6,10 @@ import type { QuorumView } from "../../node/member/quorum-view.ts";
 import { subvolumeDirectory } from "../shares/subvolumes.ts";
 import { applySchedule, removeSchedule, scheduleFor } from "./ceph-schedule.ts";
 import { isRunning, type KnowsHolds, pruningHolds } from "./holds.ts";
+import { keptByOthers } from "./policy-checks.ts";
 import { parseKeep } from "./retention.ts";
 import { dueSlot, dueSnapshot, runSlot, type Schedule } from "./slots.ts";
-import { cephOf, hasFileSystem, type ReachesSources, resolveSource } from "./sources.ts";
+import { cephOf, hasFileSystem, type ReachesSources, resolveSource, type Source } from "./sources.ts";
 import { snapshotStore } from "./store.ts";
 import {
   findPolicy,
@@ -36,6 +37,8 @@ const retryMs = 30_000;
 const patienceMs = 5 * 60_000;
 /** These failures do not pass by themselves. */
 const lastingCodes = ["NOT_FOUND", "SNAPSHOT_LIMIT", "SNAPSHOT_SCHEDULE_CONFLICT"] as const;
+/** Nothing is pruned during a restore. The rest of Ceph's 100 snapshots is left for backups and safety snapshots. */
+const mostDuringRestore = 90;
 
 interface Attempt {
   /** The policy, its holds and its slot. Nothing is left to do until one of them changes. */
@@ -131,34 +134,45 @@ export class Scheduler {
     }
     const source = await resolveSource(cluster, target, signal);
     const holds = pruningHolds(cluster, target);
-    const slot = (canPrune: boolean): Promise<void> =>
-      runSlot(snapshotStore(node, source), schedule, {
-        now: cluster.deps.now(),
-        mayPrune: () =>
-          canPrune && this.#isLeader() && isUnchanged() && pruningHolds(cluster, target).length === 0,
-        signal,
-      });
-    if (source.kind === "image") {
-      // A snapshot of an image that is being rolled back would hold a mixture of two states.
-      if (!holds.some((hold) => hold.inPlace && isRunning(cluster, hold))) return slot(true);
-      const names = await snapshotStore(node, source).names(signal);
-      if (dueSnapshot(schedule, names, cluster.deps.now()) === null) return;
-      throw new MicrocephError("NOT_READY", "an in-place restore of the image has not ended yet");
-    }
+    const store = snapshotStore(node, source);
+    const slot = async (canPrune: boolean): Promise<void> => {
+      const now = cluster.deps.now();
+      if (holds.length > 0) {
+        const names = await store.names(signal);
+        if (dueSnapshot(schedule, names, now) === null) return;
+        const reason = this.#pauseReason(source, names.length);
+        if (reason !== null) throw new MicrocephError("NOT_READY", reason);
+      }
+      const mayPrune = (): boolean =>
+        canPrune && this.#isLeader() && isUnchanged() && pruningHolds(cluster, target).length === 0;
+      await runSlot(store, schedule, { now, mayPrune, signal });
+    };
+    if (source.kind === "image") return slot(true);
     try {
-      const desired = await scheduleFor(cephOf(node), schedule.keep, signal);
-      await applySchedule(
-        cephOf(node),
-        source,
-        desired && holds.length > 0 ? { ...desired, retention: {} } : desired,
-        signal,
-      );
+      // An active schedule prunes even if it has no retention.
+      const desired = holds.length > 0 ? null : await scheduleFor(cephOf(node), schedule.keep, signal);
+      await applySchedule(cephOf(node), source, desired, signal);
     } catch (error) {
       // The files are still protected while the manager's module is broken.
       if (!isMicrocephError(error, "SNAPSHOT_SCHEDULE_CONFLICT")) await slot(false);
       throw error;
     }
     await slot(true);
+  }
+
+  /** Why a source that is being restored must not get another scheduled snapshot; null if it may. */
+  #pauseReason(source: Source, snapshotCount: number): string | null {
+    const cluster = this.#cluster;
+    if (source.kind === "image") {
+      // A snapshot of an image that is being rolled back would hold a mixture of two states.
+      const isRollingBack = pruningHolds(cluster, source.target).some(
+        (hold) => hold.inPlace && isRunning(cluster, hold),
+      );
+      return isRollingBack ? "an in-place restore of the image has not ended yet" : null;
+    }
+    if (snapshotCount + keptByOthers(cluster.document.view().services, source) < mostDuringRestore)
+      return null;
+    return "the snapshot limit is almost reached, and no snapshot is removed until a restore has finished";
   }
 
   /** A policy ends with its file system or pool. A missing image is reported instead, because it may have been renamed. */

@@ -7,6 +7,7 @@ import { holdKey } from "../../../../src/features/snapshots/holds.ts";
 import { setDefaultPolicy, setPolicy } from "../../../../src/features/snapshots/policies.ts";
 import { scheduledName } from "../../../../src/features/snapshots/retention.ts";
 import { Scheduler } from "../../../../src/features/snapshots/scheduler.ts";
+import { policyKey } from "../../../../src/features/snapshots/stored-policies.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 
@@ -156,10 +157,10 @@ describe("the schedule of a share", () => {
     await keep("1h");
     state.services[holdKey("job")] = { target: "PHOTOS", snapshots: [], inPlace: false, member: leader };
     await advance(60);
-    expect([state.schedules[0]?.retention, state.snapshots.length]).toEqual([{}, 2]);
+    expect([state.schedules[0]?.active, state.snapshots.length]).toEqual([false, 2]);
     delete state.services[holdKey("job")];
     await advance(60);
-    expect([state.schedules[0]?.retention, state.snapshots.length]).toEqual([{ h: 1 }, 1]);
+    expect([state.schedules[0]?.active, state.snapshots.length]).toEqual([true, 1]);
   });
 
   it.each([
@@ -187,6 +188,29 @@ describe("the schedule of a share", () => {
     expect(state.schedules).toEqual([]);
     await advance(2);
     expect(state.snapshots).toHaveLength(2);
+  });
+
+  it.each([
+    [null, 90],
+    ["40d", 50],
+  ])("leaves snapshots for backups during a long restore (file system policy: %s)", async (fsKeep, most) => {
+    const { state, keep, advance } = cluster();
+    if (fsKeep !== null)
+      state.services[policyKey({ kind: "fs", name: "shares" })] = {
+        target: "fs:shares",
+        fs: "shares",
+        keep: fsKeep,
+        notBefore: 0,
+      };
+    await keep("24h");
+    const [oldest] = state.snapshots;
+    state.services[holdKey("job")] = { target: "photos", snapshots: [], inPlace: true, member: leader };
+    for (let hour = 0; hour < 110; hour++) await advance(60);
+    expect([state.snapshots[0], state.snapshots.length]).toEqual([oldest, most]);
+    expect(scheduleConditions(state.services, undefined).at(-1)?.text).toContain("limit is almost reached");
+    delete state.services[holdKey("job")];
+    await advance(0);
+    expect(state.snapshots).toHaveLength(24);
   });
 
   it("is reported after five minutes of failure, and the files still get their snapshots", async () => {
