@@ -19,6 +19,12 @@ export function scheduleConditions(services: DesiredServices, olderLeader: strin
     const target = parseTarget(text);
     const problem = findProblem(services, target);
     if (problem === undefined) return [];
+    if (problem.isPaused) {
+      return warning(
+        code,
+        `the snapshot schedule of ${targetTitle(target)} is paused (${problem.reason}); the schedule continues when the restore has finished. If the restore was interrupted, run the restore again`,
+      );
+    }
     const remedy = problem.isMissing
       ? `if ${targetTitle(target)} was removed or renamed on purpose, run: microceph snapshot policy remove ${shellWord(text)}`
       : `repair the cause, and the schedule continues by itself. To see the snapshots, run: microceph snapshot list ${shellWord(text)}`;

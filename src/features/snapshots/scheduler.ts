@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { tolerate } from "../../ceph/command/words.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { HasClocks, WritesDocument, WritesLog } from "../../node/member/member-roles.ts";
 import type { QuorumView } from "../../node/member/quorum-view.ts";
 import { subvolumeDirectory } from "../shares/subvolumes.ts";
@@ -39,6 +39,8 @@ const patienceMs = 5 * 60_000;
 const lastingCodes = ["NOT_FOUND", "SNAPSHOT_LIMIT", "SNAPSHOT_SCHEDULE_CONFLICT"] as const;
 /** Nothing is pruned during a restore. The rest of Ceph's 100 snapshots is left for backups and safety snapshots. */
 const mostDuringRestore = 90;
+
+class PausedByRestore extends Error {}
 
 interface Attempt {
   /** The policy, its holds and its slot. Nothing is left to do until one of them changes. */
@@ -102,6 +104,7 @@ export class Scheduler {
       this.#report(target, {
         reason: messageOf(error).slice(0, 300),
         isMissing: isMicrocephError(error, "NOT_FOUND"),
+        isPaused: error instanceof PausedByRestore,
       });
     }
   }
@@ -110,7 +113,8 @@ export class Scheduler {
   #report(target: Target, problem: Problem | undefined): void {
     const { document } = this.#cluster;
     const known = findProblem(document.view().services, target);
-    if (known?.isMissing !== problem?.isMissing) document.setService(problemKey(target), problem ?? null);
+    if (known?.isMissing !== problem?.isMissing || known?.isPaused !== problem?.isPaused)
+      document.setService(problemKey(target), problem ?? null);
   }
 
   async #apply(
@@ -141,7 +145,7 @@ export class Scheduler {
         const names = await store.names(signal);
         if (dueSnapshot(schedule, names, now) === null) return;
         const reason = this.#pauseReason(source, names.length);
-        if (reason !== null) throw new MicrocephError("NOT_READY", reason);
+        if (reason !== null) throw new PausedByRestore(reason);
       }
       const mayPrune = (): boolean =>
         canPrune && this.#isLeader() && isUnchanged() && pruningHolds(cluster, target).length === 0;
@@ -168,7 +172,7 @@ export class Scheduler {
       const isRollingBack = pruningHolds(cluster, source.target).some(
         (hold) => hold.inPlace && isRunning(cluster, hold),
       );
-      return isRollingBack ? "an in-place restore of the image has not ended yet" : null;
+      return isRollingBack ? "an in-place restore of the image has not finished" : null;
     }
     if (snapshotCount + keptByOthers(cluster.document.view().services, source) < mostDuringRestore)
       return null;

@@ -18,7 +18,12 @@ const policySchema = z.object({
 });
 export type Policy = z.output<typeof policySchema>;
 
-const problemSchema = z.object({ reason: z.string(), isMissing: z.boolean() });
+const problemSchema = z.object({
+  reason: z.string(),
+  isMissing: z.boolean(),
+  /** The schedule only waits for a restore. */
+  isPaused: z.boolean().default(false),
+});
 /** Why a schedule fails, as the leader has found. */
 export type Problem = z.output<typeof problemSchema>;
 

@@ -207,7 +207,9 @@ describe("the schedule of a share", () => {
     state.services[holdKey("job")] = { target: "photos", snapshots: [], inPlace: true, member: leader };
     for (let hour = 0; hour < 110; hour++) await advance(60);
     expect([state.snapshots[0], state.snapshots.length]).toEqual([oldest, most]);
-    expect(scheduleConditions(state.services, undefined).at(-1)?.text).toContain("limit is almost reached");
+    expect(scheduleConditions(state.services, undefined).at(-1)?.text).toMatch(
+      /is paused .*limit is almost reached.*If the restore was interrupted, run the restore again$/,
+    );
     delete state.services[holdKey("job")];
     await advance(0);
     expect(state.snapshots).toHaveLength(24);
