@@ -36,7 +36,7 @@ it.each<[string, Facts, WantedPools, number]>([
 });
 
 it.each<[string, Facts, WantedPools, string]>([
-  ["more placement groups than have room", { osds: three }, one({ pgNum: 256 }), "needs 768: add a disk"],
+  ["more placement groups than have room", { osds: three }, one({ pgNum: 256 }), "needs 768 more"],
 ])("refuses %s", async (_what, facts, wanted, message) => {
   await expect(fittingGroups(ceph(facts), wanted, {})).rejects.toMatchObject({
     ...{ code: "OSD_NEEDED", message: expect.stringContaining(message) },

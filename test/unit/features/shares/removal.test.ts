@@ -1,15 +1,17 @@
 // A deletion that resumes on a member whose document knows nothing of what has happened meanwhile.
-import { expect, it, vi } from "vitest";
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import type { CephCommands } from "../../../../src/ceph/command/commands.ts";
 import { refusedError } from "../../../../src/ceph/command/words.ts";
 import { checkRemoval } from "../../../../src/features/shares/checks.ts";
 import { runRemoval } from "../../../../src/features/shares/jobs.ts";
 import { ensureSubvolume } from "../../../../src/features/shares/subvolumes.ts";
+import * as gateway from "../../../../src/features/smb/applied.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 import { sampleShare, servicesWith } from "./samples.ts";
 
-vi.mock("../../../../src/features/smb/applied.ts", () => ({ untilApplied: async () => true }));
+beforeEach(() => void vi.spyOn(gateway, "untilApplied").mockResolvedValue(true));
+afterEach(() => vi.restoreAllMocks());
 
 const signal = new AbortController().signal;
 const photos = sampleShare();

@@ -1,17 +1,16 @@
 // What a restore in place does when its job runs again, or meets another restore.
-import { describe, expect, it, vi } from "vitest";
+import { afterEach, describe, expect, it, vi } from "vitest";
 import { restoreConditions } from "../../../../src/features/snapshots/conditions.ts";
 import { holdKey, refuseSecondRestore } from "../../../../src/features/snapshots/holds.ts";
+import * as files from "../../../../src/features/snapshots/restore-files.ts";
 import { runRestore } from "../../../../src/features/snapshots/restore-job.ts";
 import { removeSnapshot } from "../../../../src/features/snapshots/snapshots.ts";
+import * as stores from "../../../../src/features/snapshots/store.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 import { sampleShare, servicesWith } from "../shares/samples.ts";
 
-vi.mock("../../../../src/features/snapshots/restore-files.ts");
-vi.mock("../../../../src/features/snapshots/store.ts", () => ({
-  snapshotStore: () => ({ names: async () => ["safe"], create: vi.fn(), remove: vi.fn() }),
-}));
+afterEach(() => vi.restoreAllMocks());
 
 const self = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";
 const other = "12D3KooWGzh6yQvQ3ujnDnKfXyT5uwbW8TDhJNkzKDFvQJqkV5Ab";
@@ -93,6 +92,13 @@ it.each([
   const stopped = { target: "photos", snapshots: ["old", "safe"], inPlace: true, member: other, ...scope };
   const services = { ...servicesWith(sampleShare({ smb: false })), [holdKey("theirs")]: stopped };
   const cluster = memberWith(services, 0, "failed");
+  vi.spyOn(files, "restoreFilesInPlace").mockResolvedValue({ files: 1, skipped: [], skipped_count: 0 });
+  vi.spyOn(stores, "snapshotStore").mockReturnValue({
+    names: async () => ["safe"],
+    list: vi.fn(),
+    create: vi.fn(),
+    remove: vi.fn(),
+  });
   const writes = vi.spyOn(cluster.document, "setService");
   await runRestore(cluster, { ...plan, target: "photos", path }, { ...tools, memory: null });
   expect(restoreConditions(cluster)).toHaveLength(count);
