@@ -24,7 +24,7 @@ export async function attachLoop(
   const present = await behind(path);
   if (present === file) return path;
   const other = (await listBlockDevices(roots)).find(({ backingFile }) => backingFile === file);
-  if (other !== undefined) return other.path;
+  if (other !== undefined) return other.stablePath;
   if (present === "") {
     const { exitCode } = await run("losetup", [path, file], { deadlineMs: programMs, okCodes: [0, 1] });
     // Another may have taken it in between.
