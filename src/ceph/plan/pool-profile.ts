@@ -1,8 +1,10 @@
 import { counted } from "../../ids/counted.ts";
 export interface ProfileFacts {
   readonly members: number;
-  /** OSDs that are in and stay. */
+  /** OSDs that are up and in, and are not being removed. */
   readonly osds: number;
+  /** OSDs that are down but still in, and are not being removed. */
+  readonly downOsds?: number;
   /** Others go now: what they hold must find a place. */
   readonly givesWay?: boolean;
   /** Milliseconds for which the number of OSDs has not changed. */
@@ -38,7 +40,9 @@ export function minSizeFor(size: number): number {
  */
 export function planPoolProfile(facts: ProfileFacts, settleMs: number): ProfileStep | null {
   if (facts.osds === 0) return null;
-  const size = facts.members >= 3 ? fullSize : Math.min(fullSize, facts.osds);
+  // An OSD that is down neither raises nor lowers the default: a pool created meanwhile would keep that size for good.
+  const retainedSize = Math.min(facts.defaultSize, facts.osds + (facts.downOsds ?? 0));
+  const size = facts.members >= 3 ? fullSize : Math.min(fullSize, Math.max(facts.osds, retainedSize));
   const namesOf = (wanted: (pool: { readonly size: number }) => boolean): string[] =>
     facts.ourPools.filter(wanted).map(({ name }) => name);
   const tooWide = facts.givesWay === true ? namesOf((pool) => pool.size > facts.osds) : [];

@@ -181,10 +181,12 @@ export function crushPlanner(
       const body = { size: chosen, minSize: minSizeFor(chosen), only };
       return [crushProposal(kinds.poolProfile, body, `${osds} OSDs can keep ${chosen} copies`)];
     }
+    const down = state.tree.osds.filter(({ up, reweight, host }) => !up && reweight > 0 && host !== null);
     const plan = planPoolProfile(
       {
         members: deps.members().length,
         osds,
+        downOsds: stayingOsds(inClass(down, state.defaultClass), deps.removals()).length,
         givesWay: osds < live.length,
         stableMs: steadyOsds.forMs(String(osds), deps.now()),
         // Ceph's own default of osd_pool_default_size is the full number.

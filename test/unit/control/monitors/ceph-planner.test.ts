@@ -51,6 +51,7 @@ let addresses: Map<number, string>;
 /** The monitors do not answer; or these are out of quorum. */
 let silent: boolean;
 let weights: readonly number[];
+let osdStates: Partial<OsdTree["osds"][number]>[];
 let chooseTries: number;
 let out: string[];
 
@@ -81,7 +82,7 @@ const ceph = {
 
 function osd(host: string, id: number): OsdTree["osds"][number] {
   const weight = { reweight: 1, crushWeight: weights[id] ?? 1, deviceClass: "ssd" };
-  return { id: osdId(id), name: `osd.${id}`, up: true, ...weight, host, rack: null };
+  return { id: osdId(id), name: `osd.${id}`, up: true, ...weight, host, rack: null, ...osdStates[id] };
 }
 
 function pool(name: string, change: Partial<Pool> = {}): Pool {
@@ -121,6 +122,7 @@ beforeEach(() => {
   addresses = new Map();
   silent = false;
   weights = [];
+  osdStates = [];
   chooseTries = 50;
   out = [];
   nodes = 1;
@@ -831,6 +833,24 @@ describe("failure domain and pool profile", () => {
     it("gives as many copies as there are OSDs, once their number has settled", async () => {
       expect(await settled()).toMatchObject([{ kind: kinds.poolProfile, body: { size: 1, minSize: 1 } }]);
       expect(now).toBe(1_005_000);
+    });
+
+    it.each([2, 3])("keeps a default of %i copies until an OSD that is down is also out", async (size) => {
+      settings.set("global osd_pool_default_size", String(size));
+      entries.push(entry(kinds.poolProfile, { size, minSize: size - 1 }));
+      hosts = Array(size).fill("n0");
+      osdStates = [{ up: false }];
+      expect(await settled()).toEqual([]);
+      osdStates = [{ up: false, reweight: 0 }];
+      expect(await settled()).toMatchObject([{ body: { size: size - 1 } }]);
+    });
+
+    it("does not raise the default for an OSD that is down", async () => {
+      settings.set("global osd_pool_default_size", "1");
+      entries.push(entry(kinds.poolProfile, { size: 1, minSize: 1 }));
+      hosts = ["n0", "n0"];
+      osdStates = [{ up: false }];
+      expect(await settled()).toEqual([]);
     });
 
     it("goes on from its own last decision", async () => {
