@@ -21,6 +21,19 @@ function abandonsMonitors({ kind, body }: Entry): boolean {
   return kind === kinds.rebuild || (kind === kinds.renumber && fieldsOf(body).bereft === true);
 }
 
+/** Whether a new member has received the list of members and the addresses that its `mon host` needs. */
+export function knowsStandbyMonitors(
+  member: ReadsJournal & Pick<MemberContext, "deps" | "self" | "addressesOf">,
+): boolean {
+  const { access } = member.deps.cephNode;
+  if (access === null || access.monitors.length >= listedHosts) return true;
+  const peers = [...member.journal.members().keys()];
+  return (
+    peers.includes(member.self) &&
+    peers.slice(0, listedHosts).every((peer) => member.addressesOf(peer).length > 0)
+  );
+}
+
 export async function listStandbyMonitors(
   member: ReadsJournal & Pick<MemberContext, "deps" | "publicAddress">,
 ): Promise<void> {

@@ -15,7 +15,7 @@ import { checkFresh } from "./bootstrap.ts";
 import { tokenJoinRequest } from "./contract.ts";
 import { lobbiesIn, readToken, type TokenContent } from "./join-tokens.ts";
 import { mayTakeName, spendToken } from "./member-token.ts";
-import { listStandbyMonitors } from "./standby-monitors.ts";
+import { knowsStandbyMonitors, listStandbyMonitors } from "./standby-monitors.ts";
 
 type TokenJoin = Shape<typeof tokenJoinRequest>;
 
@@ -28,6 +28,8 @@ const unknownMs = 15_000;
 const keyCheckMs = 1_000;
 /** How long a new member waits for its ceph.conf. The join succeeds without it, because Ceph may be down. */
 const configurationMs = 15_000;
+/** How long a new member waits for the other members' addresses. A member that is offline may never have published any. */
+const addressesMs = 5_000;
 
 /** Refuse at once what could not be; who is in under this name already is in. Throws USAGE, ALREADY_INITIALIZED. */
 export function checkTokenJoin(daemon: NodeContext, { token, microcephIp }: TokenJoin): void {
@@ -123,7 +125,10 @@ async function joinByToken(
   const isConfigured = (): boolean =>
     cluster.deps.cephNode.access !== null || isDeferred(cluster.journal.entries());
   await waitAtMost(configurationMs, isConfigured, tools);
+  await waitAtMost(addressesMs, () => knowsStandbyMonitors(cluster), tools);
   await listStandbyMonitors(cluster);
+  // The reconciler may have stored the same list first, and may still be writing the file.
+  await cluster.deps.cephNode.rewriteConf();
   return { cluster: content.cluster, name: content.name };
 }
 

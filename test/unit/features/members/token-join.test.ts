@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from "vitest";
+import { standbyAddresses, standbyKey } from "../../../../src/control/monitors/standby-monitors.ts";
 import { writeToken } from "../../../../src/features/members/join-tokens.ts";
 import { checkTokenJoin, tokenJoinJob } from "../../../../src/features/members/token-join.ts";
 import type { Json } from "../../../../src/ids/json.ts";
@@ -100,6 +101,34 @@ describe("a node that joins by a token", () => {
     expect(await tokenJoinJob.run(daemon(), { token }, tools())).toEqual({ cluster, name: "n3" });
     expect(looked).toEqual([another, member]);
     expect([peers, spec]).toEqual([[another], cluster]);
+  });
+
+  it.each([
+    ["waits for the second member's address", 2_000, ["10.77.0.12", "10.77.0.13"]],
+    ["omits an address that never arrives", Number.POSITIVE_INFINITY, ["10.77.0.13"]],
+  ])("writes mon host before the join returns, and %s", async (_what, arrivesAt, expected) => {
+    const monitors = [{ name: "n1" }];
+    const addressesOf = (peer: string): string[] =>
+      peer === "n2" && now < arrivesAt ? [] : [`10.77.0.1${peer[1]}`];
+    let written: string[] = [];
+    const cephNode = {
+      access: { monitors },
+      deps: { memory: { get: stored.get.bind(stored), put: stored.set.bind(stored) } },
+      rewriteConf: async () => {
+        written = standbyAddresses(stored.get(standbyKey), monitors);
+      },
+    };
+    const members = new Map(["n1", "n2", "n3"].map((name) => [name, { handle: name, name }]));
+    const joining = daemon();
+    Object.assign(joining.cluster ?? {}, {
+      self: "n3",
+      deps: { cephNode },
+      journal: { entries: () => [], members: () => members },
+      addressesOf,
+      publicAddress: (peer: string) => addressesOf(peer)[0] ?? null,
+    });
+    await tokenJoinJob.run(joining, { token }, tools());
+    expect(written).toEqual(expected);
   });
 
   it("is as before when its token is refused", async () => {
