@@ -78,6 +78,17 @@ labSuite("three hosts that form a cluster before the script bootstraps one", () 
     await cluster.run("n2", "disk", "add", "loop,1G,1", "--target", "all");
     await cluster.healthy("n2", minutes(2));
   });
+
+  it("has changed another host's ceph.conf when a change of a client option returns", async () => {
+    const path = "/1.0/client/configs/rbd_cache_size";
+    const conf = () => lab.run("n3", ["cat", "/var/lib/microceph/conf/ceph.conf"]);
+    for (const value of ["1000001", "1000002", "1000003"]) {
+      await lab.api("n1", "PUT", path, { value });
+      expect(await conf()).toContain(value);
+      await lab.api("n1", "DELETE", path, {});
+      expect(await conf()).not.toContain(value);
+    }
+  });
 });
 
 labSuite("two hosts, of which only one has a monitor", () => {

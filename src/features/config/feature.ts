@@ -1,6 +1,6 @@
 import type { Feature, Handler } from "../../node/feature.ts";
 import { changeConfigJob, checkConfig, listConfig, showOption } from "./ceph-config.ts";
-import { listClientConfig, setClientConfig } from "./client-config.ts";
+import { appliedClientConfig, setClientConfig } from "./client-config.ts";
 import { keepOlderKey, rekeyClient } from "./client-keys.ts";
 import { listLocalClients } from "./connected-clients.ts";
 import { configEndpoints } from "./contract.ts";
@@ -34,7 +34,7 @@ export const feature: Feature<typeof configEndpoints> = {
     resetConfig: change,
     networkEncryption: showEncryption,
     setNetworkEncryption,
-    clientConfig: (_, { cluster }) => listClientConfig(cluster),
+    clientConfig: (_, { cluster }) => appliedClientConfig(cluster),
     setClientConfig: ({ key, value, host }, { cluster }) => setClientConfig(cluster, key, value, host),
     resetClientConfig: ({ key, host }, { cluster }) => setClientConfig(cluster, key, null, host),
     rekeyClient,
