@@ -242,4 +242,33 @@ labSuite("two sites", () => {
     for (const site of sites) await cluster.run(site, "disable", "rbd-mirror", "--all");
     expect(await mirrored.digest("n2", "images/one")).toBe(kept);
   });
+
+  it("can keep a copy that remains after the primary site has stopped mirroring", async () => {
+    for (const site of sites) {
+      const token = (await cluster.run(otherSite(site), "cluster", "export", siteNames[site])).trim();
+      await cluster.run(
+        site,
+        "remote",
+        "import",
+        siteNames[otherSite(site)],
+        token,
+        "--local-name",
+        siteNames[site],
+      );
+      await cluster.run(site, "pool", "create", "late", "--size", "2");
+    }
+    await mirrored.rbd("n1", "create", "late/kept", "--size", "32M");
+    await mirrored.write("n1", "late/kept");
+    await cluster.run("n1", "replication", "enable", "rbd", "late", "--remote", "magical");
+    await cluster.run("n2", "enable", "rbd-mirror");
+    await mirrored.copied("n1", "late/kept");
+    await cluster.run("n2", "disable", "rbd-mirror", "--all");
+    const disable = ["replication", "disable", "rbd", "late", "--force"];
+    await cluster.run("n1", ...disable);
+    await refused("n2", 4, "rbd mirror image promote --force late/IMAGE", ...disable);
+    await mirrored.rbd("n2", "mirror", "image", "promote", "--force", "late/kept");
+    await cluster.run("n2", ...disable);
+    await cluster.run("n2", "remote", "remove", "simple");
+    expect(await mirrored.digest("n2", "late/kept")).toBe(await mirrored.digest("n1", "late/kept"));
+  });
 });

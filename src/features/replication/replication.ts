@@ -278,11 +278,10 @@ export const disableReplication: Handler<"disableReplication"> = async (
   const secondary = report.images.filter((one) => !one.is_primary);
   if (secondary.length > 0) {
     const names = secondary.map((one) => one.image).join(", ");
-    throw new MicrocephError(
-      "REPLICATION_CONFLICT",
-      `this site is not primary for ${names}: run \`microceph replication promote rbd --remote SITE\`, or disable mirroring at the other site`,
-      { data: { pool } },
-    );
+    throw new MicrocephError("REPLICATION_CONFLICT", `this site is not primary for ${names}`, {
+      hint: `Disable mirroring at the other site first, which normally deletes these copies. If copies remain, or if you want to keep them, run \`rbd mirror image promote --force ${pool}/IMAGE\` for each copy. Then run this command again.`,
+      data: { pool },
+    });
   }
   if (report.images.length > 0 && report.remotes.length > 0 && !confirmed) {
     // Scripts for MicroCeph search the error for "in Image mirroring mode".
