@@ -148,12 +148,19 @@ labSuite("two hosts, of which only one has a monitor", () => {
   it("accepts a cluster network with host bits, and stores it where Ceph's tools look", async () => {
     const network = `${(await lab.node("n1")).ip}/24`;
     const get = "microceph.ceph config get osd cluster_network";
-    expect(
-      await hosts.type("n1", `microceph cluster config set cluster_network ${network} --wait; ${get}`),
-    ).toBe(`Restarted: osd.1.\n${network}`);
+    await hosts.type("n1", "microceph pool create single --size 1 --pg-num 1 --yes-i-really-mean-it");
+    const set = await hosts.attempt("n1", `microceph cluster config set cluster_network ${network} --wait`);
+    // The only OSD cannot restart without an interruption.
+    const restart = "microceph cluster upgrade run --all --force";
+    expect(set.stderr).toContain(restart);
+    expect(await hosts.type("n1", restart)).toContain("osd.1");
+    expect(await hosts.type("n1", get)).toBe(network);
     expect(await hosts.type("n1", "microceph cluster config list | grep -c cluster_network")).toBe("1");
-    expect(await hosts.type("n1", `microceph cluster config reset cluster_network --wait >&2; ${get}`)).toBe(
-      "",
-    );
+    expect(
+      await hosts.type(
+        "n1",
+        `microceph cluster config reset cluster_network --skip-restart --wait >&2; ${get}`,
+      ),
+    ).toBe("");
   });
 });

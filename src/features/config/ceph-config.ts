@@ -200,9 +200,7 @@ export const changeConfigJob = defineJob({
       services.some(({ type, cephx }) => type === types[0] && cephx?.readsOptionsAtStart);
     const needed = (!runtime || readsAtStart) && (!isSame || tools.memory !== null);
     const { restarted } =
-      needed && !skip_restart
-        ? await restartInTurn({ types, all: true, force: false }, tools)
-        : { restarted: [] };
+      needed && !skip_restart ? await restartInTurn({ types, all: true }, tools) : { restarted: [] };
     return {
       key,
       section,

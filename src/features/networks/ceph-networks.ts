@@ -132,7 +132,7 @@ export const networksJob = defineJob({
 export async function changeNetworks(change: Change, tools: MemberWork): Promise<NetworksReply> {
   const { cluster, daemon } = tools;
   const restart = async (): Promise<string[]> =>
-    (await restartInTurn({ types: ["osd"], all: true, force: false }, tools)).restarted;
+    (await restartInTurn({ types: ["osd"], all: true }, tools)).restarted;
   const isRestarting = tools.memory !== null && !memorySchema.safeParse(tools.memory).success;
   if (isRestarting) return { ...networksNow(cluster), restarted: await restart(), pending: false };
   let memory = memorySchema.safeParse(tools.memory).data;

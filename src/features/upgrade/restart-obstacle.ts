@@ -13,6 +13,7 @@ export async function restartObstacle(
   placement: Placement,
   steps: readonly Pick<RollingStep, "type" | "id">[],
   call: CallOptions,
+  advice = "Use --force to accept the interruption",
 ): Promise<string | null> {
   const osds = steps.filter(({ type }) => type === "osd").map(({ id }) => Number(id));
   if (osds.length === 0) return null;
@@ -27,7 +28,7 @@ export async function restartObstacle(
       ? []
       : [`some data would be unavailable while osd.${osd} restarts: pool ${name} has no replica to spare`];
   });
-  return causes.length === 0 ? null : `${summarize(causes)}. Use --force to accept the interruption`;
+  return causes.length === 0 ? null : `${summarize(causes)}. ${advice}`;
 }
 
 async function cleanPools(placement: Placement, call: CallOptions): Promise<readonly PoolForecast[]> {

@@ -109,12 +109,16 @@ const memorySchema = z.object({
   warnings: z.array(z.string()),
 });
 
+const adviceWithoutForce =
+  "To accept the interruption and restart the daemons, run `microceph cluster upgrade run --all --force`";
+
 interface InTurn {
   /** The types of the daemons to restart; null means all. */
   readonly types: readonly string[] | null;
   /** Also restart the daemons that already run the installed version. */
   readonly all: boolean;
-  readonly force: boolean;
+  /** Absent if the command has no --force. */
+  readonly force?: boolean;
   /** Members switch to a pending Ceph release first. Only `cluster upgrade run` does that. */
   readonly upgrades?: boolean;
   /** Runs after the checks have passed and before the first restart. It may run again after a crash. */
@@ -126,9 +130,10 @@ interface InTurn {
  * it continues with the remaining daemons. Throws UPGRADE_BLOCKED.
  */
 export async function restartInTurn(
-  { types, all, force, upgrades = false, prepare }: InTurn,
+  request: InTurn,
   tools: MemberWork,
 ): Promise<{ restarted: string[]; warnings: string[] }> {
+  const { types, all, force = false, upgrades = false, prepare } = request;
   const cluster = runtimeOf(tools.daemon);
   let memory = memorySchema.safeParse(tools.memory).data;
   await untilTurn(tools);
@@ -138,7 +143,9 @@ export async function restartInTurn(
     const refused = await obstacle(cluster, facts, wanted, tools.signal);
     if (refused !== null) throw new MicrocephError("UPGRADE_BLOCKED", refused);
     const call = { deadlineMs: callTimeoutMs, signal: tools.signal };
-    const interruption = force ? null : await restartObstacle(cluster.deps.cephNode.placement, wanted, call);
+    const advice = request.force === undefined ? adviceWithoutForce : undefined;
+    const { placement } = cluster.deps.cephNode;
+    const interruption = force ? null : await restartObstacle(placement, wanted, call, advice);
     if (interruption !== null) throw new MicrocephError("UPGRADE_BLOCKED", interruption);
     const release = upgrades ? pendingRelease(facts.members) : null;
     if (release !== null) {
@@ -198,7 +205,7 @@ export const restartInTurnJob = defineJob({
   request: restartInTurnRequest,
   needs: "ceph",
   cancellable: true,
-  run: ({ service }, tools) => restartInTurn({ types: [service], all: true, force: false }, tools),
+  run: ({ service }, tools) => restartInTurn({ types: [service], all: true }, tools),
 });
 
 /** Why these daemons cannot switch to the installed version; null if they can. */
