@@ -88,6 +88,16 @@ rootSuite("a backup target over its lifetime", "mounts", () => {
     await host.sh(`rm -r ${repository}; mv ${repository}.own ${repository}; microceph backup run`);
   });
 
+  it("keeps the years of a repository that restic has copied", async () => {
+    await host.sh(`
+      export RESTIC_FROM_PASSWORD="$RESTIC_PASSWORD"
+      restic -r ${repository}.copy init; restic -r ${repository}.copy copy --from-repo ${repository}
+      microceph backup target add copy ${repository}.copy`);
+    const copy = await host.target("copy");
+    await host.sh(`microceph backup target remove copy; rm -r ${repository}.copy`);
+    expect(copy?.plan.keep).toBe("7d,4w,12mo,5y");
+  });
+
   it("counts a restored share as backed up, but not a new share with the same name", async () => {
     const before = await protection();
     await host.sh(

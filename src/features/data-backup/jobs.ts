@@ -37,6 +37,7 @@ export const backupJob = defineJob({
         repository,
         host,
         clusterName: cluster.options.cluster.name,
+        keep: target.plan.keep,
         inventory: () => inventoryOf({ ...work, signal }, target, on.passphrase),
         resumed: backupProgress.safeParse(work.memory).data ?? null,
         remember: work.remember,

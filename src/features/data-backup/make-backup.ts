@@ -60,6 +60,8 @@ export interface BackupWork {
   /** restic's name for this cluster. It is the same on every member. */
   readonly host: string;
   readonly clusterName: string;
+  /** The plan's retention rule, which is recorded with the backup. */
+  readonly keep: string;
   readonly inventory: () => Promise<Inventory>;
   readonly resumed: BackupProgress | null;
   readonly remember: (progress: BackupProgress) => void;
@@ -155,6 +157,7 @@ export async function makeBackup(work: BackupWork): Promise<StoredBackup> {
     tags.number(1 + Math.max(0, ...snapshots.filter((one) => one.host === host).map(numberOf))),
     tags.run(progress.run),
     tags.began(progress.at),
+    tags.keep(work.keep),
     ...(failures.length > 0 ? [tags.incomplete] : []),
     ...carried.map(({ identity, snapshot }) => tags.uses(identity ?? snapshot)),
   ];

@@ -7,7 +7,7 @@ import { type Catalog, readCatalog } from "./catalog.ts";
 import type { ShareProtection } from "./contract.ts";
 import type { Repository } from "./repository.ts";
 import { concernsTarget } from "./restic-errors.ts";
-import { beganAt, catalogsOf, tags } from "./retention.ts";
+import { beganAt, catalogsOf, type Snapshot, tags } from "./retention.ts";
 import { initialState, type TargetState, targetsOf } from "./stored-targets.ts";
 
 /** A share that was filled from a backup. That backup protects the share, although it is older than the share. */
@@ -34,8 +34,12 @@ export function shareTimes({ entries }: Pick<Catalog, "entries">): TargetState["
 }
 
 /** The state of a new target whose repository may already have backups of this cluster. None counts as checked. */
-export async function stateFromRepository(repository: Repository, host: string): Promise<TargetState> {
-  const catalogs = catalogsOf(await repository.snapshots()).filter((one) => one.host === host);
+export async function stateFromRepository(
+  repository: Repository,
+  snapshots: readonly Snapshot[],
+  host: string,
+): Promise<TargetState> {
+  const catalogs = catalogsOf(snapshots).filter((one) => one.host === host);
   const [newest] = catalogs;
   if (newest === undefined) return initialState;
   const complete = catalogs.find((one) => !one.tags.includes(tags.incomplete));

@@ -21,6 +21,8 @@ export const tags = {
   number: (position: number): string => `number:${position}`,
   /** When the backup began. The time of the catalog's snapshot is when the backup ended. */
   began: (time: string): string => `began:${time}`,
+  /** The retention rule of the plan that made the backup. */
+  keep: (rule: string): string => `keep:${rule.replaceAll(",", "+")}`,
   run: (id: string): string => `run:${id}`,
   /** Identifies a source's snapshot even after `restic copy` or `restic repair` has given it another ID. */
   identity: (random: string): string => `identity:${random}`,
@@ -41,6 +43,8 @@ const periodOf: Readonly<Record<string, (time: number) => number | string>> = {
   y: (time) => new Date(time).getUTCFullYear(),
 };
 
+const unitOf = (part: string): string => part.replace(/^\d+/, "");
+
 export function numberOf(snapshot: Snapshot): number {
   return Number(/(?:^|,)number:(\d+)/.exec(snapshot.tags.join())?.[1] ?? 0);
 }
@@ -49,6 +53,24 @@ export function numberOf(snapshot: Snapshot): number {
 export function beganAt(catalog: Snapshot): string {
   const tagged = Date.parse(/(?:^|,)began:([^,]+)/.exec(catalog.tags.join())?.[1] ?? "");
   return new Date(Number.isNaN(tagged) ? catalog.time : tagged).toISOString();
+}
+
+/**
+ * Extends a retention rule by the rule with which a cluster made its newest backup in a repository. A repository that is
+ * new to the cluster may be a copy, whose older backups the shorter rule would delete.
+ */
+export function extendedRule(keep: string, snapshots: readonly Snapshot[], host: string): string {
+  const newest = catalogsOf(snapshots).find((one) => one.host === host);
+  const tag = newest?.tags.find((one) => one.startsWith(tags.keep(""))) ?? "";
+  const earlier = tag.slice(tags.keep("").length).replaceAll("+", ",");
+  if (!keepRule.pattern.test(earlier)) return keep;
+  const parts = `${keep},${earlier}`.split(",");
+  return Object.keys(periodOf)
+    .flatMap((unit) => {
+      const counts = parts.filter((part) => unitOf(part) === unit).map((part) => Number.parseInt(part, 10));
+      return counts.length === 0 ? [] : `${Math.max(...counts)}${unit}`;
+    })
+    .join();
 }
 
 /** The catalogs among the snapshots, by cluster and newest first. Their numbers decide, because a clock can be wrong. */
@@ -97,7 +119,7 @@ export function expiredSnapshots(all: readonly Snapshot[], { host, keep, now }: 
 /** For each part of a rule such as `7d,4w`, the newest backup of each of the last so many periods that have one. */
 function newestOfPeriods(newestFirst: readonly Snapshot[], keep: string): Snapshot[] {
   return keep.split(",").flatMap((part) => {
-    const period = periodOf[part.replace(/^\d+/, "")];
+    const period = periodOf[unitOf(part)];
     if (period === undefined) return newestFirst;
     const periods = Map.groupBy(newestFirst, ({ time }) => period(time));
     return [...periods.values()].slice(0, Number.parseInt(part, 10)).flatMap((group) => group.slice(0, 1));

@@ -19,11 +19,11 @@ import { type Location, parseLocation } from "./location.ts";
 import { checkPassphrase } from "./passphrase.ts";
 import { stateFromRepository } from "./protection.ts";
 import { asFullTarget } from "./restic-errors.ts";
+import { extendedRule } from "./retention.ts";
 import { chooseRunner } from "./runner.ts";
 import { nextBackupAt } from "./schedule.ts";
 import {
   defaultPlan,
-  initialState,
   removedKey,
   removedTarget,
   runnerKey,
@@ -133,7 +133,7 @@ export async function addTarget(
   sameTarget(cluster, name, location);
   refuseOwnGateway(call, location);
   await requireDiskOf(call, location);
-  const { created, repositoryId, state, hostKeys } = await useRepository(
+  const { created, repositoryId, snapshots, state, hostKeys } = await useRepository(
     call,
     { location, secrets: given },
     async (repository) => {
@@ -143,10 +143,12 @@ export async function addTarget(
           throw asFullTarget(error, location.url);
         });
       }
+      const stored = exists ? await repository.snapshots() : [];
       return {
         created: !exists,
         repositoryId: await repository.id(),
-        state: exists ? await stateFromRepository(repository, hostOf(cluster)) : initialState,
+        snapshots: stored,
+        state: await stateFromRepository(repository, stored, hostOf(cluster)),
         hostKeys: location.kind === "sftp" ? await repository.hostKeys() : undefined,
       };
     },
@@ -165,6 +167,7 @@ export async function addTarget(
     cluster.document.setService(runnerKey(id), { node: runner });
     cluster.document.setService(stateKey(id), { ...state, ...removed?.checks });
     const addedAt = new Date(daemon.now()).toISOString();
+    const plan = before?.plan ?? defaultPlan;
     storeSettings(cluster, {
       name,
       id,
@@ -172,7 +175,7 @@ export async function addTarget(
       url: location.url,
       repositoryId,
       addedAt,
-      plan: removed?.plan ?? before?.plan ?? defaultPlan,
+      plan: removed?.plan ?? { ...plan, keep: extendedRule(plan.keep, snapshots, hostOf(cluster)) },
     });
     if (removed !== undefined) cluster.document.setService(removedKey(repositoryId), null);
   }

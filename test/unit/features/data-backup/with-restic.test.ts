@@ -17,7 +17,7 @@ import { stateFromRepository } from "../../../../src/features/data-backup/protec
 import { Repository, type Secrets } from "../../../../src/features/data-backup/repository.ts";
 import { restoreFiles } from "../../../../src/features/data-backup/restore-files.ts";
 import type { Checkpoint } from "../../../../src/features/data-backup/restoring.ts";
-import { beganAt, catalogsOf } from "../../../../src/features/data-backup/retention.ts";
+import { beganAt, catalogsOf, extendedRule } from "../../../../src/features/data-backup/retention.ts";
 import { verifyBackup } from "../../../../src/features/data-backup/verify-backup.ts";
 import { isInstalled } from "../../../../src/process/is-installed.ts";
 
@@ -70,6 +70,7 @@ describe.skipIf(!isInstalled("restic"))(
           repository,
           host,
           clusterName: "home",
+          keep: "3d,5y",
           inventory: async () => ({ sources, users: [], s3Users: [], failures: [] }),
           resumed,
           remember(latest) {
@@ -185,11 +186,18 @@ describe.skipIf(!isInstalled("restic"))(
 
     it("reads the state of a target from its repository, with the times at which backups began", async () => {
       expect(catalogsOf(first.snapshots).map(beganAt)).toEqual([first.catalog.at]);
-      expect(await use((repository) => stateFromRepository(repository, host))).toMatchObject({
+      const state = await use(async (one) => stateFromRepository(one, await one.snapshots(), host));
+      expect(state).toMatchObject({
         lastSuccessAt: first.catalog.at,
         lastBackup: { error: "could not back up fs:a" },
         lastVerify: null,
       });
+    });
+
+    it("extends a retention rule by the one that made this cluster's newest backup", async () => {
+      const snapshots = await use((one) => one.snapshots());
+      expect(extendedRule("7d,4w", snapshots, host)).toBe("7d,4w,5y");
+      expect(extendedRule("7d,4w", snapshots, "another cluster")).toBe("7d,4w");
     });
 
     it("deletes old backups only after the process that holds a lock has died", async () => {
