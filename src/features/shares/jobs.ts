@@ -125,11 +125,14 @@ export async function runRemoval(
   report(30, "disconnecting the share's clients");
   const applied = await untilApplied(cluster, signal);
   if (removal.deleteFiles) {
-    await refuseStaleDeletion(removal, startedAt, work);
-    shareToRemove(cluster, removal);
+    const confirm = async (): Promise<void> => {
+      await refuseStaleDeletion(removal, startedAt, work);
+      shareToRemove(cluster, removal);
+    };
+    await confirm();
     report(60, "deleting the share's files and snapshots");
     endPolicy(cluster, { kind: "share", name });
-    await deleteSubvolume(ceph, removal, signal);
+    await deleteSubvolume(ceph, removal, confirm, signal);
   }
   return { name, applied };
 }

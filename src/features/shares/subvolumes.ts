@@ -127,11 +127,22 @@ export async function removeSubvolumeSnapshot(
   await ceph.run(snapshotWords("rm", share, name, "--force"), { deadlineMs: changeTimeoutMs, signal });
 }
 
-/** Deletes all files and snapshots of a share. Ceph frees their space in the background. Idempotent. */
-export async function deleteSubvolume(ceph: Ceph, share: Located, signal: AbortSignal): Promise<void> {
+/**
+ * Deletes all files and snapshots of a share. Ceph frees their space in the background. Idempotent.
+ * @param confirm runs before each deletion, and throws if a new share has taken the subvolume over meanwhile
+ */
+export async function deleteSubvolume(
+  ceph: Ceph,
+  share: Located,
+  confirm: () => Promise<void>,
+  signal: AbortSignal,
+): Promise<void> {
   const remove = async (): Promise<void> => {
-    for (const name of await subvolumeSnapshots(ceph, share, signal))
+    for (const name of await subvolumeSnapshots(ceph, share, signal)) {
+      await confirm();
       await removeSubvolumeSnapshot(ceph, share, name, signal);
+    }
+    await confirm();
     await ceph.run(words("rm", share), { deadlineMs: changeTimeoutMs, signal });
   };
   // A schedule may take one more snapshot before it is stopped.

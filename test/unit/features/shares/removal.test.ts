@@ -17,7 +17,12 @@ const signal = new AbortController().signal;
 const photos = sampleShare();
 
 async function interruptedDeletion() {
-  const state = { now: 0, path: photos.path as string | null, memory: null as Json };
+  const state = {
+    now: 0,
+    path: photos.path as string | null,
+    memory: null as Json,
+    whileListingSnapshots: async (): Promise<unknown> => undefined,
+  };
   const metadata: Record<string, string> = {};
   const services = { ...servicesWith(photos) };
   const run = async (words: readonly string[]): Promise<Json> => {
@@ -25,6 +30,7 @@ async function interruptedDeletion() {
     if (state.path === null) throw refusedError(words, { errno: "ENOENT", message: "no subvolume" });
     if (noun === "info") return { path: state.path, bytes_used: 1 };
     if (noun === "rm") state.path = null;
+    if (noun === "snapshot") await state.whileListingSnapshots();
     if (verb === "set") metadata[key] = value;
     return noun === "metadata" ? metadata : [];
   };
@@ -57,6 +63,13 @@ it.each(["replaced", "taken over", "left for a day"])("keeps a subvolume that wa
   if (event === "replaced") state.path = `${photos.path}2`;
   else if (event === "taken over") await ensureSubvolume(ceph, photos, signal);
   else state.now += 86_400_000;
+  await expect(resume()).rejects.toMatchObject({ code: "DATA_LOSS_UNCONFIRMED" });
+  expect(state.path).not.toBeNull();
+});
+
+it("keeps a subvolume that a new share takes over while the deletion is running", async () => {
+  const { state, ceph, resume } = await interruptedDeletion();
+  state.whileListingSnapshots = () => ensureSubvolume(ceph, photos, signal);
   await expect(resume()).rejects.toMatchObject({ code: "DATA_LOSS_UNCONFIRMED" });
   expect(state.path).not.toBeNull();
 });
