@@ -110,7 +110,7 @@ const memorySchema = z.object({
 });
 
 const adviceWithoutForce =
-  "To accept the interruption and restart the daemons, run `microceph cluster upgrade run --all --force`";
+  "To accept the interruption and restart the daemons, run `microceph cluster upgrade run --all --force`. That command also upgrades Ceph if a newer release is installed";
 
 interface InTurn {
   /** The types of the daemons to restart; null means all. */
