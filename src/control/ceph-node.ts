@@ -170,9 +170,24 @@ export class CephNode {
 
   /** Stores the options for clients on this host, and writes them to ceph.conf. @returns whether they changed */
   async followClientOptions(options: Readonly<Record<string, string>>): Promise<boolean> {
-    if (JSON.stringify(options) === JSON.stringify(this.#clientOptions())) return false;
-    this.deps.memory.put(clientKey, { ...options });
-    await this.rewriteConf();
+    return this.storeForConf(clientKey, { ...options }, this.#clientOptions());
+  }
+
+  /**
+   * Stores a value that ceph.conf is rendered from, and resolves when the file has it, even if another caller has stored
+   * it first. If the file cannot be written, the previous value is restored, so that the next call tries again.
+   * @returns whether the value changed
+   */
+  async storeForConf(key: string, value: Json, previous: Json): Promise<boolean> {
+    if (JSON.stringify(value) === JSON.stringify(previous)) {
+      await this.#configuring;
+      return false;
+    }
+    this.deps.memory.put(key, value);
+    await this.rewriteConf().catch((error: unknown) => {
+      this.deps.memory.put(key, previous);
+      throw error;
+    });
     return true;
   }
 

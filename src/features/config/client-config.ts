@@ -32,8 +32,7 @@ export async function appliedClientConfig(
   const rows = listClientConfig(cluster);
   const options = clientOptionsOf(cluster.document.view().settings, cluster.handle);
   try {
-    // The reconciler may have stored the same options first, and may still be writing the file.
-    if (!(await cephNode.followClientOptions(options))) await cephNode.rewriteConf();
+    await cephNode.followClientOptions(options);
   } catch (error) {
     cluster.deps.log.warn({ error: messageOf(error) }, "could not write the client options to ceph.conf");
   }

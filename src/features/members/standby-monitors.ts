@@ -48,12 +48,6 @@ export async function listStandbyMonitors(
     const address = member.publicAddress(peer);
     return address === null ? [] : [{ name: handle, address }];
   });
-  const { memory } = cephNode.deps;
-  const before = standbyMonitors.safeParse(memory.get(standbyKey)).data ?? [];
-  if (JSON.stringify(before) === JSON.stringify(standby)) return;
-  memory.put(standbyKey, standby);
-  await cephNode.rewriteConf().catch((error: unknown) => {
-    memory.put(standbyKey, before);
-    throw error;
-  });
+  const before = standbyMonitors.safeParse(cephNode.deps.memory.get(standbyKey)).data ?? [];
+  await cephNode.storeForConf(standbyKey, standby, before);
 }

@@ -127,8 +127,6 @@ async function joinByToken(
   await waitAtMost(configurationMs, isConfigured, tools);
   await waitAtMost(addressesMs, () => knowsStandbyMonitors(cluster), tools);
   await listStandbyMonitors(cluster);
-  // The reconciler may have stored the same list first, and may still be writing the file.
-  await cluster.deps.cephNode.rewriteConf();
   return { cluster: content.cluster, name: content.name };
 }
 

@@ -1,7 +1,7 @@
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { mkdir, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { CephCommands } from "../../../src/ceph/command/commands.ts";
 import { makeCephKey } from "../../../src/ceph/config/keyring.ts";
 import { readyMarker } from "../../../src/ceph/daemons/osd.ts";
@@ -123,6 +123,27 @@ describe("a monitor at the start of its node", () => {
     expect(runs()).toBe(false);
     await node.startAll(mayJoin(true, () => node.dropMonitor(later)));
     expect(runs()).toBe(false);
+  });
+});
+
+describe("the options for clients in ceph.conf", () => {
+  const options = { rbd_cache: "false" };
+  const conf = (): string => readFileSync(fake.deps.paths.cephConf, "utf8");
+
+  it("are written when a second call with the same options resolves", async () => {
+    await withMonitors("n1");
+    const first = node.followClientOptions(options);
+    expect(await node.followClientOptions(options)).toBe(false);
+    expect(conf()).toMatch(/rbd.cache = false/);
+    expect(await first).toBe(true);
+  });
+
+  it("are written by the next call after a write has failed", async () => {
+    await withMonitors("n1");
+    vi.spyOn(node, "rewriteConf").mockRejectedValueOnce(new Error("the disk is full"));
+    await expect(node.followClientOptions(options)).rejects.toThrow("the disk is full");
+    await node.followClientOptions(options);
+    expect(conf()).toMatch(/rbd.cache = false/);
   });
 });
 

@@ -113,9 +113,9 @@ describe("a node that joins by a token", () => {
     let written: string[] = [];
     const cephNode = {
       access: { monitors },
-      deps: { memory: { get: stored.get.bind(stored), put: stored.set.bind(stored) } },
-      rewriteConf: async () => {
-        written = standbyAddresses(stored.get(standbyKey), monitors);
+      deps: { memory: { get: stored.get.bind(stored) } },
+      storeForConf: async (key: string, value: Json) => {
+        if (key === standbyKey) written = standbyAddresses(value, monitors);
       },
     };
     const members = new Map(["n1", "n2", "n3"].map((name) => [name, { handle: name, name }]));
