@@ -173,6 +173,8 @@ export interface BuildPaceDeps {
   readonly quietMs: number;
   /** Give the daemons of this node their usual timers back. */
   readonly slowDown: () => Promise<unknown>;
+  /** True while a failover needs short timers, which `slowDown` would reset too. */
+  readonly isFailingOver: () => boolean;
   readonly onError: (error: unknown) => void;
 }
 
@@ -202,6 +204,7 @@ export class BuildPace {
     this.#isOver = false;
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => {
+      if (this.#deps.isFailingOver()) return void this.#timer?.refresh();
       this.#isOver = true;
       this.#deps.slowDown().catch(this.#deps.onError);
     }, this.#deps.quietMs);

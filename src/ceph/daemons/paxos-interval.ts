@@ -20,6 +20,10 @@ export class PaxosInterval {
     this.#ask = ask;
   }
 
+  get isShortened(): boolean {
+    return this.#callers > 0;
+  }
+
   async shortenDuring<Result>(work: () => Promise<Result>): Promise<Result> {
     this.#callers += 1;
     try {

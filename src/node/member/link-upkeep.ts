@@ -65,6 +65,11 @@ export class LinkUpkeep {
     );
   }
 
+  /** Whether this node's monitor has short timers because of a silent member or a broken link. */
+  get isFailingOver(): boolean {
+    return this.#paxosInterval.isShortened;
+  }
+
   stop(): void {
     this.#stop.abort();
   }

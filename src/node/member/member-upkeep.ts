@@ -91,6 +91,7 @@ export class MemberUpkeep {
     this.#tasks = [...tasks, this.#rollback.task].map((task) => new TaskRunner(task, log));
     this.#pace = new BuildPace({
       quietMs: builtMs,
+      isFailingOver: () => this.links.isFailingOver,
       slowDown: async () => {
         const { paths } = cephNode.deps;
         const told = await Promise.all(

@@ -181,7 +181,7 @@ describe("the end of the building", () => {
   it("comes when nothing was decided for a while, and again after the next decision", () => {
     vi.useFakeTimers();
     const slow = vi.fn(async () => undefined);
-    const pace = new BuildPace({ quietMs: 1000, slowDown: slow, onError: () => undefined });
+    const pace = new BuildPace({ quietMs: 1000, slowDown: slow, isFailingOver: () => false, onError: () => undefined });
     pace.look(1);
     vi.advanceTimersByTime(900);
     pace.look(2);
@@ -202,5 +202,17 @@ describe("the end of the building", () => {
     pace.stop();
     vi.advanceTimersByTime(1000);
     expect(slow).toHaveBeenCalledTimes(2);
+  });
+
+  it("is postponed while a failover needs the short timers", () => {
+    vi.useFakeTimers();
+    const slow = vi.fn(async () => undefined);
+    const isFailingOver = vi.fn(() => true);
+    new BuildPace({ quietMs: 1000, slowDown: slow, isFailingOver, onError: () => undefined }).look(1);
+    vi.advanceTimersByTime(2500);
+    expect(slow).not.toHaveBeenCalled();
+    isFailingOver.mockReturnValue(false);
+    vi.advanceTimersByTime(1000);
+    expect(slow).toHaveBeenCalledTimes(1);
   });
 });
