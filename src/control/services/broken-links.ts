@@ -2,6 +2,7 @@ import type { CallOptions, CephCommands, MdsStat } from "../../ceph/command/comm
 import type { Entry } from "../../state/journal/types.ts";
 import type { Planner } from "../engine/controller.ts";
 import type { PlannedMember, PlannerDeps } from "../engine/planner-deps.ts";
+import { freezeOnly } from "./frozen-standbys.ts";
 import { deployedDaemons } from "./placed-daemons.ts";
 
 const callTimeoutMs = 10_000;
@@ -15,7 +16,7 @@ const promotionMs = 10_000;
 type Host = Pick<PlannedMember, "peer" | "handle" | "unreached" | "virtualIps">;
 
 interface Ceph extends Pick<CephCommands, "run"> {
-  mdsStat(call: CallOptions): Promise<Pick<MdsStat, "active" | "standby" | "takingOver">>;
+  mdsStat(call: CallOptions): Promise<Pick<MdsStat, "active" | "standby" | "takingOver" | "waiting">>;
 }
 
 export interface BrokenLinksDeps
@@ -33,7 +34,9 @@ export interface BrokenLinksDeps
 export function brokenLinksPlanner(deps: BrokenLinksDeps): Planner {
   let moves: number[] = [];
   let nextHandOverAt = 0;
-  return async (signal) => {
+  /** The term in which no standby was frozen at the last check. An earlier leader may have died after freezing one. */
+  let unfrozenIn: number | null = null;
+  return async (signal, epoch) => {
     const ceph = deps.ceph();
     // The other end of a broken link is not `alive` to this node, but it has not failed.
     const online = deps.members().filter(({ peer }) => !deps.isAway(peer));
@@ -55,27 +58,31 @@ export function brokenLinksPlanner(deps: BrokenLinksDeps): Planner {
     const unreachable: string[] = online
       .filter(({ handle }) => gateways.includes(handle))
       .flatMap((host) => brokenLinksOf(host).map(({ handle }) => handle));
-    if (ceph === null || unreachable.length === 0) return [];
+    if (ceph === null || gateways.length === 0) return [];
+    const call = { deadlineMs: callTimeoutMs, signal, urgent: unreachable.length > 0 };
+    if (unfrozenIn !== epoch) await freezeOnly(ceph, () => false, call);
+    unfrozenIn = epoch;
+    if (unreachable.length === 0) return [];
     deps.later(pollIntervalMs);
     moves = moves.filter((at) => deps.now() - at < moveIntervalMs);
     if (moves.length >= mostMoves) return [];
 
-    const call = { deadlineMs: callTimeoutMs, signal, urgent: true };
-    const { active, standby, takingOver } = await ceph.mdsStat(call);
+    const { active, standby, takingOver, waiting } = await ceph.mdsStat(call);
     const isConnected = (name: string): boolean =>
       online.some((host) => host.handle === name && brokenLinksOf(host).length === 0);
-    // A server that has been taking over for longer is left alone, because it would have to replay its journal again.
     const hasJustMoved = moves.some((at) => deps.now() - at < promotionMs);
-    const server = active.find((name) =>
-      takingOver.includes(name) ? hasJustMoved && !isConnected(name) : unreachable.includes(name),
-    );
+    const server = active.find((name) => {
+      if (!takingOver.includes(name)) return unreachable.includes(name);
+      // A server that waits for its clients would wait 45 seconds for those beyond the link. One that has been replaying
+      // its journal for a while is left alone, because its successor would have to start again.
+      return (hasJustMoved || waiting.includes(name)) && !isConnected(name);
+    });
     if (server === undefined || !standby.some(isConnected)) return [];
+    // The successor waits for all its clients, so it must reach both ends of the link. The next pass unfreezes the others.
+    unfrozenIn = null;
+    await freezeOnly(ceph, (name) => !isConnected(name), call);
     moves.push(deps.now());
-    // The successor waits for all its clients, so it must reach both ends of the link. Ceph cannot be told which standby
-    // to promote, but a standby that is failed stays out of the map until it has restarted. If it is back too
-    // soon and is promoted, the next pass fails it again.
-    for (const name of [...standby.filter((one) => !isConnected(one)), server])
-      await ceph.run(["mds", "fail", name], call);
+    await ceph.run(["mds", "fail", server], call);
     return [];
   };
 }

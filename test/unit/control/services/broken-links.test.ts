@@ -1,4 +1,4 @@
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { brokenLinksPlanner } from "../../../../src/control/services/broken-links.ts";
 import { handle, type PeerId } from "../../../../src/ids/ids.ts";
 import { registeredKinds } from "../registered.ts";
@@ -16,18 +16,56 @@ const gateway = {
   rank: 0,
 };
 
-/** The metadata servers that the planner fails, with the leader and a gateway on n1. The successor is always n1. */
-async function failed(
+/** Promotes the standby that started last and is not frozen, as Ceph does. A failed daemon is back at once. */
+class MetadataServers {
+  readonly failed: string[] = [];
+  readonly frozen = new Set<string>();
+  active: string;
+  standbys: string[];
+  state = "active";
+  /** The command that fails, as when the leader dies. */
+  refused = "";
+
+  constructor(active: string, standbys: string[]) {
+    this.active = active;
+    this.standbys = standbys;
+  }
+
+  async mdsStat() {
+    const inState = (...states: string[]): string[] => (states.includes(this.state) ? [this.active] : []);
+    return {
+      active: [this.active],
+      standby: this.standbys,
+      takingOver: inState("replay", "reconnect"),
+      waiting: inState("reconnect"),
+    };
+  }
+
+  async run([, verb, name = "", value]: readonly string[]) {
+    if (verb === this.refused) throw new Error(`mds ${verb} timed out`);
+    if (verb === "freeze") this.frozen[value === "true" ? "add" : "delete"](name);
+    if (verb === "fail") {
+      this.failed.push(name);
+      const successor = this.standbys.findLast((one) => !this.frozen.has(one)) ?? name;
+      if (name === this.active) this.active = successor;
+      this.standbys = [...this.standbys.filter((one) => one !== name && one !== this.active), name];
+    }
+    const standbys = this.standbys.map((one) => ({ name: one, flags: Number(this.frozen.has(one)) }));
+    return { fsmap: { standbys } };
+  }
+}
+
+/** The planner of a leader on n1, which also has the gateway. */
+function leader(
   unreached: Record<string, string[]>,
-  active: string,
-  standby: string[],
-  { holder = "n1", passes = 1, isReplaying = false, entry = daemonEntry(2, gateway) } = {},
-): Promise<string[]> {
-  const names: string[] = [];
+  servers: MetadataServers,
+  { holder = "n1", entry = daemonEntry(2, gateway) } = {},
+) {
+  const handOver = vi.fn();
   const plan = brokenLinksPlanner({
     self: "n1" as PeerId,
     isAway: () => false,
-    handOver: () => names.push("the lease"),
+    handOver,
     kinds: registeredKinds,
     entries: () => [entry],
     members: () =>
@@ -37,43 +75,67 @@ async function failed(
         virtualIps: name === holder ? [{ address: "192.0.2.10", since: "" }] : [],
         unreached: unreached[name],
       })),
-    ceph: () => ({
-      mdsStat: async () =>
-        names.length === 0
-          ? { active: [active], standby, takingOver: isReplaying ? [active] : [] }
-          : { active: ["n1"], standby: ["n3"], takingOver: ["n1"] },
-      run: async (words) => names.push(words[2] ?? ""),
-    }),
+    ceph: () => servers,
     later: () => undefined,
     now: () => 0,
   });
-  for (let pass = 0; pass < passes; pass += 1) await plan(signal, 1);
-  return names;
+  const passes = async (count: number, epoch = 1): Promise<void> => {
+    for (let pass = 0; pass < count; pass += 1) await plan(signal, epoch);
+  };
+  return { passes, handOver };
 }
 
-it("moves the metadata server to the third host, whichever end reports the broken link", async () => {
-  expect(await failed({ n1: ["n2"] }, "n2", ["n1", "n3"])).toEqual(["n1", "n2"]);
-  expect(await failed({ n2: ["n1"] }, "n2", ["n1", "n3"])).toEqual(["n1", "n2"]);
+it.each([
+  [{ n1: ["n2"] }, ["n1", "n3"]],
+  [{ n1: ["n2"] }, ["n3", "n1"]],
+  [{ n2: ["n1"] }, ["n3", "n1"]],
+])("moves the metadata server to the third host in one step: %j, standbys %j", async (unreached, standbys) => {
+  const servers = new MetadataServers("n2", standbys);
+  await leader(unreached, servers).passes(3);
+  expect(servers).toMatchObject({ active: "n3", failed: ["n2"], frozen: new Set() });
 });
 
-it("fails a successor at the wrong end of the link again, but at most three times", async () => {
-  const names = await failed({ n1: ["n2"] }, "n2", ["n3"], { passes: 5 });
-  expect(names).toEqual(["n2", "n1", "n1"]);
+it("moves a metadata server at most three times in a row", async () => {
+  const servers = new MetadataServers("n2", ["n1", "n3"]);
+  const { passes } = leader({ n1: ["n2"] }, servers);
+  for (let round = 0; round < 5; round += 1) {
+    Object.assign(servers, { active: "n2", standbys: ["n1", "n3"] });
+    await passes(1);
+  }
+  expect(servers.failed).toHaveLength(3);
 });
 
-it("does not interrupt a takeover that it has not caused", async () => {
-  expect(await failed({ n1: ["n2"] }, "n2", ["n3"], { isReplaying: true })).toEqual([]);
+it("unfreezes the standby that another leader has left frozen, even after the link is repaired", async () => {
+  const servers = new MetadataServers("n2", ["n3", "n1"]);
+  const successor = leader({}, servers);
+  await successor.passes(1, 1);
+  servers.refused = "fail";
+  await expect(leader({ n1: ["n2"] }, servers).passes(1, 2)).rejects.toThrow("timed out");
+  expect(servers.frozen).toEqual(new Set(["n1"]));
+  await successor.passes(1, 3);
+  expect(servers.frozen).toEqual(new Set());
+});
+
+it.each([
+  ["replay", "n2"],
+  ["reconnect", "n3"],
+])("ends a takeover that it has not caused only if the server waits for clients: %s", async (state, active) => {
+  const servers = Object.assign(new MetadataServers("n2", ["n3"]), { state });
+  await leader({ n1: ["n2"] }, servers).passes(2);
+  expect(servers.active).toBe(active);
 });
 
 it("hands the lease over once if the leader cannot reach the new holder of the virtual IP", async () => {
-  expect(await failed({ n1: ["n2"] }, "n3", ["n1", "n2"], { holder: "n2", passes: 2 })).toEqual([
-    "the lease",
-  ]);
+  const { passes, handOver } = leader({ n1: ["n2"] }, new MetadataServers("n3", []), { holder: "n2" });
+  await passes(2);
+  expect(handOver).toHaveBeenCalledOnce();
 });
 
 it("hands the lease over if it has already decided to deploy a gateway beyond the broken link", async () => {
   const entry = daemonEntry(2, { ...gateway, handle: "n2" }, { state: "open", agent: "n2" as PeerId });
-  expect(await failed({ n1: ["n2"] }, "n3", ["n1", "n2"], { holder: "n2", entry })).toEqual(["the lease"]);
+  const { passes, handOver } = leader({ n1: ["n2"] }, new MetadataServers("n3", []), { holder: "n2", entry });
+  await passes(1);
+  expect(handOver).toHaveBeenCalledOnce();
 });
 
 it.each([
@@ -82,5 +144,7 @@ it.each([
   ["it runs on the third host", { n1: ["n2"] }, "n3", ["n1", "n2"]],
   ["the third host has no standby", { n1: ["n2"] }, "n2", ["n1"]],
 ])("leaves the metadata server alone if %s", async (_, unreached, active, standby) => {
-  expect(await failed(unreached, active, standby)).toEqual([]);
+  const servers = new MetadataServers(active, standby);
+  await leader(unreached, servers).passes(1);
+  expect(servers).toMatchObject({ failed: [], frozen: new Set() });
 });
