@@ -109,10 +109,10 @@ export class PresenceCore {
 
   /** Those that would have failed by now, but that a witness reaches: what is broken is the link. */
   unreached(): PeerId[] {
-    const { failedMs, voteMs } = this.#timings;
+    const { failedMs } = this.#timings;
     return [...this.#watched].flatMap(([peer, member]) => {
       const isSilent = member.state === "suspect" && this.#silence(member) >= failedMs * this.#health.stretch;
-      return isSilent && member.accusers(this.#clock.now, voteMs) === undefined ? [peer] : [];
+      return isSilent && member.isBehindBrokenLink(this.#clock.now, this.#timings) ? [peer] : [];
     });
   }
 

@@ -1,4 +1,5 @@
 import type { PeerId } from "../../ids/ids.ts";
+import type { PresenceTimings } from "./presence-timings.ts";
 import type { Rumour } from "./rumour.ts";
 
 /**
@@ -18,6 +19,8 @@ interface Vote {
   readonly at: number;
   /** Since when the witness has said the same without a gap. */
   readonly since: number;
+  /** When the witness last said that it reaches the member. */
+  readonly reachedAt: number;
 }
 
 /** What the core knows of one member. Times without a unit are of the waking clock. */
@@ -52,7 +55,17 @@ export class PresenceMember {
   vote(witness: PeerId, reached: boolean, awake: number, voteMs: number): void {
     const last = this.votes.get(witness);
     const since = last?.reached === reached && awake - last.at <= voteMs ? last.since : awake;
-    this.votes.set(witness, { reached, at: awake, since });
+    const reachedAt = reached ? awake : (last?.reachedAt ?? Number.NEGATIVE_INFINITY);
+    this.votes.set(witness, { reached, at: awake, since, reachedAt });
+  }
+
+  /**
+   * Whether a witness has recently reached the member, long after it fell silent here. An earlier testimony proves nothing:
+   * the witness may only have received a dead member's last heartbeat later than this node.
+   */
+  isBehindBrokenLink(awake: number, { failedMs, askMs, voteMs }: PresenceTimings): boolean {
+    const earliest = Math.max(this.quietSince + failedMs - askMs, awake - voteMs);
+    return this.votes.values().some(({ reachedAt }) => reachedAt >= earliest);
   }
 
   /** Whether a witness has gone on reaching it for longer than that. */

@@ -33,6 +33,8 @@ export function verdictOn(peer: PeerId, member: PresenceMember, facts: VerdictFa
       };
     }
   }
+  // This node's own patience has long run out, so one late heartbeat at the witness would otherwise decide.
+  if (member.isBehindBrokenLink(facts.awake, facts.timings)) return undefined;
   const accusers = member.accusers(facts.awake, voteMs);
   if (accusers === undefined || accusers.length < Math.min(witnessesNeeded, facts.witnesses))
     return undefined;

@@ -79,8 +79,35 @@ describe("presence", () => {
     scene.run(1500);
     expect(scene.core.unreached()).toEqual([c]);
     scene.testimony = new Map([[a, false]]);
-    scene.run(1500);
+    scene.run(3500);
     expect([scene.state(c), scene.core.unreached()]).toEqual(["suspect", []]);
+  });
+
+  it("does not take a dead member for a broken link because a witness heard it a little longer", () => {
+    const scene = steady([a, c]);
+    scene.answering.delete(c);
+    scene.testimony = new Map([[a, true]]);
+    scene.run(3500);
+    scene.testimony = new Map([[a, null]]);
+    for (let tick = 0; tick < 16; tick += 1) {
+      scene.run(tickMs);
+      expect(scene.core.unreached()).toEqual([]);
+    }
+  });
+
+  it("does not fail a member behind a broken link because its only witness misses it for a moment", () => {
+    const scene = steady([a, c]);
+    scene.answering.delete(c);
+    const testify = (reached: boolean, ms: number): void => {
+      scene.testimony = new Map([[a, reached]]);
+      scene.run(ms);
+    };
+    testify(true, 8000);
+    testify(false, 1500);
+    testify(true, 3000);
+    expect([scene.log, scene.core.unreached()]).toEqual([["c suspect"], [c]]);
+    testify(false, 3500);
+    expect(scene.state(c)).toBe("failed");
   });
 
   it("suspects within 3 s of silence and fails within 10 s when two witnesses agree", () => {
