@@ -31,6 +31,8 @@ import { LocalDaemons } from "./services/local-daemons.ts";
 import type { KindRegistry } from "./services/registry.ts";
 
 const clientKey = "ceph/client-options";
+/** Set while ceph.conf may lack a value that has been stored for it. */
+const staleConfKey = "ceph/conf-stale";
 export const accessKey = "ceph/access";
 const monAddressKey = "ceph/mon-address";
 /** The number of the last decision that assigned an address to this node's monitor. */
@@ -65,6 +67,8 @@ export class CephNode {
   readonly #stopped = new AbortController();
   /** Serialises changes, because tasks and monitor maps can arrive at the same time. The last change wins. */
   #configuring: Promise<void> = Promise.resolve();
+  /** Counts the writes of `storeForConf`, because only the last one proves that ceph.conf is current. */
+  #confTurn = 0;
   #monitorWork: Promise<unknown> = Promise.resolve();
   #starting: Promise<void> = Promise.resolve();
   #joining = false;
@@ -174,21 +178,20 @@ export class CephNode {
   }
 
   /**
-   * Stores a value that ceph.conf is rendered from, and resolves when the file has it, even if another caller has stored
-   * it first. If the file cannot be written, the previous value is restored, so that the next call tries again.
+   * Stores a value that ceph.conf is rendered from, and resolves when the file has it. A write that is still in progress,
+   * has failed or was interrupted by a crash is repeated.
    * @returns whether the value changed
    */
   async storeForConf(key: string, value: Json, previous: Json): Promise<boolean> {
-    if (JSON.stringify(value) === JSON.stringify(previous)) {
-      await this.#configuring;
-      return false;
-    }
-    this.deps.memory.put(key, value);
-    await this.rewriteConf().catch((error: unknown) => {
-      this.deps.memory.put(key, previous);
-      throw error;
-    });
-    return true;
+    const { memory } = this.deps;
+    const isChanged = JSON.stringify(value) !== JSON.stringify(previous);
+    if (!isChanged && memory.get(staleConfKey) === undefined) return false;
+    memory.put(staleConfKey, true);
+    memory.put(key, value);
+    const turn = ++this.#confTurn;
+    await this.rewriteConf();
+    if (turn === this.#confTurn) memory.delete(staleConfKey);
+    return isChanged;
   }
 
   /** Renders ceph.conf again from the node's current state. Daemons read it at their next start. */

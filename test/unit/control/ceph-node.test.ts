@@ -142,6 +142,8 @@ describe("the options for clients in ceph.conf", () => {
     await withMonitors("n1");
     vi.spyOn(node, "rewriteConf").mockRejectedValueOnce(new Error("the disk is full"));
     await expect(node.followClientOptions(options)).rejects.toThrow("the disk is full");
+    // A crash at this point leaves the same state: the options are stored, but the file lacks them.
+    expect([...memory.values()]).toContainEqual(options);
     await node.followClientOptions(options);
     expect(conf()).toMatch(/rbd.cache = false/);
   });
