@@ -1,4 +1,5 @@
 import type { CallOptions, CephCommands, MdsStat } from "../../ceph/command/commands.ts";
+import { runConfirmed } from "../../ceph/command/confirmed.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import type { Planner } from "../engine/controller.ts";
 import type { PlannedMember, PlannerDeps } from "../engine/planner-deps.ts";
@@ -12,6 +13,8 @@ const moveIntervalMs = 30_000;
 const mostMoves = 3;
 /** A standby is promoted within this time after its predecessor was failed. */
 const promotionMs = 10_000;
+/** A freeze whose command has timed out may take effect later, so the standbys are also checked regularly. */
+const unfreezeIntervalMs = 60_000;
 
 type Host = Pick<PlannedMember, "peer" | "handle" | "unreached" | "virtualIps">;
 
@@ -34,8 +37,8 @@ export interface BrokenLinksDeps
 export function brokenLinksPlanner(deps: BrokenLinksDeps): Planner {
   let moves: number[] = [];
   let nextHandOverAt = 0;
-  /** The term in which no standby was frozen at the last check. An earlier leader may have died after freezing one. */
-  let unfrozenIn: number | null = null;
+  /** When all standbys were last unfrozen. An earlier leader may have died after freezing one. */
+  let unfrozen: { readonly epoch: number; readonly at: number } | null = null;
   return async (signal, epoch) => {
     const ceph = deps.ceph();
     // The other end of a broken link is not `alive` to this node, but it has not failed.
@@ -60,8 +63,10 @@ export function brokenLinksPlanner(deps: BrokenLinksDeps): Planner {
       .flatMap((host) => brokenLinksOf(host).map(({ handle }) => handle));
     if (ceph === null || gateways.length === 0) return [];
     const call = { deadlineMs: callTimeoutMs, signal, urgent: unreachable.length > 0 };
-    if (unfrozenIn !== epoch) await freezeOnly(ceph, () => false, call);
-    unfrozenIn = epoch;
+    if (unfrozen?.epoch !== epoch || deps.now() - unfrozen.at >= unfreezeIntervalMs) {
+      await freezeOnly(ceph, () => false, call);
+      unfrozen = { epoch, at: deps.now() };
+    }
     if (unreachable.length === 0) return [];
     deps.later(pollIntervalMs);
     moves = moves.filter((at) => deps.now() - at < moveIntervalMs);
@@ -79,10 +84,10 @@ export function brokenLinksPlanner(deps: BrokenLinksDeps): Planner {
     });
     if (server === undefined || !standby.some(isConnected)) return [];
     // The successor waits for all its clients, so it must reach both ends of the link. The next pass unfreezes the others.
-    unfrozenIn = null;
+    unfrozen = null;
     await freezeOnly(ceph, (name) => !isConnected(name), call);
     moves.push(deps.now());
-    await ceph.run(["mds", "fail", server], call);
+    await runConfirmed(ceph, ["mds", "fail", server], call);
     return [];
   };
 }

@@ -59,7 +59,7 @@ class MetadataServers {
 function leader(
   unreached: Record<string, string[]>,
   servers: MetadataServers,
-  { holder = "n1", entry = daemonEntry(2, gateway) } = {},
+  { holder = "n1", entry = daemonEntry(2, gateway), now = (): number => 0 } = {},
 ) {
   const handOver = vi.fn();
   const plan = brokenLinksPlanner({
@@ -77,7 +77,7 @@ function leader(
       })),
     ceph: () => servers,
     later: () => undefined,
-    now: () => 0,
+    now,
   });
   const passes = async (count: number, epoch = 1): Promise<void> => {
     for (let pass = 0; pass < count; pass += 1) await plan(signal, epoch);
@@ -89,11 +89,14 @@ it.each([
   [{ n1: ["n2"] }, ["n1", "n3"]],
   [{ n1: ["n2"] }, ["n3", "n1"]],
   [{ n2: ["n1"] }, ["n3", "n1"]],
-])("moves the metadata server to the third host in one step: %j, standbys %j", async (unreached, standbys) => {
-  const servers = new MetadataServers("n2", standbys);
-  await leader(unreached, servers).passes(3);
-  expect(servers).toMatchObject({ active: "n3", failed: ["n2"], frozen: new Set() });
-});
+])(
+  "moves the metadata server to the third host in one step: %j, standbys %j",
+  async (unreached, standbys) => {
+    const servers = new MetadataServers("n2", standbys);
+    await leader(unreached, servers).passes(3);
+    expect(servers).toMatchObject({ active: "n3", failed: ["n2"], frozen: new Set() });
+  },
+);
 
 it("moves a metadata server at most three times in a row", async () => {
   const servers = new MetadataServers("n2", ["n1", "n3"]);
@@ -116,14 +119,28 @@ it("unfreezes the standby that another leader has left frozen, even after the li
   expect(servers.frozen).toEqual(new Set());
 });
 
+it("unfreezes a standby whose freeze has taken effect late", async () => {
+  const servers = new MetadataServers("n2", ["n3", "n1"]);
+  const now = vi.fn(() => 0);
+  const { passes } = leader({}, servers, { now });
+  await passes(1);
+  servers.frozen.add("n1");
+  now.mockReturnValue(60_000);
+  await passes(1);
+  expect(servers.frozen).toEqual(new Set());
+});
+
 it.each([
   ["replay", "n2"],
   ["reconnect", "n3"],
-])("ends a takeover that it has not caused only if the server waits for clients: %s", async (state, active) => {
-  const servers = Object.assign(new MetadataServers("n2", ["n3"]), { state });
-  await leader({ n1: ["n2"] }, servers).passes(2);
-  expect(servers.active).toBe(active);
-});
+])(
+  "ends a takeover that it has not caused only if the server waits for clients: %s",
+  async (state, active) => {
+    const servers = Object.assign(new MetadataServers("n2", ["n3"]), { state });
+    await leader({ n1: ["n2"] }, servers).passes(2);
+    expect(servers.active).toBe(active);
+  },
+);
 
 it("hands the lease over once if the leader cannot reach the new holder of the virtual IP", async () => {
   const { passes, handOver } = leader({ n1: ["n2"] }, new MetadataServers("n3", []), { holder: "n2" });
