@@ -125,13 +125,12 @@ export async function runRemoval(
   report(30, "disconnecting the share's clients");
   const applied = await untilApplied(cluster, signal);
   if (removal.deleteFiles) {
-    const confirm = async (): Promise<void> => {
-      await refuseStaleDeletion(removal, startedAt, work);
-      shareToRemove(cluster, removal);
-    };
-    await confirm();
+    await refuseStaleDeletion(removal, startedAt, work);
+    shareToRemove(cluster, removal);
     report(60, "deleting the share's files and snapshots");
     endPolicy(cluster, { kind: "share", name });
+    // A deletion that has begun is completed, however long it takes, unless a new share takes the files over.
+    const confirm = (): Promise<void> => refuseStaleDeletion(removal, cluster.deps.now(), work);
     await deleteSubvolume(ceph, removal, confirm, signal);
   }
   return { name, applied };
