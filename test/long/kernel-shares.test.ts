@@ -72,6 +72,41 @@ function shareTests(image: ImageRecipe, retriesSmbWrites: boolean): void {
     const table = await setup.client.ok("cat /proc/mounts");
     expect(table).toContain(`//${clusterName}/photos /mnt/photos cifs rw`);
     expect(table).toContain(`${clusterName}:/builds /mnt/builds nfs4 rw`);
+    expect(table).toMatch(/ nfs4 .*,timeo=50\b/);
+  });
+
+  it("complete the requests that the gateways had received but not answered when their host lost power", async () => {
+    const { lab, client } = setup;
+    const [host = ""] = await hostsOf("smb");
+    await activateMdsOn(setup.cluster, host);
+    await lab.run(host, ["pkill", "-STOP", "^(smbd|ganesha)"]);
+    const requests = mountPoints.map(
+      (path, index) =>
+        `(s=$(date +%s); touch ${path}/late; echo "${path}: exit code $? after $(($(date +%s) - s)) s") >/run/late-${index} 2>&1 &`,
+    );
+    await client.ok(requests.join("\n"));
+    const sockets = [
+      "ss",
+      "-Htn",
+      "state",
+      "established",
+      "src",
+      setup.vip,
+      "( sport = 445 or sport = 2049 )",
+    ];
+    await lab.waitFor(
+      "both requests to arrive",
+      async () => (await lab.run(host, sockets)).match(/^[1-9]/gm)?.length === mountPoints.length,
+      minutes(1),
+    );
+    await setup.loseHost(host);
+    const results = await client.ok(
+      'until [ -z "$(grep -L "exit code" /run/late-*)" ]; do sleep 0.5; done; cat /run/late-*',
+      minutes(4).deadlineMs,
+    );
+    process.stderr.write(results);
+    await setup.restoreHost(host);
+    expect(results.match(/exit code 0 /g)).toHaveLength(mountPoints.length);
   });
 
   it("finish the copies in progress when the host with both gateways and the active MDS loses power", async () => {

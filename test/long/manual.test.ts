@@ -197,7 +197,7 @@ labSuite("a cluster of four: the pages on storage, gateways and operation", () =
       "microceph enable ingress --vip 192.0.2.60 --service nfs": {
         as: `microceph enable ingress --vip ${vip} --service nfs`,
       },
-      "mount -t nfs4 192.0.2.60:/home /mnt": { left: client },
+      "mount -t nfs4 -o timeo=50 192.0.2.60:/home /mnt": { left: client },
     });
     expect(faults).toEqual([]);
   });

@@ -210,7 +210,7 @@ labSuite("NFS at the virtual IP", () => {
         first: pin,
         as: `microceph enable ingress --vip ${vip}`,
       },
-      "mount -t nfs4 192.0.2.60:/home /mnt": {
+      "mount -t nfs4 -o timeo=50 192.0.2.60:/home /mnt": {
         first: async () => expect((await gateways()).nodes).toMatchObject([{ url: `nfs://${vip}:2049` }]),
         as: "true",
       },

@@ -124,7 +124,7 @@ it("types docs/gateways.md, and is told each package that is missing", async () 
     "microceph enable ingress --vip 192.0.2.60 --service nfs": {
       as: `microceph enable ingress --vip ${vip} --service nfs`,
     },
-    "mount -t nfs4 192.0.2.60:/home /mnt": client,
+    "mount -t nfs4 -o timeo=50 192.0.2.60:/home /mnt": client,
   });
   expect(faults).toEqual([]);
   const missing = way.bringsServices

@@ -181,7 +181,12 @@ describe("the end of the building", () => {
   it("comes when nothing was decided for a while, and again after the next decision", () => {
     vi.useFakeTimers();
     const slow = vi.fn(async () => undefined);
-    const pace = new BuildPace({ quietMs: 1000, slowDown: slow, isFailingOver: () => false, onError: () => undefined });
+    const pace = new BuildPace({
+      quietMs: 1000,
+      slowDown: slow,
+      isFailingOver: () => false,
+      onError: () => undefined,
+    });
     pace.look(1);
     vi.advanceTimersByTime(900);
     pace.look(2);
