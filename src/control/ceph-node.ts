@@ -22,6 +22,7 @@ import type { Json } from "../ids/json.ts";
 import type { DecisionNumber } from "../state/journal/types.ts";
 import { hurryAfterBoot } from "./after-boot.ts";
 import type { CephNodeDeps } from "./ceph-node-deps.ts";
+import { ConfInputs, clientOptionsKey } from "./conf-inputs.ts";
 import { type CephAccess, cephAccess, plainMonitors } from "./decisions.ts";
 import { decisionNumber, isLater } from "./engine/numbers.ts";
 import type { DecidedNetworks } from "./monitors/networks.ts";
@@ -30,9 +31,6 @@ import { restartMoved } from "./restart-moved.ts";
 import { LocalDaemons } from "./services/local-daemons.ts";
 import type { KindRegistry } from "./services/registry.ts";
 
-const clientKey = "ceph/client-options";
-/** Set while ceph.conf may lack a value that has been stored for it. */
-const staleConfKey = "ceph/conf-stale";
 export const accessKey = "ceph/access";
 const monAddressKey = "ceph/mon-address";
 /** The number of the last decision that assigned an address to this node's monitor. */
@@ -62,13 +60,12 @@ export class CephNode {
   readonly kinds: KindRegistry;
   readonly daemons: LocalDaemons;
   readonly placement: Placement;
+  readonly confInputs: ConfInputs;
   #access: CephAccess | null;
   #commands: CephCommands | null = null;
   readonly #stopped = new AbortController();
   /** Serialises changes, because tasks and monitor maps can arrive at the same time. The last change wins. */
   #configuring: Promise<void> = Promise.resolve();
-  /** Counts the writes of `storeForConf`, because only the last one proves that ceph.conf is current. */
-  #confTurn = 0;
   #monitorWork: Promise<unknown> = Promise.resolve();
   #starting: Promise<void> = Promise.resolve();
   #joining = false;
@@ -77,6 +74,7 @@ export class CephNode {
     this.handle = handle;
     this.deps = deps;
     this.kinds = deps.kinds;
+    this.confInputs = new ConfInputs(deps.memory, () => this.rewriteConf());
     this.daemons = new LocalDaemons(deps.kinds.daemons, {
       ...deps,
       handle,
@@ -135,7 +133,7 @@ export class CephNode {
       paths: this.deps.paths,
       v2Only: speakV2Only(access.monitors),
       joining: this.#joining,
-      client: this.#clientOptions(),
+      client: this.confInputs.clientOptions(),
       clientDaemons: this.kinds.services.flatMap(
         ({ type, cephx }) => cephx?.entity({ type, handle: this.handle }) ?? [],
       ),
@@ -168,30 +166,9 @@ export class CephNode {
     return true;
   }
 
-  #clientOptions(): Record<string, string> {
-    return z.record(z.string(), z.string()).safeParse(this.deps.memory.get(clientKey)).data ?? {};
-  }
-
   /** Stores the options for clients on this host, and writes them to ceph.conf. @returns whether they changed */
-  async followClientOptions(options: Readonly<Record<string, string>>): Promise<boolean> {
-    return this.storeForConf(clientKey, { ...options }, this.#clientOptions());
-  }
-
-  /**
-   * Stores a value that ceph.conf is rendered from, and resolves when the file has it. A write that is still in progress,
-   * has failed or was interrupted by a crash is repeated.
-   * @returns whether the value changed
-   */
-  async storeForConf(key: string, value: Json, previous: Json): Promise<boolean> {
-    const { memory } = this.deps;
-    const isChanged = JSON.stringify(value) !== JSON.stringify(previous);
-    if (!isChanged && memory.get(staleConfKey) === undefined) return false;
-    memory.put(staleConfKey, true);
-    memory.put(key, value);
-    const turn = ++this.#confTurn;
-    await this.rewriteConf();
-    if (turn === this.#confTurn) memory.delete(staleConfKey);
-    return isChanged;
+  followClientOptions(options: Readonly<Record<string, string>>): Promise<boolean> {
+    return this.confInputs.set(clientOptionsKey, { ...options }, this.confInputs.clientOptions());
   }
 
   /** Renders ceph.conf again from the node's current state. Daemons read it at their next start. */
@@ -394,7 +371,15 @@ export class CephNode {
     for (const use of kernelUses) await rm(kernelKeyring(deps.paths, use, handle), { force: true });
     await removeRemoteConfs(deps.paths);
     for (const { daemon } of this.daemons.all()) daemon.forget();
-    for (const key of [accessKey, monAddressKey, monDecisionKey, boundKey, clientKey, formerKey, networksKey])
+    for (const key of [
+      accessKey,
+      monAddressKey,
+      monDecisionKey,
+      boundKey,
+      clientOptionsKey,
+      formerKey,
+      networksKey,
+    ])
       deps.memory.delete(key);
     this.#access = null;
   }

@@ -49,5 +49,5 @@ export async function listStandbyMonitors(
     return address === null ? [] : [{ name: handle, address }];
   });
   const before = standbyMonitors.safeParse(cephNode.deps.memory.get(standbyKey)).data ?? [];
-  await cephNode.storeForConf(standbyKey, standby, before);
+  await cephNode.confInputs.set(standbyKey, standby, before);
 }

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from "vitest";
+import { ConfInputs } from "../../../../src/control/conf-inputs.ts";
 import { standbyAddresses, standbyKey } from "../../../../src/control/monitors/standby-monitors.ts";
 import { writeToken } from "../../../../src/features/members/join-tokens.ts";
 import { checkTokenJoin, tokenJoinJob } from "../../../../src/features/members/token-join.ts";
@@ -111,12 +112,17 @@ describe("a node that joins by a token", () => {
     const addressesOf = (peer: string): string[] =>
       peer === "n2" && now < arrivesAt ? [] : [`10.77.0.1${peer[1]}`];
     let written: string[] = [];
+    const store = {
+      get: stored.get.bind(stored),
+      put: stored.set.bind(stored),
+      delete: stored.delete.bind(stored),
+    };
     const cephNode = {
       access: { monitors },
-      deps: { memory: { get: stored.get.bind(stored) } },
-      storeForConf: async (key: string, value: Json) => {
-        if (key === standbyKey) written = standbyAddresses(value, monitors);
-      },
+      deps: { memory: store },
+      confInputs: new ConfInputs(store, async () => {
+        written = standbyAddresses(stored.get(standbyKey), monitors);
+      }),
     };
     const members = new Map(["n1", "n2", "n3"].map((name) => [name, { handle: name, name }]));
     const joining = daemon();
