@@ -47,6 +47,8 @@ export interface ServiceFacts {
   readonly movable: readonly string[];
   /** The other online members that can hold the virtual IP. Absent if the service does not follow that address. */
   readonly standbys?: readonly string[];
+  /** True while a service that follows the virtual IP has no instance whose start is complete, as during a failover. */
+  readonly isStarting?: boolean;
 }
 
 /** Everything from which incidents are derived. It is plain data, and all of it is in the member's memory. */

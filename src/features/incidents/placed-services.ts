@@ -24,6 +24,7 @@ export function placedServices(cluster: KnowsMembers & KnowsServices): ServiceFa
       movable: hosts.filter(({ id }) => canMove && !spec.targets.includes(id)).map(({ name }) => name),
       ...(kind.followsVirtualIp?.(spec) && {
         standbys: holders.filter(({ id }) => !hosts.some((host) => host.id === id)).map(({ name }) => name),
+        isStarting: placed.every(([, daemon]) => daemon === undefined || daemon.open),
       }),
     };
   });

@@ -8,8 +8,9 @@ export const notAnswering = "SERVICE_NOT_ANSWERING";
 /** The members on which an instance of the service is not known to have failed. */
 export function servingNodes(
   { down, exits, conditions }: Situation,
-  { kind, nodes }: ServiceFacts,
+  { kind, nodes, isStarting }: ServiceFacts,
 ): string[] {
+  if (isStarting) return [];
   return nodes.filter(
     (node) =>
       !down.some(({ name }) => name === node) &&

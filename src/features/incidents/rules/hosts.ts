@@ -130,7 +130,7 @@ export const silentHosts: Rule = (situation) =>
 function hostDown(situation: Situation, member: MemberStatus): Cause {
   const { name, lastSeen } = member;
   const disks = situation.disks.filter(({ node }) => node === name);
-  const own = situation.services.filter(({ nodes }) => nodes.includes(name));
+  const own = situation.services.filter(({ nodes, isStarting }) => isStarting || nodes.includes(name));
   const moved = own.filter(({ movable }) => movable.includes(name)).map(({ title }) => title);
   const secondsAway = lastSeen === null ? 0 : (situation.now - Date.parse(lastSeen)) / 1000;
   const wait = roughly(situation.delays.moveService - secondsAway);
@@ -247,7 +247,8 @@ function outageOf(
     ],
     services: [
       ...situation.services
-        .filter(({ nodes }) => nodes.some(isTheirs))
+        // A gateway is removed from a failed host before its successor starts, and is offline in between.
+        .filter(({ nodes, isStarting }) => isStarting || nodes.some(isTheirs))
         .map((one) => serviceEffect(situation, one)),
       ...(kinds.includes("mds") ? fileSystemEffect(situation) : []),
     ],

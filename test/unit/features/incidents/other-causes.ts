@@ -84,6 +84,12 @@ export const otherCauses: Case[] = [
     "takes over the host's share gateway within 8 minutes",
   ],
   [
+    "a dead host whose gateway is still starting on another member",
+    all(gateway(["n1"], [], true), hostDead(3)),
+    "error host:n3 HOST_DOWN",
+    "All shares are offline.",
+  ],
+  [
     "the dead host of one of two gateways",
     all(gateway(["n1", "n3"]), hostDead(3)),
     "warning host:n3 HOST_DOWN",

@@ -149,11 +149,22 @@ export const hostDead = (number: number): Change =>
     condition("MONITORS_FEW", "2 of 3 monitors are in quorum"),
   );
 
-export const gateway = (nodes: readonly string[], movable: readonly string[] = []): Change =>
+export const gateway = (
+  nodes: readonly string[],
+  movable: readonly string[] = [],
+  isStarting = false,
+): Change =>
   all(
     set({
       services: [
-        { kind: "share", title: "share gateway", outage: "All shares are offline.", nodes, movable },
+        {
+          kind: "share",
+          title: "share gateway",
+          outage: "All shares are offline.",
+          nodes,
+          movable,
+          isStarting,
+        },
       ],
     }),
     ...nodes.map((name) => member(name, { services: ["mon", "mgr", "mds", "osd", "share"] })),
