@@ -12,6 +12,11 @@ const renamed: Readonly<Record<string, string>> = {
   node: "target",
   of: "name",
   path: "spec",
+  quota_bytes: "quota",
+  read_only_users: "read-only",
+  add_users: "user",
+  add_read_only_users: "read-only",
+  remove_users: "remove-user",
 };
 
 /**

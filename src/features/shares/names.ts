@@ -20,7 +20,7 @@ export const shareName = z
   .refine((name) => !/ {2}|[ .]$/.test(name), "must not end with a space or '.', or have two spaces in a row")
   .refine(
     (name) => !reserved.test(name.replaceAll(" ", "").toLowerCase()),
-    "is reserved by Samba; choose another name",
+    "this name is reserved by Samba; choose another name",
   );
 
 export const protocol = z.enum(["smb", "nfs"]);

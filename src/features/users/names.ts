@@ -13,4 +13,4 @@ export const userName = z
     /^[a-z](?:[a-z0-9._-]{0,18}[a-z0-9])?$/,
     "must be at most 20 letters (a to z), digits, '.', '_' or '-', start with a letter, and end with a letter or digit",
   )
-  .refine((name) => !reserved.includes(name), "is reserved; choose another name");
+  .refine((name) => !reserved.includes(name), "this name is reserved; choose another name");
