@@ -134,6 +134,12 @@ labSuite("shares", () => {
     expect(await refusal("nfs", "export", "remove", "/photos")).toContain("USED_BY_SHARE");
   });
 
+  it("says how to make a share writable again after its writing protocol was turned off", async () => {
+    const advice = "microceph share set photos --smb true";
+    expect(await run("share", "set", "photos", "--smb", "false")).toContain(advice);
+    expect(await run("share", "set", "photos", "--smb", "true")).not.toContain(advice);
+  });
+
   it("refuses a new share that a read-only export of the file system would expose", async () => {
     await run("nfs", "export", "create", "/all", "--fs", "shares", "--read-only");
     expect(await refusal("share", "create", "private", "--user", "alice")).toContain("[SHARE_EXPOSED]");
@@ -165,6 +171,7 @@ labSuite("shares", () => {
     expect(await session("tcon photos")).toMatch(/NT_STATUS_(?:BAD_NETWORK_NAME|ACCESS_DENIED)/);
     expect(await run("nfs", "export", "list")).not.toContain("photos");
     expect(await refusal("share", "create", "Photos")).toContain("[SHARE_EXPOSED]");
+    expect(await refusal("share", "create", "Photos", "--nfs", "--client", "*")).toContain("[SHARE_EXPOSED]");
     const listMetadata = "fs subvolume metadata ls shares photos --group_name=microceph-shares".split(" ");
     const metadata = await cluster.cephJson("n1", ...listMetadata);
     expect(metadata).toHaveProperty("microceph-generation");

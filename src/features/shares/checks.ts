@@ -73,21 +73,26 @@ export async function checkCreation(request: CreateShareRequest, call: Request):
   return settings;
 }
 
-/** Throws SHARE_EXPOSED if a new share would give every user the files of a removed share, which may have been private. */
+/** Throws SHARE_EXPOSED if a new share would give every user or client the files of a removed share, which may have been private. */
 export async function refuseOpeningKeptFiles(
   settings: ShareSettings,
   { cluster, ceph, signal }: Request,
 ): Promise<void> {
-  const { name, smb, allUsers } = settings;
-  if (!smb || !allUsers || findShare(cluster.document.view().services, name) !== undefined) return;
+  const { name, smb, nfs, allUsers, clients } = settings;
+  const isOpenByNfs = nfs && clients.length === 0;
+  const isOpen = isOpenByNfs || (smb && allUsers);
+  if (!isOpen || findShare(cluster.document.view().services, name) !== undefined) return;
   const read = () => readSubvolume(ceph, settings, { deadlineMs: changeTimeoutMs, signal });
   const kept = await whileLoading(read, signal);
   if (kept === null || kept.usedBytes === 0) return;
+  const [who, restriction, opening] = isOpenByNfs
+    ? ["client", "--client NETWORK", "--client '*'"]
+    : ["user", "--user", "--all-users true"];
   throw new MicrocephError(
     "SHARE_EXPOSED",
-    `the files of an earlier share named ${name} still exist, and the new share would open them to every user`,
+    `the files of an earlier share named ${name} still exist, and the new share would open them to every ${who}`,
     {
-      hint: `Create the share with --user, so that only the users that you specify have access. To allow every user afterwards, run \`microceph share set ${shellWord(name)} --all-users true\`. Nothing was changed.`,
+      hint: `Create the share with ${restriction}, so that only the ${who}s that you specify have access. To allow every ${who} afterwards, run \`microceph share set ${shellWord(name)} ${opening}\`. Nothing was changed.`,
       data: { share: name },
     },
   );

@@ -128,7 +128,7 @@ async function showChanged({ client, finish, print, tell }: Session, job: Job): 
 
 function removedText(name: string, deleteFiles: boolean): string {
   if (deleteFiles) return `Removed the share ${name} and deleted its files.\n`;
-  return `Removed the share ${name}. Its files are kept, and a new share with this name will contain them. To delete them, run:\n  microceph share remove ${shellWord(name)} --delete-files\n`;
+  return `Removed the share ${name}. Its files are kept, and a new share with this name will contain them. To delete them, run:\n  microceph share remove ${shellWord(name)} --delete-files --yes-i-really-mean-it\n`;
 }
 
 /** Bytes; 0 means no quota. */

@@ -35,7 +35,7 @@ export function shareText(share: ShareRow): string {
   ];
   const connections = share.endpoints.flatMap((endpoint) => connectionFields(share, endpoint));
   const connect = connections.length === 0 ? "" : `\nConnect from:\n${aligned(connections, "  ")}`;
-  return `${aligned(fields, "")}${connect}${addressNotes(share)}${share.gateways_fail_over ? "" : `\n${noFailover}`}`;
+  return `${aligned(fields, "")}${connect}${addressNotes(share)}${readOnlyNote(share)}${share.gateways_fail_over ? "" : `\n${noFailover}`}`;
 }
 
 /** A client in another network, or one without multicast DNS, cannot resolve a name that ends in `.local`. */
@@ -44,6 +44,11 @@ function addressNotes({ endpoints }: ShareRow): string {
     name ? `If a client cannot resolve ${name}, use ${address} instead.\n` : [],
   );
   return [...new Set(notes)].join("");
+}
+
+function readOnlyNote({ name, writer, endpoints }: ShareRow): string {
+  if (endpoints.some(({ protocol }) => protocol === writer)) return "";
+  return `\nNobody can change this share's files, because only ${writer.toUpperCase()} has write access, and it is turned off. To turn it on, run: microceph share set ${shellWord(name)} --${writer} true\n`;
 }
 
 const noFailover =
