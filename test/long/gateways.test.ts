@@ -75,7 +75,7 @@ labSuite("S3 gateways", () => {
     expect(placed).toHaveLength(2);
     expect(runningOn()).toEqual(placed);
     expect(await cluster.run("n1", "mesh", "explain", "rgw")).toMatch(
-      /^2 instances are configured in total; members chosen automatically: n\d, n\d$/m,
+      /^the service is set to run on 2 members, and the cluster chose n\d, n\d$/m,
     );
     await cluster.healthy("n1");
   });

@@ -79,7 +79,7 @@ export function planGateways({ spec, hosts, placed }: GatewayFacts): GatewayPlan
   if (targets.length > 0) reasons.push(`the service is enabled on ${named(targets)}`);
   if (free > 0) {
     reasons.push(
-      `${counted(spec.count, "instance is", "instances are")} configured in total${spec.zone === undefined ? "" : `, in zone ${spec.zone}`}; members chosen automatically: ${named([...kept, ...chosen]) || "none"}`,
+      `the service is set to run on ${counted(spec.count, "member")}${spec.zone === undefined ? "" : ` in zone ${spec.zone}`}, and the cluster chose ${named([...kept, ...chosen]) || "none"}`,
     );
   }
   const missing = free - kept.length - chosen.length;

@@ -71,7 +71,7 @@ describe("gateways", () => {
       ...{
         place: ["n2"],
         reasons: expect.stringContaining(
-          "2 instances are configured in total, in zone b; members chosen automatically: n2",
+          "the service is set to run on 2 members in zone b, and the cluster chose n2",
         ),
       },
     });

@@ -629,7 +629,7 @@ describe("NFS gateways", () => {
     };
     await shown();
     expect(reasons.get("nfs")).toEqual([
-      "2 instances are configured in total; members chosen automatically: n0, n1",
+      "the service is set to run on 2 members, and the cluster chose n0, n1",
     ]);
     dead = ["n1", "n2"];
     expect(await shown()).toEqual([]);
