@@ -35,6 +35,14 @@ labSuite("shares on one host", () => {
     expect(await smb.run("alice", "photos", "ls")).not.toContain("album");
   });
 
+  it("copies a file on the server, however many other files are open", async () => {
+    const counts = [0, 1, 3, 5, 9];
+    const copy = (open: number): string => `${"open note; ".repeat(open)}scopy note copy${open}`;
+    for (const open of counts) await smb.run("alice", "photos", copy(open));
+    for (const open of counts)
+      expect(await smb.read("bob", "photos", `copy${open}`), `${open} open files`).toBe("from alice");
+  });
+
   // Gate: users
   it("refuses a wrong password, and a write by a user who may only read", async () => {
     expect(await smb.try("alice", "photos", "ls", "wrong password")).toContain("NT_STATUS_LOGON_FAILURE");

@@ -7,7 +7,7 @@ import { pythonFinds } from "../../process/program-environment.ts";
 export function pythonModuleCommand(
   directory: string,
   module: string,
-): { readonly argv: readonly string[]; readonly env: Readonly<Record<string, string>> } {
+): { readonly argv: readonly [string, ...string[]]; readonly env: Readonly<Record<string, string>> } {
   return {
     argv: ["ceph", "--version"],
     env: { ...pythonFinds(import.meta.dirname, directory), MICROCEPH_PYTHON_MODULE: module, PYTHONUTF8: "1" },

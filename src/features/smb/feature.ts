@@ -6,7 +6,7 @@ import { olderMemberConditions, outdatedConditions, unreachableConditions } from
 import { checkSambaOnHolders, checkSmbGateway, configureSmbGateway } from "./configure.ts";
 import { smbEndpoints } from "./contract.ts";
 import { smbKind } from "./kind.ts";
-import { writtenFilesIn } from "./open-files.ts";
+import { writtenFilesIn } from "./locks.ts";
 import { smbUpkeep } from "./upkeep.ts";
 
 /** The SMB gateway, which serves the shares. */

@@ -15,6 +15,7 @@ import type { NodeFacts } from "../../state/document/cluster-document.ts";
 import type { DecisionNumber } from "../../state/journal/types.ts";
 import { sharesOf } from "../shares/stored-shares.ts";
 import { gatewayEviction } from "./fence.ts";
+import { writtenFilesIn } from "./locks.ts";
 import { readLogins } from "./logins.ts";
 import { probeSmb } from "./probe.ts";
 import {
@@ -43,6 +44,8 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
   readonly #here: PlacedHere;
   #applied: string | null = null;
   #updateError: string | undefined;
+  /** True while the gateway runs as an earlier version started it. */
+  #isOutdated = false;
 
   constructor(node: LocalNode) {
     this.#node = node;
@@ -92,7 +95,7 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
       await stopSamba(node);
       if (wasRunning) await this.#evictOwn(stored);
       await writeStored(node, stored);
-      await startSamba(node, stored);
+      await this.#start(stored);
       await this.#untilAnswering(stored, signal);
     });
   }
@@ -106,7 +109,7 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
         this.forget();
         return true;
       }
-      await startSamba(this.#node, stored);
+      await this.#start(stored);
       return smbFingerprint(stored.settings) !== smbFingerprint(config);
     });
   }
@@ -159,7 +162,7 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
         if (stored === null) return true;
         const isReady = isLastTry || (await sambaPid(this.#node)) !== null || (await this.#evictOwn(stored));
         if (!isReady) return undefined;
-        await startSamba(this.#node, stored);
+        await this.#start(stored);
         return true;
       });
     const wait = { deadlineMs: mdsTimeoutMs.booted, intervalMs: 8 * pollIntervalMs, signal };
@@ -175,14 +178,22 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
     );
   }
 
+  /**
+   * Restarts a gateway that an earlier version started, because such a gateway can lose data (see smbd_launcher.py).
+   * The restart waits until no client has a file open for writing, so that it interrupts no transfer to a share.
+   */
+  async restartIfOutdated(signal: AbortSignal): Promise<void> {
+    if (this.#isOutdated && writtenFilesIn(await this.locks()).length === 0) await this.restart({ signal });
+  }
+
   /** Throws NOT_FOUND, DEADLINE_EXCEEDED. */
-  restart({ signal }: Restart): Promise<void> {
+  restart({ signal }: Pick<Restart, "signal">): Promise<void> {
     return this.#here.inOrder(async () => {
       const stored = await readStored(this.#node);
       if (stored === null) throw new MicrocephError("NOT_FOUND", `${this.#node.handle} has no SMB gateway`);
       await stopSamba(this.#node);
       await this.#evictOwn(stored);
-      await startSamba(this.#node, stored);
+      await this.#start(stored);
       await this.#untilAnswering(stored, signal);
     });
   }
@@ -213,8 +224,13 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
     return sambaLocks(this.#node);
   }
 
-  program(): ReturnType<typeof sambaProgram> {
-    return sambaProgram(this.#node);
+  async program(): ReturnType<typeof sambaProgram> {
+    const program = await sambaProgram(this.#node);
+    return program && { ...program, replaced: program.replaced || this.#isOutdated };
+  }
+
+  async #start(stored: StoredSamba): Promise<void> {
+    this.#isOutdated = !(await startSamba(this.#node, stored));
   }
 
   /** Sessions of processes that were killed or that hang would block their files for a minute. smbd must not be running. */

@@ -1,6 +1,7 @@
 import { mkdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
+import { pythonModuleCommand } from "../../ceph/command/python-module.ts";
 import { checkSocketLengths } from "../../ceph/config/ceph-paths.ts";
 import { writeIfChanged } from "../../ceph/config/write-conf.ts";
 import { type DaemonDeps, daemonEnvironment, unitName } from "../../ceph/daemons/deps.ts";
@@ -104,20 +105,33 @@ export async function configureSamba(
   await writeIfChanged(config, sambaConfig(settings, shares, host), 0o644);
 }
 
-/** Starts the gateway, or adopts the running one. Idempotent. */
-export async function startSamba(node: SambaNode, stored: StoredSamba): Promise<void> {
+/**
+ * Starts the gateway, or adopts the running one. Idempotent.
+ * @returns false if the gateway was adopted, and an earlier version had started it in another way
+ */
+export async function startSamba(node: SambaNode, stored: StoredSamba): Promise<boolean> {
+  // Samba's databases hold nothing that must outlive the gateway, and a damaged one could keep it from serving.
+  if ((await sambaPid(node)) === null) {
+    await stopSamba(node);
+    await removeWorkDirectory(node);
+  }
   await configureSamba(node, stored);
   const unit = unitName("smb", node.handle);
-  await orDiskFull(unit, () => node.runner.ensure(unit, unitSpec(node)));
+  const { action } = await orDiskFull(unit, () => node.runner.ensure(unit, unitSpec(node)));
+  return action !== "differs";
 }
 
 /** smbd runs as root, because it changes its user for each connection. */
 function unitSpec(node: Located): UnitSpec {
   const { config, keyring, passwd, group } = files(node);
+  const launcher = pythonModuleCommand(import.meta.dirname, "smbd_launcher");
+  const command = ["smbd", "--foreground", "--debug-stdout", `--configfile=${config}`];
   return {
-    argv: ["smbd", "--foreground", "--debug-stdout", `--configfile=${config}`],
+    argv: launcher.argv,
     env: {
       ...daemonEnvironment(),
+      ...launcher.env,
+      MICROCEPH_SMBD_COMMAND: JSON.stringify(command),
       // Samba requires a Unix user for each account. This library provides them without touching the host's users.
       LD_PRELOAD: "libnss_wrapper.so",
       NSS_WRAPPER_PASSWD: passwd,
@@ -165,7 +179,11 @@ export async function removeSamba(node: SambaNode): Promise<void> {
   // Without this file the gateway does not start at boot, whatever else a crash leaves behind.
   await rm(files(node).stored, { force: true });
   await removeKeyedDaemon(node, "smb", node.handle);
-  await rm(files(node).work, { recursive: true, force: true, maxRetries: 3 });
+  await removeWorkDirectory(node);
+}
+
+function removeWorkDirectory(node: Located): Promise<void> {
+  return rm(files(node).work, { recursive: true, force: true, maxRetries: 3 });
 }
 
 /** The installed version of Samba, and whether the running gateway was started before it; null if none runs. */

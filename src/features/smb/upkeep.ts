@@ -3,7 +3,18 @@ import type { Upkeep, UpkeepTask } from "../../node/member/upkeep-task.ts";
 import { smbKind } from "./kind.ts";
 import { desiredOf } from "./served.ts";
 
-export const smbUpkeep: Upkeep = (member) => [applyShares(member)];
+export const smbUpkeep: Upkeep = (member) => [applyShares(member), restartOutdatedGateway(member)];
+
+function restartOutdatedGateway({ deps }: Pick<MemberContext, "deps">): UpkeepTask {
+  const gateway = deps.cephNode.daemons.of(smbKind);
+  return {
+    follows: [],
+    trouble: "could not restart the SMB gateway that an earlier version started",
+    run: async (signal) => {
+      if (gateway.isHere && deps.cephNode.commands !== null) await gateway.restartIfOutdated(signal);
+    },
+  };
+}
 
 /** Applies the current shares and accounts to this node's gateway, if there is one. */
 function applyShares(member: Pick<MemberContext, "deps" | "document" | "self" | "upkeep">): UpkeepTask {
