@@ -43,6 +43,13 @@ labSuite("shares on one host", () => {
       expect(await smb.read("bob", "photos", `copy${open}`), `${open} open files`).toBe("from alice");
   });
 
+  it("stores names that begin with ._, and a resource fork in a subdirectory", async () => {
+    await smb.run("alice", "photos", "mkdir code");
+    const names = ["._photo.jpg", "code/.__init__.py.Ab12Cd", "code/app", "code/app:AFP_Resource"];
+    for (const name of names) await smb.write("alice", "photos", name, `data of ${name}`);
+    for (const name of names) expect(await smb.read("bob", "photos", name)).toBe(`data of ${name}`);
+  });
+
   // Gate: users
   it("refuses a wrong password, and a write by a user who may only read", async () => {
     expect(await smb.try("alice", "photos", "ls", "wrong password")).toContain("NT_STATUS_LOGON_FAILURE");

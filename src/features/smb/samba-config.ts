@@ -106,6 +106,10 @@ function shareParameters(share: ServedShare, { cephUser, cephConf }: SambaHost):
     "directory mask": "0755",
     "map archive": "no",
     "fruit:metadata": "stream",
+    // By default, fruit refuses every name that begins with `._`, and with it the resource forks in subdirectories.
+    "fruit:veto_appledouble": "no",
+    // By default, fruit rewrites such a file when a Mac opens the file that it belongs to.
+    "fruit:convert_adouble": "no",
     "fruit:time machine": timeMachine ? "yes" : "no",
     "fruit:time machine max size": (timeMachine && quotaBytes) || 0,
   };
