@@ -13,7 +13,7 @@ import { hasImage, type ImageSource, type SnapshotNode } from "./sources.ts";
 const staleWatchMs = 60_000;
 
 const watchersSchema = z.object({ watchers: z.array(z.object({ address: z.string() })) });
-const infoSchema = z.object({ data_pool: z.string().optional() });
+const infoSchema = z.object({ data_pool: z.string().optional(), parent: z.object({}).optional() });
 
 /** A client caches the image's blocks, and would corrupt its file system if they changed. Throws RESTORE_REFUSED. */
 export async function refuseMappedImage(
@@ -86,10 +86,21 @@ export async function discardImage(source: ImageSource, work: RestoreWork): Prom
   );
 }
 
-/**
- * Copies a snapshot to a new image, which gets its name only when it is complete. The checkpoint lies before the rename.
- * A clone would be faster, but its parent snapshot could not be freed.
- */
+/** Creates an independent, sparse copy of a snapshot. A mere clone would keep the snapshot from being freed. */
+async function copySnapshot(from: string, to: string, work: RestoreWork): Promise<void> {
+  const { node, signal } = work;
+  const rbd = CephProgram.own(node.deps.paths);
+  const info = parseAnswer("rbd info", infoSchema, await rbd.json("rbd", ["info", from], { signal }));
+  const dataPool = info.data_pool === undefined ? [] : [`--data-pool=${info.data_pool}`];
+  const step = "copying the snapshot";
+  if (info.parent === undefined) return runWithProgress(["cp", ...dataPool, from, to], step, work);
+  // `rbd cp` skips the objects that the image's own object map lacks, and so loses what a clone reads from its parents.
+  // Clone format 2 needs no protected snapshot.
+  await runWithProgress(["clone", "--rbd-default-clone-format=2", ...dataPool, from, to], step, work);
+  await runWithProgress(["flatten", to], step, work);
+}
+
+/** Copies a snapshot to a new image, which gets its name only when it is complete. The checkpoint lies before the rename. */
 export async function restoreImageTo(
   source: ImageSource,
   snapshot: string,
@@ -103,9 +114,7 @@ export async function restoreImageTo(
   const restored = `${source.pool}/${to}`;
   if (!work.checkpoint.isPassed) {
     await discardImage(source, work);
-    const info = parseAnswer("rbd info", infoSchema, await rbd.json("rbd", ["info", from], { signal }));
-    const dataPool = info.data_pool === undefined ? [] : [`--data-pool=${info.data_pool}`];
-    await runWithProgress(["cp", ...dataPool, from, unfinished], "copying the snapshot", work);
+    await copySnapshot(from, unfinished, work);
     // Blocks that are read from a removed snapshot can contain zeros.
     if (!(await hasImage(node, from, signal)))
       throw new MicrocephError("RESTORE_FAILED", `the snapshot ${snapshot} was removed during the restore`);
