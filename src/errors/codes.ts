@@ -466,8 +466,9 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "The restore could damage data that is in use, or the path to restore leads through a symbolic link.",
-    remedy: "Close the file or unmap the image and try again, or restore to a new name.",
+      "The restore could damage data that is in use, its data does not fit, or the path to restore leads through a symbolic link.",
+    remedy:
+      "Close the file, unmap the image or make room, and try again. You can also restore to a new name.",
   },
   RESTORE_FAILED: {
     http: 500,

@@ -1,8 +1,15 @@
 // Restores from snapshots and backups on one host, judged by what rbd and Samba's client read afterwards.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import type { Job } from "../../src/api/contract/jobs.ts";
+import type { Capacity } from "../../src/features/capacity/contract.ts";
+import type { RestoreResult } from "../../src/features/data-backup/contract.ts";
+import type { Incident } from "../../src/features/incidents/contract.ts";
+import type { Restored } from "../../src/features/snapshots/contract.ts";
 import { BackupHost } from "../lab/support/backup-data.ts";
+import { minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { rootSuite } from "../lab/support/lab-suite.ts";
+import { addUser, SmbClient } from "../lab/support/smb-client.ts";
 
 rootSuite("restores", "mounts", () => {
   let lab: Lab;
@@ -16,6 +23,24 @@ rootSuite("restores", "mounts", () => {
     await host.sh("microceph backup target add usb /mnt/usb/backup");
   }, 600_000);
   afterAll(() => lab?.down());
+
+  const restore = (args: string): Promise<Restored> => host.json(`snapshot restore ${args}`);
+  const refusal = (args: string): Promise<string> => host.refusal(`microceph snapshot restore ${args}`);
+
+  /** Runs a check while a pool's quota leaves 10 MiB. The pool must have `storedMiB` or more by then. */
+  async function withLittleSpace(pool: string, storedMiB: number, check: () => Promise<void>): Promise<void> {
+    const stored = await lab.waitFor(
+      `Ceph to report the usage of ${pool}`,
+      async () => {
+        const { pools } = (await lab.get("n1", "/1.0/capacity")) as Capacity;
+        const bytes = pools.find((one) => one.pool === pool)?.storedBytes ?? 0;
+        return bytes >= storedMiB * 1024 ** 2 && bytes;
+      },
+      minutes(1),
+    );
+    await host.sh(`ceph osd pool set-quota ${pool} max_bytes ${Math.ceil(stored) + 10 * 1024 ** 2}`);
+    await check().finally(() => host.sh(`ceph osd pool set-quota ${pool} max_bytes 0`));
+  }
 
   describe("of cloned images", () => {
     /** Defines `write IMAGE MIB`, which changes one block. Writing to every object would hide the template. */
@@ -65,6 +90,18 @@ with rados.Rados(conffile="") as ceph, ceph.open_ioctx("vms") as pool, rbd.Image
       await host.sh([write, ...Object.values(histories).map(([, later]) => later)].join("\n"));
     }, 600_000);
 
+    it("refuses a copy that the pool cannot store, and counts the template's data but no holes", async () => {
+      await withLittleSpace("coded", 4, async () => {
+        expect(await refusal("image:vms/coded good")).toMatch(/about 16\.\d+ MiB.*RESTORE_REFUSED/s);
+      });
+      await withLittleSpace("vms", 64, async () => {
+        expect(await host.refusal("microceph backup restore image:vms/plain")).toMatch(
+          /about [12]\d\.\d+ MiB/,
+        );
+      });
+      expect(await host.sh("rbd ls vms")).not.toContain("restore");
+    });
+
     it("restores the template's data to a new image", async () => {
       await forEach("microceph snapshot restore image:vms/$name good --to $name-copy");
       expect(await checksums("-copy")).toEqual(original);
@@ -90,6 +127,169 @@ with rados.Rados(conffile="") as ceph, ceph.open_ioctx("vms") as pool, rbd.Image
     it("restores the template's data from a backup", async () => {
       await forEach("microceph backup restore image:vms/$name --as $name-back");
       expect(await checksums("-back")).toEqual(original);
+    });
+  });
+
+  describe("of shares", () => {
+    let smb: SmbClient;
+    const write = (file: string, text: string): Promise<void> => smb.write("alice", "docs", file, text);
+    const read = (file: string): Promise<string> => smb.read("alice", "docs", file).catch(() => "missing");
+    /** A file's data, resource fork and named stream. */
+    const streamsOf = async (file: string): Promise<string[]> => [
+      await read(file),
+      await read(`${file}:AFP_Resource`),
+      await read(`${file}:note`),
+    ];
+    const whole = ["data", "fork", "stream"];
+    const filesOf = (share: string): Promise<string> =>
+      host.inFiles(share, "find . -type f -exec cksum {} + | sort");
+    const incidents = async (): Promise<string[]> =>
+      ((await lab.get("n1", "/1.0/incidents")) as Incident[]).map(({ code }) => code);
+    async function fromBackup(path: string): Promise<string> {
+      const { restored } = await host.json<RestoreResult>(`backup restore docs --path '${path}'`);
+      return restored[0]?.to.replace("share:docs/", "") ?? "";
+    }
+    /** macOS and Linux send this name for `Café?.txt`. */
+    const mapped = "Caf\u00e9\uf025.txt";
+    let healthy: string;
+
+    beforeAll(async () => {
+      smb = new SmbClient(lab, "n1", (await lab.node("n1")).ip);
+      await addUser(lab, "n1", "alice");
+      await host.sh(`microceph backup plan usb --exclude 'image:*'
+        microceph share create docs; microceph share create small --quota 30M
+        microceph share create unix --nfs --client 127.0.0.1
+        head -c 10M /dev/urandom >/run/a; head -c 10M /dev/urandom >/run/b`);
+      await smb.run("alice", "docs", "mkdir Work");
+      await write("Work/Report.txt", "data");
+      await write("Work/Report.txt:AFP_Resource", "fork");
+      await write("Work/Report.txt:note", "stream");
+      await write("Work/plain.txt", "plain");
+      await write(`Work/${mapped}`, "coffee");
+      await smb.run("alice", "small", "mkdir d; put /run/a d/a; put /run/b d/b");
+      await host.inFiles("unix", "echo upper >Makefile; sync Makefile");
+      healthy = await filesOf("small");
+      await host.sh(
+        `for share in docs small unix; do microceph snapshot create $share good; done; microceph backup run`,
+      );
+    }, 600_000);
+
+    it("refuses a restore that the cluster cannot store", async () => {
+      await smb.run("alice", "small", "rm d/a; rm d/b");
+      const { data_pool: pool } = JSON.parse(
+        await host.sh("ceph fs subvolume info shares small --group_name microceph-shares"),
+      );
+      await withLittleSpace(pool, 20, async () => {
+        for (const command of ["snapshot restore small good --in-place", "backup restore small --path d"])
+          expect(await host.refusal(`timeout 60 microceph ${command}`), command).toMatch(
+            /20\.00 MiB.* pool /,
+          );
+      });
+      expect(await host.inFiles("small", "find . -mindepth 1")).toBe("./d\n");
+    });
+
+    it("restores a file with its resource fork beside the original, to a new path, and from a backup", async () => {
+      await write("Work/Report.txt:AFP_Resource", "damaged");
+      expect.soft(await streamsOf((await restore("docs good Work/Report.txt")).restored_to)).toEqual(whole);
+      await restore("docs good Work/Report.txt --to new/copy.txt");
+      expect.soft(await streamsOf("new/copy.txt")).toEqual(whole);
+      expect.soft(await streamsOf(`${await fromBackup("Work/Report.txt")}/Work/Report.txt`)).toEqual(whole);
+    });
+
+    it("restores a resource fork in place, and removes one that the snapshot lacks", async () => {
+      await write("Work/plain.txt:AFP_Resource", "stale");
+      const session = await smb.connect("alice", "docs");
+      const handle = /fnum (\d+)/.exec(await session("open Work/Report.txt:AFP_Resource"))?.[1];
+      expect
+        .soft(await refusal("docs good work/report.txt --in-place").catch(String))
+        .toContain("RESTORE_REFUSED");
+      await session(`close ${handle}`);
+      for (const file of ["Report.txt", "plain.txt"]) await restore(`docs good Work/${file} --in-place`);
+      expect.soft(await streamsOf("Work/Report.txt")).toEqual(whole);
+      expect(await smb.run("alice", "docs", "allinfo Work/plain.txt")).not.toContain("AFP_Resource");
+    });
+
+    it("finds a path in a client's spelling", async () => {
+      const typed = "\\WORK\\cafe\u0301?.TXT";
+      const { restored_to: to } = await restore(`docs good '${typed}' --to 'work\\what?.txt'`);
+      expect(to).toBe("Work/what\uf025.txt");
+      expect(await read(to)).toBe("coffee");
+      expect(await read(`${await fromBackup(typed)}/Work/${mapped}`)).toBe("coffee");
+    });
+
+    it("leaves one good file in place of a damaged one in another case", async () => {
+      await smb.run("alice", "docs", "deltree Work; mkdir work");
+      await write("work/report.txt", "damaged");
+      await write("work/report.txt:AFP_Resource", "damaged");
+      expect
+        .soft(await refusal("docs good Work/plain.txt --to WORK/REPORT.TXT").catch(String))
+        .toContain("NAME_TAKEN");
+      await restore("docs good Work/Report.txt --in-place");
+      expect(await streamsOf("work/report.txt")).toEqual(whole);
+      expect(await host.inFiles("docs", "LC_ALL=C find [wW]* | LC_ALL=C sort")).toBe(
+        "work\nwork/._Report.txt\nwork/Report.txt\n",
+      );
+      await restore("docs good --in-place");
+      expect(await host.inFiles("docs", "ls -d [wW]*; cat Work/plain.txt")).toBe("Work\nplain");
+    });
+
+    it("keeps names of another case apart on a share without SMB", async () => {
+      await host.inFiles("unix", "rm Makefile; echo lower >makefile; sync makefile");
+      expect(await refusal("unix good makefile")).toContain("NOT_FOUND");
+      await restore("unix good --in-place");
+      expect(await host.inFiles("unix", "cat Makefile makefile")).toBe("upper\nlower\n");
+    });
+
+    it("checks the quota first after ransomware, and fits when it deletes the encrypted files", async () => {
+      await smb.run("alice", "small", "put /run/b d/a.locked; put /run/a d/b.locked");
+      const encrypted = await filesOf("small");
+      expect
+        .soft(await refusal("small good --in-place"))
+        .toMatch(/30\.00 MiB.*40\.00 MiB.*--delete.*RESTORE_REFUSED/s);
+      expect.soft(await host.refusal("microceph backup restore small --path d")).toMatch(/quota.*40\.00 MiB/);
+      expect(await filesOf("small")).toBe(encrypted);
+      expect(await host.sh("microceph snapshot list small")).not.toContain("before-restore");
+      const { deleted, safety_snapshot: safety } = await restore("small good --in-place --delete");
+      expect([deleted, await filesOf("small")]).toEqual([2, healthy]);
+      await restore(`small ${safety} --in-place --delete`);
+      expect(await filesOf("small")).toBe(encrypted);
+    });
+
+    it("replaces a file of which the quota cannot hold two versions", async () => {
+      await host.sh(
+        "cat /run/a /run/b >/run/large; cat /run/b /run/a >/run/encrypted; microceph share set small --quota none",
+      );
+      await smb.run("alice", "small", "deltree d; put /run/large large");
+      const original = await filesOf("small");
+      await host.sh("microceph snapshot create small large");
+      await smb.run("alice", "small", "put /run/encrypted large");
+      await host.sh("microceph share set small --quota 30M");
+      await restore("small large --in-place");
+      expect(await filesOf("small")).toBe(original);
+    });
+
+    it("deletes nothing that a client writes meanwhile, and reports a restore that stops halfway", async () => {
+      await host.inFiles("unix", "mkdir many; cd many; head -c 600K /dev/urandom | split -b 4K; sync *");
+      await host.sh("microceph snapshot create unix many");
+      await host.inFiles(
+        "unix",
+        "rm many/*; mkdir z; echo old | tee z/edited z/extra; sync z/*; ls ../.snap >/run/snapshots",
+      );
+      const request = { target: "unix", snapshot: "many", in_place: true, delete: true };
+      const written = host.inFiles(
+        "unix",
+        `until ls ../.snap | grep -vxFf /run/snapshots | grep -q before-restore; do sleep 0.02; done
+        echo new | tee z/edited z/created; sync z/edited z/created
+        timeout 60 sh -c 'until [ -e many/xab ]; do sleep 0.02; done'`,
+      );
+      const { body } = await lab.api("n1", "POST", "/1.0/snapshots/restore", request, 60_000);
+      await written;
+      await lab.api("n1", "POST", `/1.0/jobs/${(body as { metadata: Job }).metadata.id}/cancel`, {});
+      expect((await host.ended("snapshot.restore")).error?.code).toBe("CANCELLED");
+      expect(await host.inFiles("unix", "grep . z/*")).toBe("z/created:new\nz/edited:new\n");
+      await expect.poll(incidents, { timeout: 60_000, interval: 1000 }).toContain("RESTORE_INCOMPLETE");
+      await restore("unix many --in-place");
+      await expect.poll(incidents, { timeout: 60_000, interval: 1000 }).not.toContain("RESTORE_INCOMPLETE");
     });
   });
 });

@@ -91,7 +91,9 @@ labSuite("snapshots", () => {
   it("does what the manual shows", async () => {
     await smb.write("alice", "photos", "note.txt", "a note");
     expect(await typeLines(lab, shownLines("snapshots.md"), {})).toEqual([]);
-    expect(await inShare("photos", "cat 'note (restored '*').txt'")).toBe("a note");
+    // The restore with --delete has removed the copy, which both safety snapshots keep.
+    const copies = "cat ../.snap/before-restore-*/*/'note (restored '*').txt'; echo; ls";
+    expect(await inShare("photos", copies)).toBe("a notea note\nnote.txt\n");
   });
 
   it("shows previous versions of files at any depth, and of deleted files", async () => {

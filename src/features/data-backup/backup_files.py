@@ -5,12 +5,16 @@ import hashlib
 import itertools
 import os
 import random
+import re
 import shutil
 import stat
 
+from backup_contents import Contents
 from backup_streams import SAMPLE_BYTES, ProgramFailed, Request, finish, report, sample_of, start
+from snapshot_names import FORK_PREFIX, Naming
+from snapshot_names import TEMPORARY_PREFIX as STAGING_PREFIX
+from snapshot_space import pool_of
 
-STAGING_PREFIX = ".microceph-restore-"
 SAMPLE_COUNT = 3
 # A sample is chosen among this many entries of a directory, so that a huge directory costs no time.
 LISTED_ENTRIES = 1000
@@ -88,30 +92,34 @@ def is_empty() -> bool:
         return all(entry.name.startswith(STAGING_PREFIX) for entry in entries)
 
 
-def free_name(name: str) -> str:
+def free_name(name: str, naming: Naming) -> str:
     """The first free name of NAME, NAME-2, and so on."""
     names = (name if number == 1 else f"{name}-{number}" for number in itertools.count(1))
-    return next(one for one in names if not os.path.lexists(one))
+    taken = set(map(naming.key, os.listdir(".")))
+    return next(one for one in names if naming.key(one) not in taken)
 
 
-def move_beside(tree: str, name: str) -> str:
-    free = free_name(name)
+def move_beside(tree: str, name: str, naming: Naming) -> str:
+    free = free_name(name, naming)
     os.rename(tree, free)
     return free
 
 
-def move_in_place(tree: str, name: str) -> str:
+def move_in_place(tree: str, name: str, naming: Naming) -> str:
     """Moves the restored entries here. Entries whose names were taken in the meantime go to a directory beside them."""
     status = os.lstat(tree)
     os.chown(".", status.st_uid, status.st_gid)
     os.chmod(".", stat.S_IMODE(status.st_mode))
     for attribute in os.listxattr(tree):
         os.setxattr(".", attribute, os.getxattr(tree, attribute))
-    for entry in os.listdir(tree):
-        if not os.path.lexists(entry):
+    taken = set(map(naming.key, os.listdir(".")))
+    # A resource fork stays with its file, and moves first, so that the file appears whole.
+    for entry in sorted(os.listdir(tree), key=lambda one: not one.startswith(FORK_PREFIX)):
+        owner = entry.removeprefix(FORK_PREFIX) if naming.is_served_by_smb else entry
+        if taken.isdisjoint(map(naming.key, (entry, owner))) and not os.path.lexists(entry):
             os.rename(f"{tree}/{entry}", entry)
     if os.listdir(tree):
-        return move_beside(tree, name)
+        return move_beside(tree, name, naming)
     os.rmdir(tree)
     return ""
 
@@ -119,18 +127,6 @@ def move_in_place(tree: str, name: str) -> str:
 def staging_name(request: Request, in_place: bool) -> str:
     suffix = "" if in_place else "-" + hashlib.sha256(repr(request["path"]).encode()).hexdigest()[:8]
     return STAGING_PREFIX + request["snapshot"] + suffix
-
-
-def require_quota(needed: int) -> None:
-    try:
-        quota, used = (int(os.getxattr(".", name)) for name in ("ceph.quota.max_bytes", "ceph.dir.rbytes"))
-    except OSError:
-        return
-    if 0 < quota < used + needed:
-        raise OSError(
-            "the copy would exceed the quota; raise the quota, restore a part with --path, "
-            "or restore to a new share with --as"
-        )
 
 
 def fill(request: Request) -> None:
@@ -143,23 +139,32 @@ def fill(request: Request) -> None:
         report("result", directory=None)
         return
     staging = staging_name(request, in_place)
-    if request["path"] is None and not os.path.lexists(staging):
-        require_quota(request["bytes"])
+    naming, contents = Naming.of(request["smb"]), Contents(request)
+    paths = [] if request["path"] is None else contents.find(naming, request["path"])
+    if not os.path.lexists(staging):
+        here = os.open(".", DIRECTORY)
+        shortage = contents.shortage(paths or [request["root"]], here, pool_of([here]))
+        if shortage is not None:
+            report("result", directory=None, shortage=shortage)
+            return
+    # restic's patterns treat these characters as syntax.
+    includes = ["--include=" + re.sub(r"[\\*?[]", r"\\\g<0>", path) for path in paths]
+    restore = [*request["restic"], "restore", "--sparse", request["snapshot"], *includes]
     descriptor, lock = open_staging(staging)
     base = f"/proc/self/fd/{descriptor}"
     if not os.path.lexists(f"{base}/ready"):
         os.makedirs(f"{base}/partial", exist_ok=True)
         try:
-            finish(start([*request["restic"], "--target", f"{base}/partial"], pass_fds=[descriptor]))
-            if request["path"] is not None and not os.path.lexists(f"{base}/partial{request['root']}"):
-                raise FileNotFoundError(f"the backup does not contain {request['path']}")
+            finish(start([*restore, "--target", f"{base}/partial"], pass_fds=[descriptor]))
+            if not all(os.path.lexists(f"{base}/partial{path}") for path in paths):
+                raise FileNotFoundError(f"restic has not restored {request['path']}")
         except (ProgramFailed, FileNotFoundError):
             # The share's users could not delete a copy that has used up their space.
             if not in_place:
                 shutil.rmtree("partial", dir_fd=descriptor)
                 remove_staging(staging, descriptor, lock)
             raise
-    report("result", directory="" if in_place else free_name(request["name"]))
+    report("result", directory="" if in_place else free_name(request["name"], naming))
 
 
 def place(request: Request) -> None:
@@ -178,7 +183,11 @@ def place(request: Request) -> None:
         tree = f"{base}/ready{request['root']}"
         is_staged = os.path.lexists(tree)
         if is_staged:
-            directory = move_in_place(tree, request["name"]) if in_place else move_beside(tree, directory)
+            naming = Naming.of(request["smb"])
+            if in_place:
+                directory = move_in_place(tree, request["name"], naming)
+            else:
+                directory = move_beside(tree, directory, naming)
         if os.path.lexists(f"{base}/ready"):
             os.rmdir(f"{base}/ready")
         remove_staging(staging, descriptor, lock)

@@ -7,13 +7,18 @@ import json
 import os
 import sys
 
+# A package has all modules in one directory, but the source tree does not.
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "snapshots"))
+
 import backup_bucket
+import backup_contents
 import backup_files
 import backup_streams
 
 TASKS = {
     "digest": backup_streams.digest,
     "pipe": backup_streams.pipe,
+    "measure-stream": backup_contents.measure_stream,
     "save-files": backup_files.save,
     "fill-files": backup_files.fill,
     "place-files": backup_files.place,

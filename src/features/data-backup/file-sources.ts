@@ -1,5 +1,5 @@
 import { basename, dirname } from "node:path/posix";
-import { type CephFsDirectory, mountedCommand, mountPoint } from "../../ceph/command/cephfs-mount.ts";
+import { mountedCommand, mountPoint } from "../../ceph/command/cephfs-mount.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { CephWork } from "../../node/define-job.ts";
 import { checkServable, refuseOtherShare } from "../shares/checks.ts";
@@ -8,15 +8,25 @@ import { createShareJob, ensureFileSystem } from "../shares/jobs.ts";
 import { shareName } from "../shares/names.ts";
 import { findShare, type Share, shareSettings } from "../shares/stored-shares.ts";
 import { ensureSubvolume, readSubvolume } from "../shares/subvolumes.ts";
+import { writableBytes } from "../snapshots/restore-space.ts";
 import { type FileSource, filesIn, type SnapshotNode, shareSource } from "../snapshots/sources.ts";
 import { snapshotStore } from "../snapshots/store.ts";
 import { accountsOf } from "../users/accounts.ts";
 import { type DefinitionOf, type Sample, sample } from "./catalog.ts";
 import { helperCommand } from "./helper.ts";
 import type { BackupSource } from "./make-backup.ts";
-import { literalPattern, restoreFiles } from "./restore-files.ts";
+import { restoreFiles } from "./restore-files.ts";
 import type { Outcome, Restoring } from "./restoring.ts";
 import { type SnapshotOwner, withSnapshot } from "./source-snapshot.ts";
+
+/** restic's patterns treat these characters as syntax. */
+function literalPattern(path: string): string {
+  return path.replace(/[\\*?[]/g, "\\$&");
+}
+
+function fileSystemSource(name: string): FileSource {
+  return { kind: "files", target: { kind: "fs", name }, fs: name, root: "/", live: "." };
+}
 
 function saveFiles(
   node: SnapshotNode,
@@ -67,27 +77,30 @@ export function fileSystemBackup(
   shares: readonly Share[],
   owner: SnapshotOwner,
 ): BackupSource {
-  const files: FileSource = { kind: "files", target: { kind: "fs", name }, fs: name, root: "/", live: "." };
   const excluded = shares.filter(({ fs }) => fs === name).map(({ path }) => dirname(path).slice(1));
   return {
     source: `fs:${name}`,
     definition: { kind: "fs", name },
     // The manager is deleting what is in `_deleting`.
-    save: saveFiles(node, files, [...excluded, "volumes/_deleting"], owner),
+    save: saveFiles(node, fileSystemSource(name), [...excluded, "volumes/_deleting"], owner),
   };
 }
 
 /** @param isServed whether the directory is in use, as opposed to one that an interrupted restore may have filled */
-function restoreInto(
-  directory: CephFsDirectory,
-  restoring: Restoring,
-  isServed = true,
-): Promise<string | null> {
+async function restoreInto(files: FileSource, restoring: Restoring, isServed = true): Promise<string | null> {
   const { work, isNamed, newName, path } = restoring;
   return restoreFiles(restoring, {
     mayCopy: path !== undefined || (isNamed && isServed && newName === undefined),
+    target: files.target,
+    smb: files.smb ?? "none",
+    writable: await writableBytes(work.daemon, work.signal),
     mount: (argv) =>
-      mountedCommand(work.cluster.deps.cephNode, { ...directory, access: "write" }, argv, work.signal),
+      mountedCommand(
+        work.cluster.deps.cephNode,
+        { ...filesIn(files, null), access: "write" },
+        argv,
+        work.signal,
+      ),
   });
 }
 
@@ -100,7 +113,7 @@ export async function restoreFileSystem(
 ): Promise<Outcome> {
   const name = restoring.newName ?? definition.name;
   await ensureFileSystem(name, restoring.work);
-  const directory = await restoreInto({ fs: name, root: "/", directory: "." }, restoring);
+  const directory = await restoreInto(fileSystemSource(name), restoring);
   return directory === null
     ? { skipped: `the file system ${name} already has files` }
     : { to: inside(`fs:${name}`, directory) };
@@ -126,8 +139,8 @@ export async function restoreShare(
     readOnlyUsers: readOnlyUsers.filter(isKnown),
   };
   if (existing === undefined) refuseExposure(services(), settings);
-  const location = existing ?? { name, fs: settings.fs, path: await subvolumePath(settings, work) };
-  const directory = await restoreInto(filesIn(shareSource(location), null), restoring, isServed);
+  const location = existing ?? { ...settings, path: await subvolumePath(settings, work) };
+  const directory = await restoreInto(shareSource(location), restoring, isServed);
   if (directory === null && (isServed || newName !== undefined))
     return { skipped: `the share ${name} already has files` };
   if (!isServed) {

@@ -7,11 +7,13 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import { poolRequest } from "../pools/contract.ts";
 import { createPool } from "../pools/new-pools.ts";
 import { holdsOn, type KnowsHolds } from "../snapshots/holds.ts";
+import { shortage, writableBytes } from "../snapshots/restore-space.ts";
 import { hasImage, type ReachesSources } from "../snapshots/sources.ts";
 import { snapshotStore } from "../snapshots/store.ts";
 import type { DefinitionOf } from "./catalog.ts";
 import { helperCommand } from "./helper.ts";
 import type { BackupSource } from "./make-backup.ts";
+import { shortageError } from "./restore-files.ts";
 import { candidateNames, type Outcome, type Restoring } from "./restoring.ts";
 import { type SnapshotOwner, withSnapshot } from "./source-snapshot.ts";
 import { sampleOf } from "./verify-backup.ts";
@@ -27,6 +29,8 @@ const listTimeoutMs = 120_000;
 const removalTimeoutMs = 3_600_000;
 
 const namespaces = z.array(z.object({ name: z.string() }));
+const poolSettings = z.array(z.object({ name: z.string(), value: z.string() }));
+const measurement = z.object({ shortage: shortage.nullable() });
 const imageRows = z.array(z.object({ image: z.string(), size: z.number(), snapshot: z.string().optional() }));
 
 /** `POOL` or `POOL/NAMESPACE`. */
@@ -100,6 +104,35 @@ function imageBackup(
   };
 }
 
+/** Throws RESTORE_REFUSED if the image, without its holes, does not fit into the pool that would store its data. */
+async function requireSpace({ pool, name }: Image, { work, repository, entry }: Restoring): Promise<void> {
+  const { daemon, cluster, signal } = work;
+  const settings = await CephProgram.own(cluster.deps.cephNode.deps.paths).json(
+    "rbd",
+    ["config", "pool", "list", pool],
+    { signal },
+  );
+  const dataPool = parseAnswer("rbd config pool list", poolSettings, settings).find(
+    (one) => one.name === "rbd_default_data_pool",
+  )?.value;
+  const request = {
+    restic: repository.restic("--no-lock"),
+    snapshot: entry.snapshot,
+    root: entry.path,
+    bytes: entry.bytes,
+    pool: dataPool || pool,
+    writable: await writableBytes(daemon, signal),
+  };
+  let result: unknown;
+  await repository.run(helperCommand("measure-stream", request), {
+    onMessage: (message) => {
+      if (message.message_type === "result") result = message;
+    },
+  });
+  const lack = measurement.parse(result).shortage;
+  if (lack !== null) throw shortageError(lack, { kind: "image", pool, name });
+}
+
 /** The image gets its name only when it is complete, and Ceph refuses a name that is in use. */
 export async function restoreImage(image: Image, restoring: Restoring): Promise<Outcome> {
   const { work, repository, entry, resumed, remember, onMessage } = restoring;
@@ -125,9 +158,10 @@ export async function restoreImage(image: Image, restoring: Restoring): Promise<
     if (await hasImage(node, spec, signal)) continue;
     const remove = () =>
       rbd.text("rbd", ["rm", "--no-progress", partial], { deadlineMs: removalTimeoutMs, signal });
-    await whileRefused(["EBUSY"], remove, { deadlineMs: staleWatchMs, intervalMs: 2_000, signal }).catch(
-      tolerate("ENOENT"),
-    );
+    const wait = { deadlineMs: staleWatchMs, intervalMs: 2_000, signal };
+    const removal = await whileRefused(["EBUSY"], remove, wait).catch(tolerate("ENOENT"));
+    // Ceph reports the space of an unfinished image as free only some time after its removal.
+    if (removal === undefined) await requireSpace(image, restoring);
     const from = repository.restic("--no-lock", "dump", entry.snapshot, entry.path);
     const to = ["rbd", ...adminConnection(node.deps.paths), "import", "--no-progress", "-", partial];
     await repository.run(helperCommand("pipe", { from, to }), { onMessage });

@@ -44,11 +44,22 @@ export const commands: CliCommand[] = [
     .option("--to <name>", "new path or image name (default: the original name with the current time)")
     .option(
       "--in-place",
-      "replace the current data, after taking a snapshot of it; files that do not exist in the restored snapshot are kept",
+      "replace the current data, after taking a snapshot of it; files that do not exist in the restored snapshot are kept, unless you add --delete",
     )
-    .run(({ client, printResult }, target, snapshot, path, { to, inPlace }) =>
+    .option(
+      "--delete",
+      "with --in-place, also delete the files that do not exist in the restored snapshot; the snapshot that is taken first keeps them",
+    )
+    .run(({ client, printResult }, target, snapshot, path, { to, inPlace, delete: deletes }) =>
       printResult<Restored>(
-        client.restoreSnapshot({ target, snapshot, path, to, in_place: inPlace }),
+        client.restoreSnapshot({
+          target,
+          snapshot,
+          path,
+          to,
+          in_place: inPlace,
+          ...(deletes && { delete: true }),
+        }),
         restoredText,
       ),
     ),

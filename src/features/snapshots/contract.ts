@@ -46,6 +46,11 @@ const restoreRequest = z.strictObject({
     .optional()
     .describe("the new path, or the name of the new image (default: beside the original)"),
   in_place: flag("replace the current data, after taking a snapshot of it"),
+  // It has no default, so that a request without it still suits an older member, which refuses unknown fields.
+  delete: z
+    .boolean()
+    .optional()
+    .describe("with in_place, also delete the files that the snapshot lacks (default: false)"),
 });
 export type RestoreRequest = Shape<typeof restoreRequest>;
 
@@ -59,6 +64,8 @@ export interface Restored {
   readonly safety_snapshot: string | null;
   /** Null for an image. */
   readonly files: number | null;
+  /** The number of files that were deleted because the snapshot lacks them. An older member omits it. */
+  readonly deleted?: number;
   /** The first 100 files that were left alone, because a client opened or changed them during the restore. */
   readonly skipped: readonly string[];
   readonly skipped_count: number;
@@ -96,7 +103,7 @@ export const snapshotEndpoints = {
   },
   restoreSnapshot: {
     summary:
-      "Restore files or an image from a snapshot; the job's result: {target, snapshot, restored_to, safety_snapshot, files, skipped, skipped_count}",
+      "Restore files or an image from a snapshot; the job's result: {target, snapshot, restored_to, safety_snapshot, files, deleted, skipped, skipped_count}",
     body: restoreRequest,
   },
   snapshotPolicies: {

@@ -6,6 +6,7 @@ import { snapshotEndpoints } from "./contract.ts";
 import { removePolicy, setPolicy } from "./policies.ts";
 import { restoreJob } from "./restore-job.ts";
 import { planRestore } from "./restore-plan.ts";
+import { writableBytes } from "./restore-space.ts";
 import { Scheduler } from "./scheduler.ts";
 import { createSnapshot, listFiles, listSnapshots, removeSnapshot } from "./snapshots.ts";
 import { policiesOf, policyRow } from "./stored-policies.ts";
@@ -44,8 +45,8 @@ export const feature: Feature<typeof snapshotEndpoints> = {
       await removeSnapshot(cluster, parseTarget(target), removal, signal);
       return { name: removal.name };
     },
-    restoreSnapshot: async (request, { cluster, signal, join }) =>
-      join(restoreJob, await planRestore(cluster, request, signal)),
+    restoreSnapshot: async (request, { daemon, cluster, signal, join }) =>
+      join(restoreJob, await planRestore(cluster, request, await writableBytes(daemon, signal), signal)),
     snapshotPolicies: (_, { cluster }) => {
       const { services } = cluster.document.view();
       return policiesOf(services).flatMap((policy) => policyRow(services, policy) ?? []);

@@ -5,6 +5,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import { jsonIn } from "../../ids/json.ts";
 import { shellWord } from "../../ids/shell-word.ts";
 import { runProgram } from "../../process/run-program.ts";
+import type { WritableBytes } from "./restore-space.ts";
 import type { FileSource, SnapshotNode } from "./sources.ts";
 import { type Target, targetText } from "./target.ts";
 
@@ -20,16 +21,26 @@ interface Copy extends Item {
   readonly temporary: string;
 }
 
+/** What decides whether a restore fits. */
+export interface Measured extends Item {
+  readonly to: string | null;
+  readonly inPlace: boolean;
+  readonly deletes: boolean;
+  readonly writable: WritableBytes;
+}
+
 /** What `snapshot_tasks.py` can do. It documents each action. */
 export type FileTask =
   | { readonly action: "snapshots" }
   | { readonly action: "create" | "remove"; readonly snapshot: string }
   | ({ readonly action: "browse" } & Item)
-  | ({ readonly action: "inspect"; readonly to: string | null } & Item)
+  | ({ readonly action: "inspect" } & Measured)
+  | ({ readonly action: "measure"; readonly temporary: string } & Measured)
   | ({ readonly action: "stage" | "publish" | "discard" } & Copy)
   | ({
       readonly action: "replace";
       readonly safety: string;
+      readonly deletes: boolean;
       readonly openList: string;
       readonly temporary: string;
     } & Item);
@@ -49,6 +60,7 @@ const accessFor: Readonly<Record<FileTask["action"], MountAccess>> = {
   snapshots: "read",
   browse: "read",
   inspect: "read",
+  measure: "read",
   create: "snapshot",
   remove: "snapshot",
   stage: "write",
@@ -58,6 +70,7 @@ const accessFor: Readonly<Record<FileTask["action"], MountAccess>> = {
 };
 
 const errorCode = z.enum([
+  "USAGE",
   "NOT_FOUND",
   "NAME_TAKEN",
   "SNAPSHOT_LIMIT",
@@ -89,7 +102,7 @@ export function taskError(
 /** Runs a task on a private mount, and returns its result. Throws CEPHFS_MOUNT_FAILED, and the task's own errors. */
 export async function runFileTask(
   node: SnapshotNode,
-  { target, fs, root, live }: FileSource,
+  { target, fs, root, live, smb = "none" }: FileSource,
   task: FileTask,
   { signal, deadlineMs = 120_000, onProgress }: FileTaskOptions,
 ): Promise<unknown> {
@@ -101,7 +114,7 @@ export async function runFileTask(
     deadlineMs,
     signal,
     env: { ...python.env, ...env },
-    input: JSON.stringify({ ...task, live }),
+    input: JSON.stringify({ ...task, live, smb }),
     onLine: (line, stream) => {
       const message: Message = (stream === "stdout" && messageSchema.safeParse(jsonIn(line)).data) || {};
       if (message.progress !== undefined) onProgress?.(message.progress);

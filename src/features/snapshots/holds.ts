@@ -13,7 +13,7 @@ const holdSchema = z.object({
   /** The restored file or directory. If it is empty, the whole target is restored. */
   path: z.string().default(""),
   member: z.custom<PeerId>(isPeerId),
-  /** The rollback of an image has failed halfway. The entry stays until the user has dealt with that. */
+  /** The restore in place has stopped halfway. The entry stays until the user has dealt with that. */
   failed: z.boolean().default(false),
 });
 /** An unfinished restore. */

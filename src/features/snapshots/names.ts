@@ -52,7 +52,7 @@ export const filePath = z
     "must not contain .. or .snap; write the path relative to the root of the share",
   )
   .refine(
-    (path) => path.split("/").every((name) => byteLength(name) <= longestName),
+    (path) => path.split(/[/\\]/).every((name) => byteLength(name) <= longestName),
     `must not contain a name of more than ${longestName} bytes`,
   );
 
@@ -66,7 +66,8 @@ export function restoredPath(path: string, isDirectory: boolean, ms: number): st
   const extension = isDirectory ? "" : (/(?<=.)(?:\.tar)?\.[^. ]{1,10}$/.exec(name)?.[0] ?? "");
   const ending = ` (${label})${extension}`;
   const stem = [...name.slice(0, name.length - extension.length)];
-  while (byteLength(stem.join("") + ending) > longestName) stem.pop();
+  // The name of a resource fork is two bytes longer.
+  while (byteLength(`._${stem.join("")}${ending}`) > longestName) stem.pop();
   return `${path.slice(0, at)}${stem.join("")}${ending}`;
 }
 

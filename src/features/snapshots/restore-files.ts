@@ -6,6 +6,7 @@ import { writeIfChanged } from "../../ceph/config/write-conf.ts";
 import { formatBytes } from "../../ids/byte-size.ts";
 import { counted } from "../../ids/counted.ts";
 import { type FileTask, runFileTask } from "./file-task.ts";
+import { type MeasuredSpace, measuredSpace, type WritableBytes } from "./restore-space.ts";
 import { copyTimeoutMs, type Outcome, type RestoreWork } from "./restore-work.ts";
 import type { FileSource } from "./sources.ts";
 
@@ -13,11 +14,17 @@ interface Files {
   readonly snapshot: string;
   readonly path: string;
   readonly bytes: number | null;
+  readonly deletes?: boolean | undefined;
 }
 
 const openFilesPollMs = 1_000;
 
-const copied = z.object({ files: z.number(), skipped: z.array(z.string()), skippedCount: z.number() });
+const copied = z.object({
+  files: z.number(),
+  deleted: z.number(),
+  skipped: z.array(z.string()),
+  skippedCount: z.number(),
+});
 
 async function copy(
   source: FileSource,
@@ -31,11 +38,26 @@ async function copy(
     onProgress: ({ files, bytes }) =>
       work.report(
         5 + Math.floor(90 * Math.min(1, total ? bytes / total : 0)),
-        `restored ${counted(files, "file")} (${formatBytes(bytes)})`,
+        files + bytes === 0 && task.action === "replace" && task.deletes
+          ? "deleting the files that the snapshot lacks"
+          : `restored ${counted(files, "file")} (${formatBytes(bytes)})`,
       ),
   });
-  const { files, skipped, skippedCount } = copied.parse(result);
-  return { files, skipped, skipped_count: skippedCount };
+  const { files, deleted, skipped, skippedCount } = copied.parse(result);
+  return { files, deleted, skipped, skipped_count: skippedCount };
+}
+
+/** Measures a restore to the path `to`, or in place if that is null. */
+export async function measureFiles(
+  source: FileSource,
+  { snapshot, path, deletes = false }: Files,
+  to: string | null,
+  writable: WritableBytes,
+  { node, id, signal }: RestoreWork,
+): Promise<MeasuredSpace> {
+  const task = { snapshot, path, to, inPlace: to === null, deletes, writable, temporary: id };
+  const options = { signal, deadlineMs: copyTimeoutMs };
+  return measuredSpace.parse(await runFileTask(node, source, { action: "measure", ...task }, options));
 }
 
 /** Copies files to a new path, which appears only when the copy is complete. The checkpoint lies before the rename. */
@@ -47,7 +69,7 @@ export async function restoreFilesTo(
 ): Promise<Outcome> {
   const task = { snapshot, path, to, temporary: work.id };
   const outcome = work.checkpoint.isPassed
-    ? { files: null, skipped: [], skipped_count: 0 }
+    ? { files: null, deleted: 0, skipped: [], skipped_count: 0 }
     : await copy(source, { action: "stage", ...task }, bytes, work);
   work.checkpoint.pass();
   await runFileTask(work.node, source, { action: "publish", ...task }, { signal: work.signal });
@@ -71,7 +93,7 @@ export async function discardFiles(
  */
 export async function restoreFilesInPlace(
   source: FileSource,
-  { snapshot, path, bytes }: Files,
+  { snapshot, path, bytes, deletes = false }: Files,
   safety: string,
   openFiles: () => Promise<string[]>,
   work: RestoreWork,
@@ -90,7 +112,7 @@ export async function restoreFilesInPlace(
   try {
     return await copy(
       source,
-      { action: "replace", snapshot, path, safety, openList, temporary: work.id },
+      { action: "replace", snapshot, path, safety, deletes, openList, temporary: work.id },
       bytes,
       work,
     );

@@ -6,6 +6,7 @@ import { whileRefused } from "../../ceph/command/while-refused.ts";
 import { isRefusal, tolerate } from "../../ceph/command/words.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { runProgram } from "../../process/run-program.ts";
+import type { MeasuredSpace, WritableBytes } from "./restore-space.ts";
 import { copyTimeoutMs, type RestoreWork } from "./restore-work.ts";
 import { hasImage, type ImageSource, type SnapshotNode } from "./sources.ts";
 
@@ -13,7 +14,11 @@ import { hasImage, type ImageSource, type SnapshotNode } from "./sources.ts";
 const staleWatchMs = 60_000;
 
 const watchersSchema = z.object({ watchers: z.array(z.object({ address: z.string() })) });
-const infoSchema = z.object({ data_pool: z.string().optional(), parent: z.object({}).optional() });
+const infoSchema = z.object({
+  size: z.number(),
+  data_pool: z.string().optional(),
+  parent: z.object({}).optional(),
+});
 
 /** A client caches the image's blocks, and would corrupt its file system if they changed. Throws RESTORE_REFUSED. */
 export async function refuseMappedImage(
@@ -86,11 +91,44 @@ export async function discardImage(source: ImageSource, work: RestoreWork): Prom
   );
 }
 
+/** Measures the copy that `restoreImageTo` would create. */
+export async function measureImage(
+  source: ImageSource,
+  snapshot: string,
+  writable: WritableBytes,
+  work: RestoreWork,
+): Promise<MeasuredSpace> {
+  const { node, signal } = work;
+  const from = `${source.pool}/${source.name}@${snapshot}`;
+  const { size, data_pool: pool = source.pool } = await imageInfo(from, work);
+  const free = writable[pool] ?? Infinity;
+  if (size <= free) return { shortage: null, extra: 0 };
+  let needed = 0;
+  // Unlike `rbd du`, this includes the data of a clone's parents. Each line has an offset, a length and a type.
+  await runProgram(
+    "setpriv",
+    ["--pdeathsig", "KILL", "rbd", ...adminConnection(node.deps.paths), "diff", from],
+    {
+      deadlineMs: copyTimeoutMs,
+      signal,
+      onLine: (line) => {
+        needed += Number(/^\d+\s+(\d+)\s+data\b/.exec(line)?.[1] ?? 0);
+      },
+    },
+  );
+  // The unfinished copy of an earlier run is removed first, but Ceph reports its space as free only later.
+  const isResumed = await hasImage(node, unfinishedImage(source, work), signal);
+  return { shortage: needed <= free || isResumed ? null : { limit: "pool", pool, free, needed }, extra: 0 };
+}
+
+async function imageInfo(spec: string, { node, signal }: RestoreWork): Promise<z.output<typeof infoSchema>> {
+  const answer = await CephProgram.own(node.deps.paths).json("rbd", ["info", spec], { signal });
+  return parseAnswer("rbd info", infoSchema, answer);
+}
+
 /** Creates an independent, sparse copy of a snapshot. A mere clone would keep the snapshot from being freed. */
 async function copySnapshot(from: string, to: string, work: RestoreWork): Promise<void> {
-  const { node, signal } = work;
-  const rbd = CephProgram.own(node.deps.paths);
-  const info = parseAnswer("rbd info", infoSchema, await rbd.json("rbd", ["info", from], { signal }));
+  const info = await imageInfo(from, work);
   const dataPool = info.data_pool === undefined ? [] : [`--data-pool=${info.data_pool}`];
   const step = "copying the snapshot";
   if (info.parent === undefined) return runWithProgress(["cp", ...dataPool, from, to], step, work);

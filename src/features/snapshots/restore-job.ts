@@ -18,9 +18,10 @@ import {
   type KnowsHolds,
   refuseSecondRestore,
 } from "./holds.ts";
-import { discardFiles, restoreFilesInPlace, restoreFilesTo } from "./restore-files.ts";
-import { discardImage, restoreImageTo, rollBackImage, untilUnmapped } from "./restore-image.ts";
-import { contains, openFilesOf, type RestorePlan, refuseOpenFiles, restorePlan } from "./restore-plan.ts";
+import { discardFiles, measureFiles, restoreFilesInPlace, restoreFilesTo } from "./restore-files.ts";
+import { discardImage, measureImage, restoreImageTo, rollBackImage, untilUnmapped } from "./restore-image.ts";
+import { covers, openFilesOf, type RestorePlan, refuseOpenFiles, restorePlan } from "./restore-plan.ts";
+import { refuseShortage, type WritableBytes, writableBytes } from "./restore-space.ts";
 import type { Outcome, RestoreWork } from "./restore-work.ts";
 import { type ReachesSources, resolveSource, type Source } from "./sources.ts";
 import { snapshotStore } from "./store.ts";
@@ -30,7 +31,7 @@ const cancelPollMs = 500;
 const heartbeatMs = 60_000;
 /** After a longer interruption, users may have gone back to work, and a restore in place would undo that work. */
 const longestPauseMs = 15 * 60_000;
-const wholeImage: Outcome = { files: null, skipped: [], skipped_count: 0 };
+const wholeImage: Outcome = { files: null, deleted: 0, skipped: [], skipped_count: 0 };
 
 const memorySchema = z.object({ aliveAt: z.number(), isPassed: z.boolean() });
 
@@ -39,7 +40,8 @@ export const restoreJob = defineJob({
   request: restorePlan,
   needs: "ceph",
   cancellable: true,
-  run: (plan, { cluster, ...tools }) => runRestore(cluster, plan, tools),
+  run: (plan, { cluster, daemon, ...tools }) =>
+    runRestore(cluster, plan, tools, () => writableBytes(daemon, tools.signal)),
 });
 
 type Restorer = ReachesSources &
@@ -54,6 +56,7 @@ export async function runRestore(
   cluster: Restorer,
   plan: RestorePlan,
   { id, signal, memory, remember, report, isCancelled }: JobTools,
+  readWritable: () => Promise<WritableBytes>,
 ): Promise<Restored> {
   const { snapshot, mode } = plan;
   const target = parseTarget(plan.target);
@@ -102,10 +105,18 @@ export async function runRestore(
     cluster.document.setService(holdKey(id), hold);
     beat();
     const source = await resolveSource(cluster, target, signal);
+    const requireSpace = async (): Promise<void> => {
+      if (plan.isMeasured || checkpoint.isPassed) return;
+      report(2, "checking that the restore fits");
+      const space = await (source.kind === "files"
+        ? measureFiles(source, plan, "to" in mode ? mode.to : null, await readWritable(), work)
+        : measureImage(source, snapshot, await readWritable(), work));
+      refuseShortage(space, source.target, safety !== null);
+    };
     const outcome = await ("to" in mode
-      ? restoreCopy(cluster, source, plan, mode.to, work, signal)
-      : restoreInPlace(cluster, source, plan, mode.safety, work));
-    if (safety !== null) dropStoppedHolds(cluster, target, ({ path }) => contains(plan.path, path));
+      ? restoreCopy(cluster, source, plan, mode.to, { ...work, requireSpace }, signal)
+      : requireSpace().then(() => restoreInPlace(cluster, source, plan, mode.safety, work)));
+    if (safety !== null) dropStoppedHolds(cluster, target, ({ path }) => covers(source, plan.path, path));
     const place = "to" in mode ? mode.to : source.kind === "image" ? source.name : plan.path;
     const restoredTo = source.kind === "image" ? `${source.pool}/${place}` : place;
     return { target: plan.target, snapshot, restored_to: restoredTo, safety_snapshot: safety, ...outcome };
@@ -114,8 +125,7 @@ export async function runRestore(
       ? new MicrocephError("CANCELLED", "the restore was cancelled")
       : error;
     if (safety === null || !checkpoint.isPassed) throw failure;
-    // Each file is whole, but an image that is half rolled back is unusable.
-    isTorn = target.kind === "image" && !isSuperseded;
+    isTorn = !isSuperseded;
     throw partlyRestored(failure, plan, safety);
   } finally {
     timers.forEach(clearInterval);
@@ -138,10 +148,11 @@ async function restoreCopy(
   source: Source,
   plan: RestorePlan,
   to: string,
-  work: RestoreWork,
+  work: RestoreWork & { requireSpace(): Promise<void> },
   stopping: AbortSignal,
 ): Promise<Outcome> {
   try {
+    await work.requireSpace();
     work.report(5, "copying the snapshot");
     if (source.kind === "files") return await restoreFilesTo(source, plan, to, work);
     await restoreImageTo(source, plan.snapshot, to, work);

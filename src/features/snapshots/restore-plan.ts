@@ -1,25 +1,25 @@
 import { z } from "zod";
 import type { Shape } from "../../api/contract/shape.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import { formatBytes } from "../../ids/byte-size.ts";
 import type { CallsMembers, HasClocks, KnowsMembers } from "../../node/member/member-roles.ts";
 import { findShare, sharesOf } from "../shares/stored-shares.ts";
-import { readSubvolume, sharesDirectory } from "../shares/subvolumes.ts";
+import { sharesDirectory } from "../shares/subvolumes.ts";
 import { filesOpenForWriting } from "../smb/open-files.ts";
 import type { RestoreRequest } from "./contract.ts";
 import { runFileTask } from "./file-task.ts";
 import { type KnowsHolds, refuseSecondRestore } from "./holds.ts";
 import { namePrefixes, restoredImageName, restoredPath } from "./names.ts";
 import { refuseMappedImage } from "./restore-image.ts";
+import { measuredSpace, refuseShortage, type WritableBytes } from "./restore-space.ts";
 import { timeInName } from "./retention.ts";
 import { describedEntry, requireSnapshot } from "./snapshots.ts";
 import {
-  cephOf,
   type FileSource,
   hasImage,
   type ImageSource,
   type ReachesSources,
   resolveSource,
+  type Source,
 } from "./sources.ts";
 import { parseTarget, rbdName, snapshotTarget, targetText } from "./target.ts";
 
@@ -29,6 +29,10 @@ export const restorePlan = z.object({
   snapshot: z.string(),
   path: z.string(),
   mode: z.union([z.object({ to: z.string() }), z.object({ safety: z.string() })]),
+  /** Whether a restore in place deletes the files that the snapshot lacks. */
+  deletes: z.boolean().optional(),
+  /** True if the restore is known to fit. Otherwise the job measures it before it changes anything. */
+  isMeasured: z.boolean().optional(),
   /** Roughly how much there is to copy; null if that is not known. */
   bytes: z.number().nullable(),
   /** Milliseconds since the epoch. */
@@ -37,34 +41,42 @@ export const restorePlan = z.object({
 export type RestorePlan = Shape<typeof restorePlan>;
 
 type Planner = ReachesSources & KnowsHolds & HasClocks & KnowsMembers & CallsMembers;
-type Details = Pick<RestorePlan, "bytes"> & { readonly to: string };
+type Details = Pick<RestorePlan, "path" | "bytes" | "isMeasured"> & { readonly to: string };
+
+const inspection = describedEntry.extend({
+  path: z.string(),
+  to: z.string().nullable(),
+  space: measuredSpace.nullable(),
+});
 
 /** Checks a request before anything is changed. Throws USAGE, NOT_FOUND, NAME_TAKEN, RESTORE_REFUSED. */
 export async function planRestore(
   cluster: Planner,
   request: RestoreRequest,
+  writable: WritableBytes,
   signal: AbortSignal,
 ): Promise<RestorePlan> {
-  const { snapshot, path, in_place: inPlace } = request;
+  const { snapshot, in_place: inPlace, delete: deletes = false } = request;
+  if (deletes && !inPlace) throw new MicrocephError("USAGE", "--delete works only with --in-place");
   if (inPlace && request.to !== undefined)
     throw new MicrocephError("USAGE", "--in-place and --to cannot be used together");
   if (request.to === "") throw new MicrocephError("USAGE", "--to must be a new path or image name");
   const source = await resolveSource(cluster, parseTarget(request.target), signal);
   const names = await requireSnapshot(cluster.deps.cephNode, source, snapshot, signal);
-  const { to, bytes } =
-    source.kind === "files"
-      ? await planFiles(cluster, source, request, signal)
-      : await planImage(cluster, source, request, signal);
   if (inPlace) refuseSecondRestore(cluster, source.target);
+  const { to, ...details } =
+    source.kind === "files"
+      ? await planFiles(cluster, source, request, writable, signal)
+      : await planImage(cluster, source, request, signal);
   // An older snapshot of the same name would not have the data that is about to be replaced.
   let safety = `${namePrefixes.restore}${timeInName(cluster.deps.now())}`;
   while (names.includes(safety)) safety += "_";
   return {
     target: targetText(source.target),
     snapshot,
-    path,
+    ...details,
     mode: inPlace ? { safety } : { to },
-    bytes,
+    deletes,
     plannedAt: cluster.deps.now(),
   };
 }
@@ -78,6 +90,8 @@ async function planImage(
   const node = cluster.deps.cephNode;
   if (request.path !== "")
     throw new MicrocephError("USAGE", "an image can only be restored as a whole, so omit the path");
+  if (request.delete)
+    throw new MicrocephError("USAGE", "an image is always restored as a whole, so omit --delete");
   const to = request.to ?? restoredImageName(source.name, cluster.deps.now());
   if (!rbdName.safeParse(to).success) {
     throw new MicrocephError(
@@ -91,50 +105,38 @@ async function planImage(
       hint: "Choose another name with --to.",
     });
   }
-  return { to, bytes: null };
+  // A rollback shares its blocks with the snapshot.
+  return { path: "", to, bytes: null, isMeasured: request.in_place };
 }
 
 async function planFiles(
   cluster: Planner,
   source: FileSource,
   request: RestoreRequest,
+  writable: WritableBytes,
   signal: AbortSignal,
 ): Promise<Details> {
-  const { snapshot, path, in_place: inPlace } = request;
-  const task = { action: "inspect", snapshot, path, to: request.to ?? null } as const;
-  const { type, bytes } = describedEntry.parse(
+  const { snapshot, in_place: inPlace, delete: deletes = false } = request;
+  const typed = { path: request.path, to: request.to ?? null };
+  const task = { action: "inspect", snapshot, ...typed, inPlace, deletes, writable } as const;
+  const { type, bytes, path, space, ...found } = inspection.parse(
     await runFileTask(cluster.deps.cephNode, source, task, { signal }),
   );
-  const to = request.to ?? restoredPath(path, type === "directory", cluster.deps.now());
+  const to = found.to ?? restoredPath(path, type === "directory", cluster.deps.now());
   if (source.target.kind === "fs") refuseShareFiles(cluster, source, inPlace ? path : to);
   else if (inPlace) await refuseOpenFiles(cluster, source, path, signal);
-  else await refuseOverQuota(cluster, source, bytes ?? 0, signal);
-  return { to, bytes };
+  if (space !== null) refuseShortage(space, source.target, inPlace);
+  return { path, to, bytes, isMeasured: space !== null };
 }
 
-/** A copy that runs into the quota would make the clients' writes fail too. */
-async function refuseOverQuota(
-  cluster: ReachesSources,
-  { target }: FileSource,
-  bytes: number,
-  signal: AbortSignal,
-): Promise<void> {
-  const share = findShare(cluster.document.view().services, target.name);
-  if (!share?.quotaBytes) return;
-  const subvolume = await readSubvolume(cephOf(cluster.deps.cephNode), share, { deadlineMs: 30_000, signal });
-  const free = Math.max(0, share.quotaBytes - (subvolume?.usedBytes ?? 0));
-  if (bytes <= free) return;
-  throw new MicrocephError(
-    "RESTORE_REFUSED",
-    `the copy needs about ${formatBytes(bytes)}, but the quota of ${share.name} leaves only ${formatBytes(free)}`,
-    {
-      hint: "Raise the quota with `microceph share set NAME --quota SIZE`, restore a smaller part, or use --in-place.",
-    },
-  );
-}
-
-export function contains(directory: string, path: string): boolean {
+function contains(directory: string, path: string): boolean {
   return directory === "" || `${path}/`.startsWith(`${directory}/`);
+}
+
+/** Whether a restore of `restored` includes `path`. SMB clients may have changed the case of either since the snapshot. */
+export function covers(source: Source, restored: string, path: string): boolean {
+  const ignoresCase = source.kind === "files" && (source.smb ?? "none") !== "none";
+  return ignoresCase ? contains(restored.toLowerCase(), path.toLowerCase()) : contains(restored, path);
 }
 
 /** A restore of a file system would bypass the checks for open files, and overwrite the shares' own metadata. */
@@ -151,7 +153,7 @@ function refuseShareFiles(cluster: ReachesSources, { fs }: FileSource, written: 
   );
 }
 
-/** The files of a share that SMB clients have open for writing. */
+/** The files of a share that SMB clients have open for writing. An open stream or resource fork counts as its file. */
 export async function openFilesOf(
   cluster: KnowsMembers & CallsMembers,
   { target }: FileSource,
@@ -159,7 +161,10 @@ export async function openFilesOf(
 ): Promise<string[]> {
   const share =
     target.kind === "share" ? findShare(cluster.document.view().services, target.name) : undefined;
-  return share?.smb ? filesOpenForWriting(cluster, share.path, signal) : [];
+  const open = share?.smb ? await filesOpenForWriting(cluster, share.path, signal) : [];
+  // Samba lists a stream as FILE:STREAM:$DATA.
+  const files = open.map((name) => name.replace(/:[^/]*$/, ""));
+  return [...new Set(files.flatMap((file) => [file, file.replace(/(?<=^|\/)\._(?=[^/]+$)/, "")]))];
 }
 
 /** A client that has a replaced file open would go on writing to the old file, and lose its work. Throws RESTORE_REFUSED. */
@@ -169,7 +174,7 @@ export async function refuseOpenFiles(
   path: string,
   signal: AbortSignal,
 ): Promise<void> {
-  const open = (await openFilesOf(cluster, source, signal)).filter((file) => contains(path, file));
+  const open = (await openFilesOf(cluster, source, signal)).filter((file) => covers(source, path, file));
   if (open.length === 0) return;
   const more = open.length > 3 ? ` and ${open.length - 3} more` : "";
   throw new MicrocephError(

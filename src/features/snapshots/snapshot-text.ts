@@ -54,12 +54,13 @@ export function restoredText(restored: Restored): string {
   const unlisted = restored.skipped_count - skipped.length;
   return [
     `Restored ${what} to ${place}.`,
+    ...(restored.deleted ? [`Deleted ${counted(restored.deleted, "file")} that the snapshot lacks.`] : []),
     ...(safety === null
       ? []
       : [`The snapshot ${safety} has the data that was replaced, and is kept until you remove it.`]),
     ...(skipped.length === 0
       ? []
-      : ["These files were not restored, because a client opened or changed them during the restore:"]),
+      : ["These files were left as they are, because a client opened or changed them during the restore:"]),
     ...skipped.map((path) => `  ${path}`),
     ...(unlisted > 0 ? [`  and ${unlisted} more`] : []),
   ]

@@ -5,108 +5,102 @@ from __future__ import annotations
 import os
 import stat
 from collections.abc import Callable
-from typing import NamedTuple
 
-from snapshot_entries import Entry, copy_metadata, create_copy, is_identical
-from snapshot_paths import Refusal, is_directory, opened, remove_tree, status_of, walked
+from snapshot_entries import CopyEvents, Entry, copy_metadata, create_copy, is_identical
+from snapshot_guard import Guard
+from snapshot_names import Match, Naming
+from snapshot_pairs import Live, fork_of, pair
+from snapshot_paths import Refusal, is_directory, opened, remove_tree, walked
 
-TEMPORARY_PREFIX = ".microceph-restore-"
-MOST_LISTED = 100
 
-
-class Guard(NamedTuple):
-    """The checks before each change of a current file."""
-
-    # Raises if a snapshot that the restore depends on is gone.
-    require_snapshots: Callable[[], None]
-    # Whether a client has the file at this path open for writing.
-    is_open: Callable[[str], bool]
+class ChangedByClient(Exception):
+    """A client has the file open, or has changed it since the restore began."""
 
 
 class TreeCopy:
-    """One run of a restore. It never deletes an entry that the snapshot lacks."""
+    """One run of a restore. It keeps the entries that the snapshot lacks."""
 
-    def __init__(self, temporary: str, on_progress: Callable[[int, int], None], guard: Guard | None) -> None:
+    def __init__(
+        self, naming: Naming, temporary: str, on_progress: Callable[[int, int], None], guard: Guard | None
+    ) -> None:
         """`guard` is given for a restore in place."""
         self.files = 0
-        self.skipped: list[str] = []
-        self.skipped_count = 0
         self._bytes = 0
+        self._skips = 0
+        self._naming = naming
         self._temporary = temporary
         self._on_progress = on_progress
         self._guard = guard
-        # The restored path of each inode that has several names, relative to `_top`.
+        # The restored path of each inode that has several names.
         self._links: dict[int, tuple[str, ...]] = {}
-        self._top = -1
+        self._top = Live(-1, None, ())
 
-    def run(self, source: Entry, target: Entry, before: int | None) -> None:
-        """`before` is the target's directory in the snapshot that was taken before a restore in place."""
-        self._top = target.directory
-        remove_tree(target.directory, self._temporary)
-        self._copy(source, target, before, (target.name,))
+    def run(self, source: Entry, live: Live, match: Match) -> None:
+        self._top = live
+        remove_tree(live.descriptor, self._temporary)
+        self._restore(source, live, match)
 
-    def _copy(self, source: Entry, target: Entry, before: int | None, path: tuple[str, ...]) -> None:
+    def _restore(self, source: Entry, live: Live, match: Match) -> None:
+        """Restores an entry under its current name, and gives it the snapshot's spelling last."""
+        skips = self._skips
         try:
             status = os.stat(source.name, dir_fd=source.directory, follow_symlinks=False)
             if stat.S_ISDIR(status.st_mode):
-                self._copy_directory(source, status, target, before, path)
+                self._copy_directory(source, status, live, match.current)
             else:
-                self._copy_file(source, status, target, before, path)
+                self._require_forks_unchanged(source, live, match)
+                self._copy_file(source, status, live, match.current)
+            # A client may be working in the directory.
+            name = match.name if self._skips == skips else match.current
+            self._copy_fork(source, live, name)
+            if name != match.current:
+                self._respell(live, match)
+            for twin in match.twins:
+                self._remove_twin(live, twin)
+            self.files += not stat.S_ISDIR(status.st_mode)
+            self._count(0)
+        except ChangedByClient:
+            self._skips += 1
+            if self._guard is not None:
+                self._guard.skip(live, match.current)
         except OSError as error:
-            name = os.path.normpath("/".join(path))
-            raise Refusal("RESTORE_FAILED", f"could not restore {name}: {error.strerror or error}") from error
+            path = live.path_of(match.name)
+            raise Refusal("RESTORE_FAILED", f"could not restore {path}: {error.strerror or error}") from error
 
-    def _copy_directory(
-        self, source: Entry, status: os.stat_result, target: Entry, before: int | None, path: tuple[str, ...]
-    ) -> None:
-        present = target.status()
+    def _copy_directory(self, source: Entry, status: os.stat_result, live: Live, name: str) -> None:
+        present = live.entry(name).status()
         if not is_directory(present):
             if present is not None:
-                move_aside(target)
-            os.mkdir(target.name, 0o700, dir_fd=target.directory)
-        with opened(*source) as reader, opened(*target) as writer, walked(before, [target.name]) as earlier:
-            remove_tree(writer, self._temporary)
-            for name in sorted(os.listdir(reader)):
-                if not name.startswith(TEMPORARY_PREFIX):
-                    self._copy(Entry(reader, name), Entry(writer, name), earlier, (*path, name))
+                self._move_aside(live, name)
+            os.mkdir(name, 0o700, dir_fd=live.descriptor)
+        with opened(*source) as reader, live.child(name) as child:
+            remove_tree(child.descriptor, self._temporary)
+            for match in pair(self._naming, reader, child.descriptor)[0]:
+                self._restore(Entry(reader, match.name), child, match)
             if self._guard is not None:
                 self._guard.require_snapshots()
-            copy_metadata(Entry(reader, "."), status, Entry(writer, "."), writer)
+            copy_metadata(Entry(reader, "."), status, child.entry("."), child.descriptor)
 
-    def _copy_file(
-        self, source: Entry, status: os.stat_result, target: Entry, before: int | None, path: tuple[str, ...]
-    ) -> None:
+    def _copy_file(self, source: Entry, status: os.stat_result, live: Live, name: str) -> None:
+        target = live.entry(name)
         first = self._links.get(status.st_ino) if status.st_nlink > 1 else None
-        with walked(None if first is None else self._top, (first or ())[:-1]) as directory:
+        parents = (first or ())[len(self._top.path) : -1]
+        with walked(None if first is None else self._top.descriptor, parents) as directory:
             original = None if first is None or directory is None else Entry(directory, first[-1])
             is_current = is_identical(source, status, target) if original is None else is_same_inode(original, target)
             if original is not None or is_current:
                 self._count(status.st_size)
-            name = os.path.normpath("/".join(path))
-            if not is_current and not self._replace(source, status, target, before, original, name):
-                self.skipped_count += 1
-                if len(self.skipped) < MOST_LISTED:
-                    self.skipped.append(name)
-                return
+            if not is_current:
+                self._replace(source, status, live, name, original)
         if status.st_nlink > 1:
-            self._links.setdefault(status.st_ino, path)
-        self.files += 1
-        self._count(0)
+            self._links.setdefault(status.st_ino, (*live.path, name))
 
-    def _replace(
-        self,
-        source: Entry,
-        status: os.stat_result,
-        target: Entry,
-        before: int | None,
-        original: Entry | None,
-        path: str,
-    ) -> bool:
-        """Returns False if a client has the target open, or has changed it since the restore began."""
-        temporary = Entry(target.directory, self._temporary)
+    def _replace(self, source: Entry, status: os.stat_result, live: Live, name: str, original: Entry | None) -> None:
+        temporary = live.entry(self._temporary)
         try:
             if original is None:
-                create_copy(source, status, temporary, self._count)
+                # If the quota cannot hold both versions, the current one goes first. The safety snapshot has it.
+                create_copy(source, status, temporary, CopyEvents(self._count, lambda: self._unlink(live, name)))
             else:
                 os.link(
                     original.name,
@@ -115,32 +109,77 @@ class TreeCopy:
                     dst_dir_fd=temporary.directory,
                     follow_symlinks=False,
                 )
-            if self._guard is not None:
-                self._guard.require_snapshots()
-            if is_directory(target.status()):
-                move_aside(target)
-            elif self._guard is not None and (not is_saved(target, before) or self._guard.is_open(path)):
-                return False
-            rename(temporary, target)
-            return True
+            if is_directory(live.entry(name).status()):
+                self._move_aside(live, name)
+            self._require_unchanged(live, name)
+            rename(temporary, live.entry(name))
         finally:
             remove_tree(*temporary)
+
+    def _require_unchanged(self, live: Live, name: str) -> None:
+        if self._guard is not None and not self._guard.may_change(live, name):
+            raise ChangedByClient
+
+    def _unlink(self, live: Live, name: str) -> None:
+        status = live.entry(name).status()
+        if status is not None and not is_directory(status):
+            self._require_unchanged(live, name)
+            os.unlink(name, dir_fd=live.descriptor)
+
+    def _require_forks_unchanged(self, source: Entry, live: Live, match: Match) -> None:
+        """A file and its resource fork are restored together or not at all."""
+        stored = fork_of(self._naming, source)
+        status = None if stored is None else stored.status()
+        for name in {match.name, match.current}:
+            fork = fork_of(self._naming, live.entry(name))
+            if fork is not None and (stored is None or status is None or not is_identical(stored, status, fork)):
+                self._require_unchanged(live, fork.name)
+
+    def _copy_fork(self, source: Entry, live: Live, name: str) -> None:
+        """A resource fork that the snapshot lacks is deleted, because it would become a part of the restored file."""
+        fork_name, stored = self._naming.fork_name(name), fork_of(self._naming, source)
+        status = None if stored is None else stored.status()
+        if fork_name is not None and stored is not None and status is not None:
+            self._copy_file(stored, status, live, fork_name)
+        elif fork_name is not None:
+            self._unlink(live, fork_name)
+
+    def _respell(self, live: Live, match: Match) -> None:
+        is_open = self._guard is not None and self._guard.is_open(live.path_of(match.current))
+        if is_open or live.entry(match.name).status() is not None:
+            raise ChangedByClient
+        fork = fork_of(self._naming, live.entry(match.current))
+        if fork is not None:
+            self._unlink(live, fork.name)
+        rename(live.entry(match.current), live.entry(match.name))
+        old, new = (*live.path, match.current), (*live.path, match.name)
+        self._links = {
+            inode: new + path[len(old) :] if path[: len(old)] == old else path for inode, path in self._links.items()
+        }
+
+    def _remove_twin(self, live: Live, name: str) -> None:
+        """Clients would get the twin instead of the restored entry, depending on how they spell the name."""
+        if is_directory(live.entry(name).status()):
+            self._move_aside(live, name)
+        elif self._guard is not None:
+            self._guard.unlink(live, name)
+
+    def _move_aside(self, live: Live, name: str) -> None:
+        """Renames an entry that is in the way of another type of entry, to a name that is not taken."""
+        taken = {self._naming.key(one) for one in os.listdir(live.descriptor)}
+        stem = os.fsencode(name)[:230].decode(errors="ignore")
+        aside, number = f"{stem} (replaced)", 1
+        while any(self._naming.key(one) in taken for one in (aside, self._naming.fork_name(aside) or aside)):
+            number += 1
+            aside = f"{stem} (replaced {number})"
+        fork, fork_name = fork_of(self._naming, live.entry(name)), self._naming.fork_name(aside)
+        rename(live.entry(name), live.entry(aside))
+        if fork is not None and fork_name is not None:
+            rename(fork, live.entry(fork_name))
 
     def _count(self, more_bytes: int) -> None:
         self._bytes += more_bytes
         self._on_progress(self.files, self._bytes)
-
-
-def is_saved(entry: Entry, before: int | None) -> bool:
-    """Whether replacing an entry loses nothing, because the directory `before` has the same entry."""
-    present, saved = entry.status(), status_of(before, entry.name)
-    if present is None:
-        return True
-    if before is None or saved is None or not is_identical(Entry(before, entry.name), saved, entry):
-        return False
-    # The comparison may have taken a while.
-    latest = entry.status()
-    return latest is not None and latest.st_ctime_ns == present.st_ctime_ns
 
 
 def is_same_inode(first: Entry, second: Entry) -> bool:
@@ -150,13 +189,3 @@ def is_same_inode(first: Entry, second: Entry) -> bool:
 
 def rename(source: Entry, target: Entry) -> None:
     os.rename(source.name, target.name, src_dir_fd=source.directory, dst_dir_fd=target.directory)
-
-
-def move_aside(entry: Entry) -> None:
-    """Renames an entry that is in the way of another type of entry, to a name that is not taken."""
-    stem = os.fsencode(entry.name)[:230].decode(errors="ignore")
-    aside, number = f"{stem} (replaced)", 1
-    while status_of(entry.directory, aside) is not None:
-        number += 1
-        aside = f"{stem} (replaced {number})"
-    rename(entry, Entry(entry.directory, aside))

@@ -2,15 +2,21 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import stat
+import time
 from collections.abc import Callable
+from functools import partial
 from typing import NamedTuple
 
 from snapshot_paths import opened, status_of
 
 # The size of a CephFS object.
 BLOCK_BYTES = 4 * 1024 * 1024
+# Ceph takes some seconds for each level of directories until a deleted file no longer counts towards a quota.
+QUOTA_PATIENCE_SECONDS = 60
+QUOTA_POLL_SECONDS = 0.25
 
 
 class Entry(NamedTuple):
@@ -53,11 +59,17 @@ def copy_metadata(source: Entry, status: os.stat_result, target: Entry, descript
     os.utime(where, ns=(status.st_atime_ns, status.st_mtime_ns), follow_symlinks=follow)
 
 
-def create_copy(source: Entry, status: os.stat_result, target: Entry, on_bytes: Callable[[int], None]) -> None:
+class CopyEvents(NamedTuple):
+    on_bytes: Callable[[int], None]
+    # Called before a write that the quota has refused is tried again.
+    on_quota: Callable[[], None]
+
+
+def create_copy(source: Entry, status: os.stat_result, target: Entry, events: CopyEvents) -> None:
     """Copies anything but a directory to a name that does not exist. A file is durable when this returns."""
     if stat.S_ISREG(status.st_mode):
         with opened(*source, os.O_RDONLY) as reader, opened(*target, os.O_WRONLY | os.O_CREAT | os.O_EXCL) as writer:
-            copy_data(reader, writer, status.st_size, on_bytes)
+            copy_data(reader, writer, status.st_size, events)
             copy_metadata(source, status, target, writer)
             os.fsync(writer)
         return
@@ -68,19 +80,32 @@ def create_copy(source: Entry, status: os.stat_result, target: Entry, on_bytes: 
     copy_metadata(source, status, target, None)
 
 
-def copy_data(reader: int, writer: int, size: int, on_bytes: Callable[[int], None]) -> None:
+def within_quota(write: Callable[[], int | None], on_quota: Callable[[], None]) -> int:
+    """Repeats a write while the quota refuses it, for a limited time. Returns the number of bytes written."""
+    end = time.monotonic() + QUOTA_PATIENCE_SECONDS
+    while True:
+        try:
+            return write() or 0
+        except OSError as error:
+            if error.errno != errno.EDQUOT or time.monotonic() > end:
+                raise
+        on_quota()
+        time.sleep(QUOTA_POLL_SECONDS)
+
+
+def copy_data(reader: int, writer: int, size: int, events: CopyEvents) -> None:
     """Leaves a hole for each block of zeros, so that a sparse file stays sparse."""
     offset = 0
     while block := os.read(reader, BLOCK_BYTES):
         if block != bytes(len(block)):
             written = 0
             while written < len(block):
-                written += os.pwrite(writer, block[written:], offset + written)
+                written += within_quota(partial(os.pwrite, writer, block[written:], offset + written), events.on_quota)
         offset += len(block)
-        on_bytes(len(block))
+        events.on_bytes(len(block))
     if offset != size:
         raise OSError(f"read {offset} bytes instead of {size}")
-    os.ftruncate(writer, size)
+    within_quota(partial(os.ftruncate, writer, size), events.on_quota)
 
 
 def version_of(status: os.stat_result) -> tuple[int, ...]:

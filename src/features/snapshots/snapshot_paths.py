@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import stat
 from collections.abc import Iterator, Sequence
@@ -26,8 +27,10 @@ def status_of(directory: int | None, name: str) -> os.stat_result | None:
         return None
     try:
         return os.stat(name, dir_fd=directory, follow_symlinks=False)
-    except FileNotFoundError:
-        return None
+    except OSError as error:
+        if error.errno in (errno.ENOENT, errno.ENAMETOOLONG):
+            return None
+        raise
 
 
 def is_directory(status: os.stat_result | None) -> bool:
@@ -63,6 +66,12 @@ def required(start: int, names: Sequence[str], missing: str) -> Iterator[int]:
         if found is None:
             raise Refusal("NOT_FOUND", missing)
         yield found
+
+
+def names_in(start: int | None, names: Sequence[str]) -> list[str]:
+    """Lists a directory below another one. The list is empty if there is no such directory."""
+    with walked(start, names) as directory:
+        return [] if directory is None else os.listdir(directory)
 
 
 def refuse_detour(start: int, names: Sequence[str]) -> None:

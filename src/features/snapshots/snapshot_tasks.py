@@ -13,17 +13,36 @@ import stat
 import sys
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
+from functools import partial
 from typing import Any, NoReturn
 
-from snapshot_copy import TEMPORARY_PREFIX, Guard, TreeCopy, rename
+from snapshot_copy import TreeCopy, rename
 from snapshot_entries import Entry, copy_metadata
-from snapshot_paths import Refusal, opened, refuse_detour, remove_tree, required, split, status_of, walked
+from snapshot_guard import Guard
+from snapshot_names import FORK_PREFIX, TEMPORARY_PREFIX, Match, Naming, ambiguity
+from snapshot_need import Need, OutOfTime
+from snapshot_pairs import Live, fork_of
+from snapshot_paths import (
+    Refusal,
+    names_in,
+    opened,
+    refuse_detour,
+    remove_tree,
+    required,
+    split,
+    status_of,
+    walked,
+)
+from snapshot_space import pool_of, pool_shortage
 
 MOST_ENTRIES = 5000
 TYPES = {stat.S_IFDIR: "directory", stat.S_IFREG: "file", stat.S_IFLNK: "symlink"}
 # The name of the restored file or directory within the staging directory.
 STAGED = "restored"
+LONGEST_NAME_BYTES = 255
+# A tree that takes longer to measure is measured by the job instead of the request.
+INSPECTION_SECONDS = 3
 
 
 def send(**message: object) -> None:
@@ -31,12 +50,13 @@ def send(**message: object) -> None:
 
 
 class Tasks:
-    """Each public method is an action."""
+    """Each public method is an action. `browse` and `inspect` take paths as typed, and the others as stored."""
 
     def __init__(self, root: int, request: dict[str, Any]) -> None:
         self._root = root
         self._request = request
         self._live = split(request["live"])
+        self._naming = Naming.of(request.get("smb", "none"))
         self._snapshot: str = request.get("snapshot", "")
         self._path = split(request.get("path", ""))
         self._to = split(request.get("to") or "")
@@ -71,6 +91,7 @@ class Tasks:
     def browse(self) -> object:
         """Lists a directory of a snapshot, with its subdirectories first."""
         missing = f"the snapshot {self._snapshot} has no directory {'/'.join(self._path)}"
+        self._find_path(missing)
         with self._files_in(self._snapshot) as top, required(top, self._path, missing) as directory:
             with os.scandir(directory) as entries:
                 names = sorted((not one.is_dir(follow_symlinks=False), one.name.lower(), one.name) for one in entries)
@@ -79,36 +100,50 @@ class Tasks:
 
     def inspect(self) -> object:
         """Checks that a restore can begin, and describes what it would copy."""
+        self._find_path(self._missing())
         with self._source() as source, self._files_in(None) as live:
-            refuse_detour(live, (self._to or self._path)[:-1])
-            if self._to:
-                with walked(live, self._to[:-1]) as parent:
-                    self._refuse_taken(parent)
+            if self._request.get("to"):
+                self._find_destination(source, live)
+            current = self._current(self._to or self._path)
+            refuse_detour(live, current[:-1])
             described = describe(source)
             # Ceph's recursive size of a directory is approximate in a snapshot. It only serves to show progress.
             with suppress(OSError):
                 described["bytes"] = int(os.getxattr(source.path, "ceph.dir.rbytes", follow_symlinks=False))
-            return described
+        try:
+            space = self._measure(time.monotonic() + INSPECTION_SECONDS)
+        except OutOfTime:
+            space = None
+        return {**described, "path": "/".join(self._path), "to": "/".join(self._to) or None, "space": space}
+
+    def measure(self) -> object:
+        """Reports the limit that a restore would exceed, if there is one."""
+        return self._measure(float("inf"))
 
     def stage(self) -> object:
         """Copies into a directory beside the destination that only root can enter. Continues an earlier run."""
-        copy = TreeCopy(self._temporary, self._report, None)
+        copy = TreeCopy(self._naming, self._temporary, self._report, None)
         with self._source() as source, self._parent_of(self._to) as parent:
             with suppress(FileExistsError):
                 os.mkdir(self._temporary, 0o700, dir_fd=parent)
             with opened(parent, self._temporary) as staging:
                 if os.fstat(staging).st_uid != os.geteuid():
                     raise Refusal("RESTORE_FAILED", f"a client has replaced the directory {self._temporary}")
-                copy.run(source, Entry(staging, STAGED), None)
+                copy.run(source, Live(staging, None, ()), Match(STAGED, STAGED, []))
         self._require_snapshots(self._snapshot)
-        return {"files": copy.files, "skipped": [], "skippedCount": 0}
+        return {"files": copy.files, "deleted": 0, "skipped": [], "skippedCount": 0}
 
     def publish(self) -> object:
-        """Gives a staged copy its name. Idempotent."""
+        """Gives a staged copy its name. Its resource fork comes first, so that the file appears whole. Idempotent."""
         with self._parent_of(self._to) as parent:
             with walked(parent, [self._temporary]) as staging:
                 if staging is not None and status_of(staging, STAGED) is not None:
-                    self._refuse_taken(parent)
+                    fork = fork_of(self._naming, Entry(staging, STAGED))
+                    fork_name = self._naming.fork_name(self._to[-1])
+                    self._refuse_taken(parent, self._to[-1])
+                    if fork is not None and fork_name is not None:
+                        self._refuse_taken(parent, fork_name)
+                        rename(fork, Entry(parent, fork_name))
                     rename(Entry(staging, STAGED), Entry(parent, self._to[-1]))
             remove_tree(parent, self._temporary)
             if status_of(parent, self._to[-1]) is None:
@@ -117,7 +152,7 @@ class Tasks:
 
     def discard(self) -> object:
         """Removes a staged copy. Idempotent."""
-        with self._files_in(None) as live, walked(live, self._to[:-1]) as parent:
+        with self._files_in(None) as live, walked(live, self._current(self._to)[:-1]) as parent:
             if parent is not None:
                 remove_tree(parent, self._temporary)
         return {}
@@ -125,13 +160,91 @@ class Tasks:
     def replace(self) -> object:
         """Restores in place. The snapshot `safety` holds everything that is replaced. Continues an earlier run."""
         safety = self._request["safety"]
-        guard = Guard(lambda: self._require_snapshots(self._snapshot, safety), self._is_open)
-        copy = TreeCopy(self._temporary, self._report, guard)
-        with self._source() as source, self._parent_of(self._path) as parent, self._files_in(safety) as saved:
-            with walked(saved, self._path[:-1]) as before:
-                copy.run(source, Entry(parent, source.name), before)
-        skipped = [os.path.join(*self._path[:-1], path) for path in copy.skipped]
-        return {"files": copy.files, "skipped": skipped, "skippedCount": copy.skipped_count}
+        guard = Guard(self._naming, lambda: self._require_snapshots(self._snapshot, safety), self._is_open)
+        copy = TreeCopy(self._naming, self._temporary, self._report, guard)
+        with self._source() as source, self._files_in(safety) as saved, self._parent_of(self._path) as parent:
+            parents = self._current(self._path)[:-1]
+            with walked(saved, parents) as before:
+                live = Live(parent, before, tuple(parents))
+                # Deleting comes first, because it makes room in the quota.
+                if self._request["deletes"]:
+                    guard.delete_extras(source, live, self._match(source, parent), lambda: self._report(0, 0))
+                copy.run(source, live, self._match(source, parent))
+        skipped = {"skipped": guard.skipped, "skippedCount": guard.skipped_count}
+        return {"files": copy.files, "deleted": guard.deleted, **skipped}
+
+    def _missing(self) -> str:
+        return f"the snapshot {self._snapshot} does not contain {'/'.join(self._path)}"
+
+    def _find_path(self, missing: str) -> None:
+        """Replaces the path that the user has typed with the snapshot's spelling."""
+        with self._files_in(self._snapshot) as top:
+            found = self._naming.find("/".join(self._path), partial(names_in, top))
+        if found is None:
+            raise Refusal("NOT_FOUND", missing)
+        self._path = found
+
+    def _find_destination(self, source: Entry, live: int) -> None:
+        """Replaces the destination that the user has typed with the names that exist, or that a client would create."""
+        typed = self._naming.split("/".join(self._to))
+        if not typed or ".." in typed or ".snap" in typed:
+            raise Refusal("USAGE", "--to must be a new path inside the share, without .. or .snap")
+        found = self._naming.follow(typed, partial(names_in, live))
+        if len(found) == len(typed):
+            raise taken(found)
+        self._to = [*found, *map(self._naming.new_name, typed[len(found) :])]
+        fork_name = self._naming.fork_name(self._to[-1])
+        has_fork = fork_of(self._naming, source) is not None
+        if has_fork and fork_name is None:
+            raise Refusal("USAGE", f"the file has a resource fork, so its name must not begin with {FORK_PREFIX}")
+        names = [*self._to, fork_name] if has_fork and fork_name else self._to
+        if any(len(os.fsencode(name)) > LONGEST_NAME_BYTES for name in names):
+            raise Refusal("USAGE", "a name in --to is too long")
+        with walked(live, self._to[:-1]) as parent:
+            # A fork that was left behind would become a part of the restored file.
+            if parent is not None and fork_name is not None:
+                self._refuse_taken(parent, fork_name)
+
+    def _current(self, path: list[str]) -> list[str]:
+        """A path with the current spelling of the directories on the way."""
+        current, key = list(path), self._naming.key
+        # A copy must stay removable after its snapshot is gone.
+        with self._files_in(None) as live, walked(self._root, [".snap", self._snapshot, *self._live]) as top:
+            for depth, name in enumerate(path[:-1]):
+                present = set(names_in(live, current[:depth]))
+                if name not in present:
+                    others = [one for one in present.difference(names_in(top, path[:depth])) if key(one) == key(name)]
+                    if len(others) > 1:
+                        raise ambiguity(current[:depth], name, sorted(others))
+                    current[depth] = others[0] if others else name
+        return current
+
+    def _match(self, source: Entry, parent: int | None) -> Match:
+        return self._naming.match([source.name], os.listdir(source.directory), names_in(parent, []))[0]
+
+    def _measure(self, end: float) -> dict[str, object]:
+        """A restore is refused only after a second, thorough measurement, which reads files."""
+        with self._source() as source, ExitStack() as stack:
+            way = [*self._live, *self._current(self._to or self._path)[:-1]]
+            found = [stack.enter_context(walked(self._root, way[:depth])) for depth in range(len(way) + 1)]
+            if self._request["inPlace"]:
+                parent, match = found[-1], self._match(source, found[-1])
+                tree = stack.enter_context(walked(parent, [match.current]))
+            else:
+                # An earlier run may have copied a part.
+                parent, match = stack.enter_context(walked(found[-1], [self._temporary])), Match(STAGED, STAGED, [])
+                tree = None
+            pool = pool_of([one for one in (*found, tree) if one is not None])
+            above = found[:-1] if match.current == "." else found
+            for is_thorough in (False, True):
+                need = Need(self._naming, self._request["deletes"], is_thorough, end)
+                need.add(source, parent, match)
+                for directory in filter(None, above):
+                    need.check_above(directory)
+                shortage = need.shortage or pool_shortage(pool, need.written, self._request["writable"])
+                if shortage is None:
+                    break
+        return {"shortage": shortage, "extra": need.deletable}
 
     @contextmanager
     def _files_in(self, snapshot: str | None) -> Iterator[int]:
@@ -142,7 +255,7 @@ class Tasks:
 
     @contextmanager
     def _source(self) -> Iterator[Entry]:
-        missing = f"the snapshot {self._snapshot} does not contain {'/'.join(self._path)}"
+        missing = self._missing()
         with self._files_in(self._snapshot) as top, required(top, self._path[:-1], missing) as parent:
             entry = Entry(parent, self._path[-1] if self._path else ".")
             if entry.status() is None:
@@ -152,20 +265,21 @@ class Tasks:
     @contextmanager
     def _parent_of(self, path: list[str]) -> Iterator[int]:
         """Opens the current parent directory of a path, and creates it if it is missing."""
-        names = path[:-1]
+        names = self._current(path)[:-1]
         moved = f"a client has moved or deleted {'/'.join(names)}"
         with self._files_in(None) as live, self._files_in(self._snapshot) as top:
             refuse_detour(live, names)
             for depth, name in enumerate(names):
-                with required(live, names[:depth], moved) as parent, walked(top, names[: depth + 1]) as former:
+                with required(live, names[:depth], moved) as parent, walked(top, path[: depth + 1]) as former:
                     if status_of(parent, name) is None:
                         create_like(Entry(parent, name), parent if former is None else former)
             with required(live, names, moved) as parent:
                 yield parent
 
-    def _refuse_taken(self, parent: int | None) -> None:
-        if status_of(parent, self._to[-1]) is not None:
-            raise Refusal("NAME_TAKEN", f"{'/'.join(self._to)} already exists; choose another name with --to")
+    def _refuse_taken(self, parent: int, name: str) -> None:
+        for one in os.listdir(parent):
+            if self._naming.key(one) == self._naming.key(name):
+                raise taken([*self._to[:-1], one])
 
     def _require_snapshots(self, *names: str) -> None:
         """Files that are read from a removed snapshot can contain zeros. A listing always asks the metadata server."""
@@ -173,14 +287,23 @@ class Tasks:
             raise Refusal("RESTORE_FAILED", f"the snapshot {name} was removed during the restore")
 
     def _is_open(self, path: str) -> bool:
-        """The daemon keeps the list current while the restore runs."""
+        """Whether a client has this file, its resource fork, or a file below this directory open for writing."""
+        # The daemon keeps the list current while the restore runs.
         with open(self._request["openList"], encoding="utf-8") as file:
-            return os.path.join(*self._path[:-1], path) in json.load(file)
+            return any(self._owner_key(one).startswith(self._owner_key(path)) for one in json.load(file))
+
+    def _owner_key(self, path: str) -> str:
+        directory, name = os.path.split(path)
+        return self._naming.key(os.path.join(directory, name.removeprefix(FORK_PREFIX), ""))
 
     def _report(self, files: int, copied: int) -> None:
         if time.monotonic() - self._reported >= 0.5:
             self._reported = time.monotonic()
             send(progress={"files": files, "bytes": copied})
+
+
+def taken(path: list[str]) -> Refusal:
+    return Refusal("NAME_TAKEN", f"{'/'.join(path)} already exists; choose another name with --to")
 
 
 def create_like(directory: Entry, model: int) -> None:

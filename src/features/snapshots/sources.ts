@@ -9,6 +9,9 @@ import type { ReadsDocument } from "../../node/member/member-roles.ts";
 import { findShare, type Share } from "../shares/stored-shares.ts";
 import type { Target } from "./target.ts";
 
+/** What SMB clients can do with a directory. With any access, names ignore case, and files can have resource forks. */
+export type SmbAccess = "none" | "read" | "write";
+
 /** A share or a file system. */
 export interface FileSource {
   readonly kind: "files";
@@ -18,6 +21,8 @@ export interface FileSource {
   readonly root: string;
   /** The directory of the files, relative to `root`. */
   readonly live: string;
+  /** Absent for a file system. */
+  readonly smb?: SmbAccess;
 }
 
 export interface ImageSource {
@@ -47,8 +52,17 @@ export function cephOf({ commands }: SnapshotNode): Pick<CephCommands, "run"> {
   return commands;
 }
 
-export function shareSource({ name, fs, path }: Pick<Share, "name" | "fs" | "path">): FileSource {
-  return { kind: "files", target: { kind: "share", name }, fs, root: dirname(path), live: basename(path) };
+export function shareSource(share: Pick<Share, "name" | "fs" | "path" | "smb" | "writer">): FileSource {
+  const { name, fs, path } = share;
+  const smb = share.writer === "smb" ? "write" : share.smb ? "read" : "none";
+  return {
+    kind: "files",
+    target: { kind: "share", name },
+    fs,
+    root: dirname(path),
+    live: basename(path),
+    smb,
+  };
 }
 
 /** Throws NOT_FOUND. */

@@ -113,7 +113,13 @@ describe.skipIf(!isInstalled("restic"))(
           remember,
           onMessage() {},
         };
-        return restoreFiles(restoring, { cwd: join(base, into), mayCopy: request.beside });
+        return restoreFiles(restoring, {
+          cwd: join(base, into),
+          mayCopy: request.beside,
+          target: { kind: "share", name: "a" },
+          smb: "write",
+          writable: {},
+        });
       });
     }
 

@@ -5,7 +5,7 @@ it.each([
   ["the snapshot old does not contain nope.txt", /microceph snapshot files \S*share:photos\S* old`/],
   ["there is no snapshot old", /microceph snapshot list \S*share:photos/],
 ])("shows how to find the right name after: %s", (message, hint) => {
-  const task = { action: "inspect", snapshot: "old", path: "nope.txt", to: null } as const;
+  const task = { action: "browse", snapshot: "old", path: "nope.txt" } as const;
   expect(taskError({ code: "NOT_FOUND", message }, { kind: "share", name: "photos" }, task).remedy).toMatch(
     hint,
   );

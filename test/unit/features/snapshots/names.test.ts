@@ -58,7 +58,7 @@ describe("names and paths", () => {
     expect(restoredPath(path, isDirectory, now)).toBe(expected);
   });
 
-  it("shortens a name that would be too long", () => {
-    expect(restoredPath(`${"ü".repeat(125)}.txt`, false, now)).toBe(`${"ü".repeat(110)} (${label}).txt`);
+  it("shortens a name that would be too long, also for its resource fork", () => {
+    expect(restoredPath(`${"ü".repeat(125)}.txt`, false, now)).toBe(`${"ü".repeat(109)} (${label}).txt`);
   });
 });

@@ -4,6 +4,7 @@ import { restoreConditions } from "../../../../src/features/snapshots/conditions
 import { holdKey, refuseSecondRestore } from "../../../../src/features/snapshots/holds.ts";
 import * as files from "../../../../src/features/snapshots/restore-files.ts";
 import { runRestore } from "../../../../src/features/snapshots/restore-job.ts";
+import type { Shortage } from "../../../../src/features/snapshots/restore-space.ts";
 import { removeSnapshot } from "../../../../src/features/snapshots/snapshots.ts";
 import * as stores from "../../../../src/features/snapshots/store.ts";
 import type { Json } from "../../../../src/ids/json.ts";
@@ -21,6 +22,7 @@ const plan = {
   path: "",
   mode: { safety: "safe" },
   bytes: null,
+  isMeasured: true,
   plannedAt: 0,
 };
 const holdOf = (member: string): Json => ({
@@ -55,18 +57,22 @@ const tools = {
   report: () => undefined,
 };
 
+const unknownSpace = async () => ({});
+
 describe("an interrupted rollback of an image", () => {
   it("does not continue a day later, and becomes an incident", async () => {
     const cluster = memberWith({ [holdKey("job")]: holdOf(self) }, 86_400_000);
     expect(restoreConditions(cluster)).toEqual([]);
-    await expect(runRestore(cluster, plan, tools)).rejects.toThrow(/was interrupted.*snapshot safe/);
+    await expect(runRestore(cluster, plan, tools, unknownSpace)).rejects.toThrow(
+      /was interrupted.*snapshot safe/,
+    );
     expect(restoreConditions(cluster)).toMatchObject([{ code: "RESTORE_INCOMPLETE" }]);
     expect(() => refuseSecondRestore(cluster, target)).not.toThrow();
   });
 
   it("does not continue after the user has dealt with it on another member", async () => {
     const cluster = memberWith({}, 1000);
-    await expect(runRestore(cluster, plan, tools)).rejects.toThrow("was interrupted");
+    await expect(runRestore(cluster, plan, tools, unknownSpace)).rejects.toThrow("was interrupted");
     expect(restoreConditions(cluster)).toEqual([]);
   });
 });
@@ -100,10 +106,43 @@ it.each([
     remove: vi.fn(),
   });
   const writes = vi.spyOn(cluster.document, "setService");
-  await runRestore(cluster, { ...plan, target: "photos", path }, { ...tools, memory: null });
+  await runRestore(cluster, { ...plan, target: "photos", path }, { ...tools, memory: null }, unknownSpace);
   expect(restoreConditions(cluster)).toHaveLength(count);
   expect(writes).toHaveBeenCalledWith(holdKey("job"), expect.objectContaining({ path }));
   const removal = { name: "safe", confirmed: true, force: false };
   await removeSnapshot(cluster, { kind: "share", name: "photos" }, removal, tools.signal);
   expect(restoreConditions(cluster)).toEqual([]);
+});
+
+describe("a restore of a share in place", () => {
+  const sharePlan = { ...plan, target: "photos", isMeasured: false };
+  const fresh = { ...tools, memory: null };
+
+  function prepare(shortage: Shortage | null) {
+    const create = vi.fn();
+    vi.spyOn(stores, "snapshotStore").mockReturnValue({
+      names: vi.fn(),
+      list: vi.fn(),
+      create,
+      remove: vi.fn(),
+    });
+    vi.spyOn(files, "measureFiles").mockResolvedValue({ shortage, extra: 0 });
+    vi.spyOn(files, "restoreFilesInPlace").mockRejectedValue(new Error("Disk quota exceeded"));
+    return { create, cluster: memberWith({ ...servicesWith(sampleShare({ smb: false })) }) };
+  }
+
+  it("is refused before the safety snapshot if the job finds that it does not fit", async () => {
+    const { cluster, create } = prepare({ limit: "quota", directory: ".", quota: 30, used: 20, needed: 20 });
+    await expect(runRestore(cluster, sharePlan, fresh, unknownSpace)).rejects.toMatchObject({
+      code: "RESTORE_REFUSED",
+    });
+    expect(create).not.toHaveBeenCalled();
+    expect(restoreConditions(cluster)).toEqual([]);
+  });
+
+  it("becomes an incident if it stops halfway", async () => {
+    const { cluster } = prepare(null);
+    await expect(runRestore(cluster, sharePlan, fresh, unknownSpace)).rejects.toThrow("partly restored");
+    expect(restoreConditions(cluster)).toMatchObject([{ code: "RESTORE_INCOMPLETE" }]);
+  });
 });
