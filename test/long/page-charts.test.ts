@@ -163,6 +163,14 @@ labSuite("the charts and tasks of the web page", () => {
     await web.confirm("replace current version");
     await web.dialog.getByText("is kept in the snapshot").waitFor();
     expect(await smb.read("alice", "family", file)).toBe("the original");
+    await web.closeDialog();
+    await web.page.goBack();
+    await web.button("Restore Tax 2026").click();
+    await web.page.getByLabel("Restore in its old place").check();
+    await web.page.getByLabel("Also delete the files that were added since then").check();
+    await web.confirm("replace current version");
+    await web.dialog.getByText("Deleted 1 file").waitFor();
+    await expect(smb.read("alice", "family", copy)).rejects.toThrow();
   });
 
   it("adds a backup target, changes its plan, and backs up", async () => {
@@ -208,7 +216,7 @@ labSuite("the charts and tasks of the web page", () => {
       ((await lab.get("n1", "/1.0/ui/activity")) as ActivityRow[])
         .filter(({ action }) => action.startsWith("restore"))
         .map(({ outcome }) => outcome);
-    await expect.poll(outcomes, { timeout: 30_000 }).toEqual(["done", "done", "done"]);
+    await expect.poll(outcomes, { timeout: 30_000 }).toEqual(["done", "done", "done", "done"]);
   });
 
   it("shows why a backup failed, and removes the target", async () => {

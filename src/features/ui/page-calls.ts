@@ -155,7 +155,7 @@ export const pageCalls = {
   createSnapshot: change(["target"]),
   removeSnapshot: change(["target", "name", "confirmed"], { confirm: () => "delete snapshot" }),
   // `path` is relative to the share, and cannot name a file of the host.
-  restoreSnapshot: change(["target", "snapshot", "path", "in_place"], {
+  restoreSnapshot: change(["target", "snapshot", "path", "in_place", "delete"], {
     confirm: ({ target, path, in_place }) =>
       in_place ? `replace ${path ? "current version" : `all of ${target}`}` : null,
   }),

@@ -10,7 +10,7 @@ import { type Report, useAnswer } from "../hooks.ts";
 import { DialogButton } from "../kit/button.tsx";
 import { Dialog } from "../kit/dialog.tsx";
 import { Shown } from "../kit/feedback.tsx";
-import { Choice, Field, Select } from "../kit/form.tsx";
+import { Check, Choice, Field, Select } from "../kit/form.tsx";
 import { ConfirmDialog, type Outcome } from "../kit/form-dialog.tsx";
 import { Icon } from "../kit/icon.tsx";
 import { Card, Lines, Notice, View } from "../kit/layout.tsx";
@@ -132,10 +132,15 @@ function Entries({ place: { target, directory, ...place }, snapshot, entries }: 
           { title: "Size", class: "number", cell: ({ bytes }) => (bytes === null ? "–" : size(bytes)) },
           { title: "Changed", cell: ({ modified_at: at }) => localTime(at) },
         ]}
-        actions={({ name }) =>
+        actions={({ name, type }) =>
           snapshot && (
             <DialogButton label="Restore" name={`Restore ${name}`} icon={History}>
-              <Restore target={target} snapshot={snapshot} path={[...directory, name].join("/")} />
+              <Restore
+                target={target}
+                snapshot={snapshot}
+                path={[...directory, name].join("/")}
+                isFile={type !== "directory"}
+              />
             </DialogButton>
           )
         }
@@ -149,10 +154,13 @@ interface RestoreProps {
   readonly snapshot: SnapshotRow;
   /** Empty for everything. */
   readonly path: string;
+  readonly isFile?: boolean;
 }
 
-export function Restore({ target, snapshot, path }: RestoreProps): VNode {
+export function Restore({ target, snapshot, path, isFile = false }: RestoreProps): VNode {
   const [way, setWay] = useState<"beside" | "replace">("beside");
+  const [deletes, setDeletes] = useState(false);
+  const canDelete = way === "replace" && !isFile && !target.startsWith("image:");
   // The job stays on this member, even if another one takes over the page's address.
   const node = useStatus().self.id;
   const subject = path.split("/").at(-1) || `all of ${target}`;
@@ -161,6 +169,7 @@ export function Restore({ target, snapshot, path }: RestoreProps): VNode {
     snapshot: snapshot.name,
     in_place: way === "replace",
     ...(path !== "" && { path }),
+    ...(canDelete && deletes && { delete: true }),
   };
   const restore = async (typed: string, report: Report): Promise<Outcome> => {
     const job = await finish(await callConfirmed("restoreSnapshot", request, typed, node), report, node);
@@ -194,12 +203,21 @@ export function Restore({ target, snapshot, path }: RestoreProps): VNode {
           },
         ]}
       />
+      {canDelete && (
+        <Check
+          label="Also delete the files that were added since then"
+          name="delete"
+          hint="Use this after ransomware. The snapshot that the cluster takes first keeps the deleted files."
+          checked={deletes}
+          onChange={setDeletes}
+        />
+      )}
     </ConfirmDialog>
   );
 }
 
 function RestoreOutcome({
-  result: { restored_to: to, safety_snapshot: safety, skipped, skipped_count: count },
+  result: { restored_to: to, safety_snapshot: safety, deleted = 0, skipped, skipped_count: count },
 }: {
   readonly result: Restored;
 }): VNode {
@@ -208,9 +226,10 @@ function RestoreOutcome({
       <Notice tone={skipped.length === 0 ? "ok" : "warning"}>
         Restored to <b>{to || "the top of the share"}</b>.
       </Notice>
+      {deleted > 0 && <p>Deleted {counted(deleted, "file")} that the snapshot does not contain.</p>}
       {safety !== null && <p>The state before the restore is kept in the snapshot “{safety}”.</p>}
       {skipped.length > 0 && (
-        <p>{counted(count, "file")} could not be replaced, because a client was using them:</p>
+        <p>{counted(count, "file")} could not be replaced or deleted, because a client was using them:</p>
       )}
       {skipped.length > 0 && <Lines lines={skipped} />}
     </Dialog>
