@@ -68,6 +68,20 @@ labSuite("shares on one host", () => {
     expect(await microceph("list", "photos")).toMatch(/^ +before-restore-.*keeps 24h,7d,4w\.$/ms);
   });
 
+  it("shows the files of a deleted and of a renamed directory as previous versions", async () => {
+    await smb.run(
+      "alice",
+      "photos",
+      "mkdir deleted; mkdir deleted/inner; mkdir renamed; mkdir renamed/inner",
+    );
+    const files = ["deleted/inner/file", "renamed/inner/file"];
+    for (const file of files) await smb.write("alice", "photos", file, file);
+    await new LabCluster(lab).run("n1", "snapshot", "create", "photos", "second");
+    await smb.run("alice", "photos", "deltree deleted; rename renamed other; mkdir renamed");
+    for (const file of files)
+      expect(await smb.previousVersions("bob", "photos", file, "note")).toEqual([file]);
+  });
+
   // Gate: data-backup
   rootTest("backs up a share and restores a file as the manual shows", "mounts", async () => {
     const host = new BackupHost(lab, "n1");

@@ -1,8 +1,10 @@
+import { dirname } from "node:path";
 import { configText } from "../../ceph/config/config-text.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { fileOwnerId } from "../shares/stored-shares.ts";
 import type { Account } from "../users/accounts.ts";
 import { fileOwnerName } from "../users/names.ts";
+import { versionsDirectory } from "./previous-versions.ts";
 import type { ServedShare } from "./served.ts";
 import type { SmbSettings } from "./spec.ts";
 
@@ -18,6 +20,8 @@ export interface SambaHost {
   /** The directory for Samba's databases and sockets. */
   readonly work: string;
   readonly smbpasswd: string;
+  /** False with the bundled runtime of an earlier version, which lacks the module `shadow_copy2`. */
+  readonly hasShadowCopy: boolean;
 }
 
 type Parameters = Readonly<Record<string, string | number>>;
@@ -78,13 +82,15 @@ function globalParameters({ serverName, port }: SmbSettings, { work, smbpasswd }
 }
 
 /** Every parameter is always written, because a running smbd keeps the previous value of one that is omitted. */
-function shareParameters(share: ServedShare, { cephUser, cephConf }: SambaHost): Parameters {
+function shareParameters(share: ServedShare, { cephUser, cephConf, hasShadowCopy }: SambaHost): Parameters {
   const { writers, readers, timeMachine, quotaBytes } = share;
   return {
     path: share.path,
     // A Mac decides about Apple's extensions at the first share that it opens, so all shares have them.
     // Since Samba 4.24, fruit breaks the module ceph_new: every stat by path fails, so no directory can be deleted.
-    "vfs objects": "fruit streams_xattr ceph_snapshots ceph",
+    "vfs objects": `fruit streams_xattr ${hasShadowCopy ? "shadow_copy2" : "ceph_snapshots"} ceph`,
+    "shadow:mountpoint": dirname(share.path),
+    "shadow:snapdir": versionsDirectory(share),
     "ceph:config_file": cephConf,
     "ceph:filesystem": share.fs,
     "ceph:user_id": cephUser,

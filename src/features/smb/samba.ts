@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { mkdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
@@ -9,10 +10,12 @@ import { orDiskFull } from "../../ceph/daemons/disk-full.ts";
 import { readKept } from "../../ceph/daemons/kept-settings.ts";
 import { removeKeyedDaemon } from "../../ceph/daemons/keyed-daemon.ts";
 import type { UnitSpec } from "../../ceph/runner/runner.ts";
+import { UnitFolder } from "../../ceph/runner/unit-folder.ts";
 import type { Package } from "../../control/services/service-kind.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Handle } from "../../ids/ids.ts";
 import { missingPackages } from "../../node/services/service-packages.ts";
+import { activeRuntime } from "../../process/runtime.ts";
 import { account } from "../users/accounts.ts";
 import { groupFile, passwdFile, sambaConfig, smbpasswdFile } from "./samba-config.ts";
 import { servedShare } from "./served.ts";
@@ -91,18 +94,34 @@ export async function writeStored(node: Located, stored: StoredSamba): Promise<v
 
 /** Writes the files that Samba reads. */
 export async function configureSamba(
-  node: Located,
+  node: SambaNode,
   { settings, shares, logins }: StoredSamba,
 ): Promise<void> {
   const { work, config, passwd, group, smbpasswd } = files(node);
   for (const name of ["", "lock", "state", "cache", "pid", "rpc"])
     await mkdir(join(work, name), { recursive: true, mode: 0o755 });
   await mkdir(join(work, "private"), { recursive: true, mode: 0o700 });
-  const host = { cephUser: smbUser(node.handle), cephConf: node.paths.cephConf, work, smbpasswd };
+  const runtime = await sambaRuntime(node);
+  const hasShadowCopy = inLibraries("samba/vfs/shadow_copy2.so").some((file) =>
+    existsSync(join(runtime, file)),
+  );
+  const host = {
+    cephUser: smbUser(node.handle),
+    cephConf: node.paths.cephConf,
+    work,
+    smbpasswd,
+    hasShadowCopy,
+  };
   await writeIfChanged(group, groupFile, 0o644);
   await writeIfChanged(passwd, passwdFile(logins), 0o644);
   await writeIfChanged(smbpasswd, smbpasswdFile(logins), 0o600);
   await writeIfChanged(config, sambaConfig(settings, shares, host), 0o644);
+}
+
+/** The runtime from which the gateway loads its modules. A gateway keeps its runtime until it is stopped. */
+async function sambaRuntime(node: SambaNode): Promise<string> {
+  const folder = new UnitFolder(node.paths.supervisors, unitName("smb", node.handle));
+  return ((await sambaPid(node)) !== null && (await folder.runtime())) || activeRuntime();
 }
 
 /**

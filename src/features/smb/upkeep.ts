@@ -1,9 +1,39 @@
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { Upkeep, UpkeepTask } from "../../node/member/upkeep-task.ts";
 import { smbKind } from "./kind.ts";
+import { updatePreviousVersions } from "./previous-versions.ts";
 import { desiredOf } from "./served.ts";
 
-export const smbUpkeep: Upkeep = (member) => [applyShares(member), restartOutdatedGateway(member)];
+export const smbUpkeep: Upkeep = (member) => [
+  applyShares(member),
+  restartOutdatedGateway(member),
+  followSnapshots(member),
+];
+
+/** Ceph takes scheduled snapshots by itself, and announces them nowhere. */
+const snapshotPollIntervalMs = 60_000;
+
+/** Keeps the Previous Versions of all SMB shares up to date, if this node has the gateway. */
+function followSnapshots({
+  deps,
+  document,
+  cephView,
+}: Pick<MemberContext, "deps" | "document" | "cephView">): UpkeepTask {
+  const gateway = deps.cephNode.daemons.of(smbKind);
+  let last = { paths: "", at: Number.NEGATIVE_INFINITY };
+  return {
+    follows: [],
+    trouble: "could not update the Previous Versions of the shares",
+    run: async (signal) => {
+      if (!gateway.isHere || !cephView.answers) return;
+      const { shares } = desiredOf(document.view().services);
+      const now = { paths: shares.map(({ path }) => path).join(), at: deps.steadyNow() };
+      if (now.paths === last.paths && now.at - last.at < snapshotPollIntervalMs) return;
+      last = now;
+      await updatePreviousVersions(deps.cephNode.deps.paths, shares, signal);
+    },
+  };
+}
 
 function restartOutdatedGateway({ deps }: Pick<MemberContext, "deps">): UpkeepTask {
   const gateway = deps.cephNode.daemons.of(smbKind);

@@ -2,6 +2,8 @@ import { z } from "zod";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { shellWord } from "../../ids/shell-word.ts";
 import type { HasClocks, WritesDocument } from "../../node/member/member-roles.ts";
+import { sharesOf } from "../shares/stored-shares.ts";
+import { updatePreviousVersions } from "../smb/previous-versions.ts";
 import { entryType, type SnapshotFiles, type SnapshotList, type SnapshotRow } from "./contract.ts";
 import { runFileTask } from "./file-task.ts";
 import { dropStoppedHolds, holdsOn, isRunning, type KnowsHolds } from "./holds.ts";
@@ -51,7 +53,8 @@ export async function createSnapshot(
   requestedName: string | undefined,
   signal: AbortSignal,
 ): Promise<SnapshotRow> {
-  const store = snapshotStore(cluster.deps.cephNode, await resolveSource(cluster, target, signal));
+  const source = await resolveSource(cluster, target, signal);
+  const store = snapshotStore(cluster.deps.cephNode, source);
   const name = requestedName ?? `manual-${timeInName(cluster.deps.now())}`;
   if ((await store.names(signal)).includes(name)) {
     throw new MicrocephError("NAME_TAKEN", `${targetTitle(target)} already has a snapshot ${name}`, {
@@ -59,7 +62,22 @@ export async function createSnapshot(
     });
   }
   await store.create(name, signal);
+  await showAsPreviousVersion(cluster, source, signal);
   return { name, created_at: new Date(cluster.deps.now()).toISOString(), origin: "manual" };
+}
+
+/** If this fails, the SMB gateway's host finds the new snapshot within a minute. */
+async function showAsPreviousVersion(
+  cluster: ReachesSources,
+  source: Source,
+  signal: AbortSignal,
+): Promise<void> {
+  if (source.kind === "image") return;
+  const shares = sharesOf(cluster.document.view().services).filter(
+    ({ smb, fs, name }) =>
+      smb && fs === source.fs && (source.target.kind !== "share" || name === source.target.name),
+  );
+  await updatePreviousVersions(cluster.deps.cephNode.deps.paths, shares, signal).catch(() => undefined);
 }
 
 /** Throws NOT_FOUND, SNAPSHOT_IN_USE, DATA_LOSS_UNCONFIRMED. */

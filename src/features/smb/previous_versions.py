@@ -1,0 +1,82 @@
+"""Maintains the directory of links through which Samba finds the snapshots of a share (see previous-versions.ts)."""
+
+import json
+import os
+import sys
+import time
+from contextlib import suppress
+from typing import Any, NoReturn
+
+import cephfs
+
+LABEL_FORMAT = "@GMT-%Y.%m.%d-%H.%M.%S"
+
+
+def names_in(client: Any, directory: bytes) -> list[bytes]:
+    names = []
+    with client.opendir(directory) as entries:
+        while entry := client.readdir(entries):
+            names.append(entry.d_name)
+    return [name for name in names if name not in (b".", b"..")]
+
+
+def snapshot_times(client: Any, subvolume: bytes) -> list[tuple[int, int, bytes]]:
+    """The seconds and nanoseconds at which each snapshot was taken, with its name, oldest first."""
+    times = []
+    for name in names_in(client, subvolume + b"/.snap"):
+        with suppress(cephfs.ObjectNotFound):
+            seconds, nanoseconds = client.getxattr(subvolume + b"/.snap/" + name, "ceph.snap.btime").split(b".")
+            times.append((int(seconds), int(nanoseconds), name))
+    return sorted(times)
+
+
+def desired_links(times: list[tuple[int, int, bytes]]) -> dict[bytes, bytes]:
+    """A label has a resolution of one second, so the second snapshot of a second gets the next free label."""
+    links = {}
+    labelled = -1
+    for seconds, _, name in times:
+        labelled = max(seconds, labelled + 1)
+        links[time.strftime(LABEL_FORMAT, time.gmtime(labelled)).encode()] = b"../.snap/" + name
+    return links
+
+
+def update_links(client: Any, directory: bytes) -> None:
+    """Another member may do the same at the same time, and the share may be deleted meanwhile."""
+    with suppress(cephfs.ObjectNotFound):
+        missing = desired_links(snapshot_times(client, os.path.dirname(directory)))
+        try:
+            labels = names_in(client, directory)
+        except cephfs.ObjectNotFound:
+            labels = []
+            with suppress(cephfs.ObjectExists):
+                client.mkdir(directory, 0o755)
+        for label in labels:
+            with suppress(cephfs.ObjectNotFound):
+                if client.readlink(directory + b"/" + label, 4096) == missing.get(label):
+                    del missing[label]
+                else:
+                    client.unlink(directory + b"/" + label)
+        for label, target in missing.items():
+            with suppress(cephfs.ObjectExists):
+                client.symlink(target, directory + b"/" + label)
+
+
+def main() -> NoReturn:
+    """Updates the directories of one file system that MICROCEPH_VERSIONS names, and ends the process."""
+    try:
+        request = json.loads(os.environ["MICROCEPH_VERSIONS"])
+        client = cephfs.LibCephFS(conffile=request["conf"], auth_id="admin")
+        options = {"keyring": request["keyring"], "admin_socket": "", "log_file": "", "client_mount_timeout": "10"}
+        for option, value in options.items():
+            client.conf_set(option, value)
+        client.mount(filesystem_name=request["fs"])
+        try:
+            for directory in request["directories"]:
+                update_links(client, directory.encode())
+        finally:
+            client.shutdown()
+    except Exception as error:
+        print(error, file=sys.stderr, flush=True)
+        os._exit(1)
+    print("links updated", flush=True)
+    os._exit(0)
