@@ -4,23 +4,32 @@ import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
 
-/**
- * A log that has passed `mostBytes` begins anew, and what it held replaces NAME.old.gz: the monitor's store and etcd share
- * its disk. Daemons append, so none has to be told; a line written between copy and cut is lost.
- */
+/** Rotates each file NAME.log of a directory that has grown past `mostBytes`. */
 export async function rotateLogs(folder: string, mostBytes: number): Promise<void> {
-  for (const name of (await readdir(folder)).filter((one) => one.endsWith(".log"))) {
-    const path = join(folder, name);
-    const { size, mode } = await stat(path);
-    if (size <= mostBytes) continue;
-    const archive = `${path}.old.gz`;
-    try {
-      await pipeline(createReadStream(path), createGzip(), createWriteStream(archive, { mode }));
-    } catch (error) {
-      // On a full disk the room counts more than the log.
-      if (!["ENOSPC", "EDQUOT"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
-      await rm(archive, { force: true });
-    }
-    await truncate(path);
+  for (const name of (await readdir(folder)).filter((one) => one.endsWith(".log")))
+    await rotateLog(join(folder, name), mostBytes);
+}
+
+/** Rotates the output of each supervised daemon. The NFS gateway, haproxy and keepalived have no other log. */
+export async function rotateUnitLogs(supervisors: string, mostBytes: number): Promise<void> {
+  for (const unit of await readdir(supervisors)) await rotateLog(join(supervisors, unit, "log"), mostBytes);
+}
+
+/**
+ * Empties a log that has grown past `mostBytes`, and stores its contents as NAME.old.gz, because the monitor's store and
+ * etcd share its disk. Daemons append to their logs, so they need no signal. A line written during the copy can be lost.
+ */
+async function rotateLog(path: string, mostBytes: number): Promise<void> {
+  // A unit may be created or removed at this moment.
+  const file = await stat(path).catch(() => null);
+  if (file === null || file.size <= mostBytes) return;
+  const archive = `${path}.old.gz`;
+  try {
+    await pipeline(createReadStream(path), createGzip(), createWriteStream(archive, { mode: file.mode }));
+  } catch (error) {
+    // On a full disk, the free space matters more than the log.
+    if (!["ENOSPC", "EDQUOT"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
+    await rm(archive, { force: true });
   }
+  await truncate(path);
 }

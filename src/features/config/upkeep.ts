@@ -1,4 +1,4 @@
-import { rotateLogs } from "../../ceph/daemons/rotate-logs.ts";
+import { rotateLogs, rotateUnitLogs } from "../../ceph/daemons/rotate-logs.ts";
 import { limitHunting } from "../../control/monitors/first-settings.ts";
 import { isGuest } from "../../control/monitors/origin.ts";
 import type { Upkeep } from "../../node/member/upkeep-task.ts";
@@ -18,6 +18,7 @@ export const followClientOptions: Upkeep = ({ deps, document, handle }) => [
 ];
 
 const mostLogBytes = 128 * 2 ** 20;
+const mostUnitLogBytes = 16 * 2 ** 20;
 
 /** Ceph's own logrotate file knows only /var/log/ceph. */
 export const limitLogs: Upkeep = ({ deps: { cephNode } }) => [
@@ -25,7 +26,9 @@ export const limitLogs: Upkeep = ({ deps: { cephNode } }) => [
     follows: [],
     trouble: "Ceph's logs could not be rotated",
     run: async () => {
-      if (cephNode.access !== null) await rotateLogs(cephNode.deps.paths.logs, mostLogBytes);
+      if (cephNode.access === null) return;
+      await rotateLogs(cephNode.deps.paths.logs, mostLogBytes);
+      await rotateUnitLogs(cephNode.deps.paths.supervisors, mostUnitLogBytes);
     },
   },
 ];
