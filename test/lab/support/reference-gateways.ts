@@ -14,6 +14,8 @@ export interface ReferenceGateway {
   readonly cephArgs?: string;
 }
 
+type Server = Pick<ReferenceGateway, "name" | "host" | "port">;
+
 const cephConf = `${nodeStateDir}/conf/ceph.conf`;
 const homeOf = (name: string): string => `${nodeStateDir}/by-hand/${name}`;
 const aliceId = 1000;
@@ -23,8 +25,49 @@ export const referenceShare = "reference";
 
 /** Starts a Samba with the user alice. Its share is the one that the `smb` module of Ceph 20 writes, without the proxy. */
 export async function startReferenceSamba(lab: Lab, gateway: ReferenceGateway): Promise<void> {
-  const { name, host, fs, port } = gateway;
-  const { home, path, environment } = await prepare(lab, gateway);
+  const { name, fs } = gateway;
+  const { path, environment } = await prepare(lab, gateway);
+  const share = `[${referenceShare}]
+    path = ${path}
+    vfs objects = acl_xattr ceph_snapshots ceph_new
+    acl_xattr:security_acl_name = user.NTACL
+    ceph_new:config_file = ${cephConf}
+    ceph_new:filesystem = ${fs}
+    ceph_new:user_id = ${name}
+    read only = no
+    kernel share modes = no`;
+  await startSamba(lab, gateway, share, environment);
+}
+
+/**
+ * Starts the Samba of a plain NAS, with the user alice and support for macOS. Its shares are directories of a new ext4
+ * file system, which needs root. Returns the directory that contains them.
+ */
+export async function startPlainSamba(lab: Lab, server: Server, shares = [referenceShare]): Promise<string> {
+  const [disk = ""] = await lab.disk(server.host, "2G");
+  const root = `${homeOf(server.name)}/ext4`;
+  const script = `mkfs.ext4 -q -O ea_inode ${disk}; mkdir -p ${root}; mount ${disk} ${root}; cd ${root}
+    install -d -o ${aliceId} -g ${aliceId} "$@"`;
+  await lab.run(server.host, ["sh", "-ec", script, "sh", ...shares], minutes(1));
+  const sections = shares.map(
+    (name) => `[${name}]
+    path = ${root}/${name}
+    vfs objects = fruit streams_xattr
+    fruit:metadata = stream
+    read only = no`,
+  );
+  await startSamba(lab, server, sections.join("\n"));
+  return root;
+}
+
+async function startSamba(
+  lab: Lab,
+  server: Server,
+  shares: string,
+  environment: string[] = [],
+): Promise<void> {
+  const { name, host, port } = server;
+  const home = homeOf(name);
   const config = `[global]
     load printers = no
     printing = bsd
@@ -38,15 +81,7 @@ export async function startReferenceSamba(lab: Lab, gateway: ReferenceGateway): 
     pid directory = ${home}
     ncalrpc dir = ${home}/rpc
     log file = ${home}/log
-    [${referenceShare}]
-    path = ${path}
-    vfs objects = acl_xattr ceph_snapshots ceph_new
-    acl_xattr:security_acl_name = user.NTACL
-    ceph_new:config_file = ${cephConf}
-    ceph_new:filesystem = ${fs}
-    ceph_new:user_id = ${name}
-    read only = no
-    kernel share modes = no
+    ${shares}
   `;
   // The hosts of a lab share their list of users, so alice exists only for this Samba.
   const start = `cd ${home}
@@ -58,7 +93,7 @@ export async function startReferenceSamba(lab: Lab, gateway: ReferenceGateway): 
     printf '%s\\n' "$0" "$0" | smbpasswd -c $PWD/smb.conf -s -a alice
     smbd --daemon --configfile=$PWD/smb.conf`;
   await lab.run(host, [...environment, "sh", "-ec", start, passwordOf("alice")], { input: config });
-  await untilListening(lab, gateway);
+  await untilListening(lab, server);
 }
 
 /** Starts a ganesha with the settings of `ceph.conf` among ganesha's sample configurations. */
@@ -104,7 +139,7 @@ async function prepare(
   return { home, path, environment };
 }
 
-async function untilListening(lab: Lab, { name, host, port }: ReferenceGateway): Promise<void> {
+async function untilListening(lab: Lab, { name, host, port }: Server): Promise<void> {
   await lab.waitFor(
     `${name} to listen`,
     async (note) => {
