@@ -46,8 +46,8 @@ export interface ServiceKind<
   readonly minimumFormat?: number;
   /** The daemon's further units besides `TYPE.HANDLE`, without the handle. */
   readonly extraUnits?: readonly string[];
-  /** The memory that the budget reserves for the daemon and its extra units. Default: enough for a Ceph client. */
-  readonly memoryBytes?: number;
+  /** The memory that a node's budget reserves for the daemon and its extra units. Default: enough for a Ceph client. */
+  readonly memoryBytes?: (budgetBytes: number) => number;
   /** The application of the pools in which the daemon stores its state. It is placed only when pools accept writes. */
   readonly poolApplication?: string;
   /** Null if the daemon does not connect to Ceph. */

@@ -26,7 +26,7 @@ export const ingressKind: ServiceKind<IngressSpec, IngressConfig, LocalIngress> 
   packages: [{ name: "haproxy" }, { name: "keepalived" }],
   defaultCount: defaultHolders,
   extraUnits: ["ingress-vip"],
-  memoryBytes: 64 * 2 ** 20,
+  memoryBytes: () => 64 * 2 ** 20,
   cephx: null,
   fingerprint: ingressFingerprint,
   configFor: (spec) => ingressConfig.parse(spec),

@@ -43,8 +43,10 @@ interface LocalDaemon extends BudgetedDaemon {
 export async function applyBudget(input: BudgetInput, deps: BudgetDeps): Promise<BudgetResult> {
   // A service's extra units are covered by the estimate for the service.
   const units = input.units.filter(({ unit }) => unit.split(".")[0] === deps.kinds.typeOfUnit(unit));
-  const daemons = await Promise.all(units.map((unit) => inspect(unit, input.operatorValues, deps)));
   const budgetBytes = effectiveBudget(input.host.totalBytes, input.configuredBytes);
+  const daemons = await Promise.all(
+    units.map((unit) => inspect(unit, budgetBytes, input.operatorValues, deps)),
+  );
   const plan = planMemory(budgetBytes, daemons);
   const applied = await Promise.all(
     daemons.map((daemon, index) => apply(daemon, plan.targets[index] ?? 0, deps)),
@@ -80,13 +82,18 @@ export function publishedOperatorValues(
 
 async function inspect(
   { unit, pid }: BudgetInput["units"][number],
+  budgetBytes: number,
   previous: BudgetInput["operatorValues"],
   { kinds, paths, log }: BudgetDeps,
 ): Promise<LocalDaemon> {
   const type = kinds.typeOfUnit(unit);
   const tunable = tunableOf(type);
   if (tunable === undefined) {
-    return { unit, type, fixedBytes: kinds.services.find((kind) => kind.type === type)?.memoryBytes };
+    return {
+      unit,
+      type,
+      fixedBytes: kinds.services.find((kind) => kind.type === type)?.memoryBytes?.(budgetBytes),
+    };
   }
   if (pid === null) return { unit, type, fixedBytes: previous.get(unit) };
   const socket = paths.adminSocket(type, unit.slice(type.length + 1));

@@ -27,6 +27,16 @@ export function outdatedConditions(cluster: KnowsMembers): Condition[] {
   });
 }
 
+export function connectionLimitConditions(cluster: KnowsMembers): Condition[] {
+  const { nodes } = cluster.document.view();
+  return namedMembers(cluster).flatMap(({ id, name, alive }) => {
+    const limit = nodes[id]?.reachedShareLimit;
+    if (!alive || limit === undefined) return [];
+    const text = `the SMB gateway on ${name} has reached its limit of ${limit} connections, and refuses further clients. Disconnect clients that you do not use, or give ${name} a larger memory budget; see \`microceph memory\``;
+    return [warning("SMB_CONNECTION_LIMIT", text)];
+  });
+}
+
 /** Admission refuses a node of an earlier version once SMB is enabled, but a member can be downgraded. */
 export function olderMemberConditions(cluster: KnowsMembers): Condition[] {
   if (specOf(cluster, smbKind) === null) return [];

@@ -2,7 +2,12 @@ import type { Feature } from "../../node/feature.ts";
 import { placedReport } from "../../node/services/placed-report.ts";
 import { disablePlaced, refuseOwnPorts } from "../../node/services/placed-services.ts";
 import { serviceJob } from "../../node/services/service-job.ts";
-import { olderMemberConditions, outdatedConditions, unreachableConditions } from "./conditions.ts";
+import {
+  connectionLimitConditions,
+  olderMemberConditions,
+  outdatedConditions,
+  unreachableConditions,
+} from "./conditions.ts";
 import { checkSambaOnHolders, checkSmbGateway, configureSmbGateway } from "./configure.ts";
 import { smbEndpoints } from "./contract.ts";
 import { smbKind } from "./kind.ts";
@@ -20,6 +25,7 @@ export const feature: Feature<typeof smbEndpoints> = {
       : [
           ...unreachableConditions(cluster),
           ...outdatedConditions(cluster),
+          ...connectionLimitConditions(cluster),
           ...olderMemberConditions(cluster),
         ],
   guards: {

@@ -4,6 +4,7 @@ import type { ServiceKind } from "../../control/services/service-kind.ts";
 import { hostPort } from "../../ids/host-port.ts";
 import { sharesDirectory } from "../shares/subvolumes.ts";
 import { smbAnnouncements } from "./announcements.ts";
+import { gatewayMemoryBytes } from "./connection-limit.ts";
 import { LocalSmbGateway } from "./local-gateway.ts";
 import { smbPlacement } from "./placement.ts";
 import { sambaPackages } from "./samba.ts";
@@ -19,6 +20,7 @@ export const smbKind: ServiceKind<SmbSpec, SmbConfig, LocalSmbGateway> = {
   packages: sambaPackages,
   defaultCount: 1,
   minimumFormat: 3,
+  memoryBytes: gatewayMemoryBytes,
   cephx: {
     // Samba mounts the root of a file system. Without the flag `s`, no client can create or delete a snapshot.
     capabilities: {

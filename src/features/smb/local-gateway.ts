@@ -14,6 +14,7 @@ import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { NodeFacts } from "../../state/document/cluster-document.ts";
 import type { DecisionNumber } from "../../state/journal/types.ts";
 import { sharesOf } from "../shares/stored-shares.ts";
+import { connectionLimit } from "./connection-limit.ts";
 import { gatewayEviction } from "./fence.ts";
 import { writtenFilesIn } from "./locks.ts";
 import { readLogins } from "./logins.ts";
@@ -25,6 +26,7 @@ import {
   reloadSamba,
   removeSamba,
   type StoredSamba,
+  sambaConnections,
   sambaLocks,
   sambaPid,
   sambaProgram,
@@ -37,6 +39,8 @@ import { type SmbConfig, smbFingerprint, smbSettings, smbUser } from "./spec.ts"
 
 const startTimeoutMs = 60_000;
 const pollIntervalMs = 250;
+/** How long a refused connection is reported, so that a busy gateway does not raise one incident after another. */
+const reportLimitMs = 600_000;
 
 /** This node's SMB gateway. */
 export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
@@ -46,6 +50,9 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
   #updateError: string | undefined;
   /** True while the gateway runs as an earlier version started it. */
   #isOutdated = false;
+  #appliedLimit: number | null = null;
+  /** The last time that a probe found every connection in use. */
+  #full: { readonly limit: number; readonly at: number } | null = null;
 
   constructor(node: LocalNode) {
     this.#node = node;
@@ -87,7 +94,9 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
       );
       const desired = desiredOf(cluster.services);
       const { logins } = await readLogins(node.commands(), desired.accounts, []);
-      const stored = { settings, logins, shares: servedShares(desired.shares, logins) };
+      const shares = servedShares(desired.shares, logins);
+      // The first update raises the limit to what this node's budget allows.
+      const stored = { settings, logins, shares, maxConnections: connectionLimit(0) };
       await confirm();
       this.#here.placed(by);
       await prepareKeyedDaemon(node, "smb", { handle: node.handle, key });
@@ -118,9 +127,9 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
    * Applies the current shares and accounts. Throws NOT_READY if a password could not be read. Everything else has been
    * applied then, and that user cannot sign in.
    */
-  async update(desired: Desired): Promise<void> {
+  async update(desired: Desired, maxConnections: number): Promise<void> {
     try {
-      await this.#apply(desired);
+      await this.#apply(desired, maxConnections);
       this.#updateError = undefined;
     } catch (error) {
       this.#updateError = messageOf(error).slice(0, 500);
@@ -129,22 +138,29 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
   }
 
   async faults(): Promise<Partial<NodeFacts>> {
-    return this.#updateError === undefined ? {} : { shareUpdateError: this.#updateError };
+    const full = this.#full;
+    const isFull = full?.limit === this.#appliedLimit && performance.now() - full.at < reportLimitMs;
+    return {
+      ...(this.#updateError !== undefined && { shareUpdateError: this.#updateError }),
+      ...(isFull && { reachedShareLimit: full.limit }),
+    };
   }
 
-  #apply(desired: Desired): Promise<void> {
+  #apply(desired: Desired, maxConnections: number): Promise<void> {
     return this.#here.inOrder(async () => {
       const node = this.#node;
       const digest = desiredDigest(desired);
-      const before = digest === this.#applied ? null : await readStored(node);
+      const isCurrent = digest === this.#applied && maxConnections === this.#appliedLimit;
+      const before = isCurrent ? null : await readStored(node);
       if (before === null) return;
       const { logins, missing } = await readLogins(node.commands(), desired.accounts, before.logins);
-      const stored = { settings: before.settings, logins, shares: servedShares(desired.shares, logins) };
+      const stored = { ...before, logins, shares: servedShares(desired.shares, logins), maxConnections };
       await configureSamba(node, stored);
       if ((await sambaPid(node)) !== null)
         await reloadSamba(node, sharesToClose(before.shares, stored.shares));
       // This is stored last, so that the connections are closed again after a crash.
       await writeStored(node, stored);
+      this.#appliedLimit = maxConnections;
       this.#applied = missing.length === 0 ? digest : null;
       if (missing.length > 0)
         throw new MicrocephError("NOT_READY", `could not read the password of ${missing.join(", ")}`);
@@ -217,7 +233,12 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
 
   async probe(signal: AbortSignal): Promise<ProbeFailure | null> {
     const stored = await readStored(this.#node);
-    return stored && probeSmb("127.0.0.1", stored.settings.port, signal);
+    if (stored === null) return null;
+    const failure = await probeSmb("127.0.0.1", stored.settings.port, signal);
+    if (failure === null || (await sambaConnections(this.#node)) < stored.maxConnections) return failure;
+    // The gateway has refused the probe but serves its clients, whom a restart would interrupt.
+    this.#full = { limit: stored.maxConnections, at: performance.now() };
+    return null;
   }
 
   locks(): Promise<unknown> {

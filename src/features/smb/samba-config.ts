@@ -22,7 +22,14 @@ export interface SambaHost {
   readonly smbpasswd: string;
   /** False with the bundled runtime of an earlier version, which lacks the module `shadow_copy2`. */
   readonly hasShadowCopy: boolean;
+  readonly log: string;
+  /** The pipe to which Samba logs failed sign-ins (see failed_sign_ins.py). */
+  readonly signInPipe: string;
+  readonly maxConnections: number;
 }
+
+/** Samba counts its helpers `notifyd` and `cleanupd` among the processes that it limits. */
+export const helperProcesses = 2;
 
 type Parameters = Readonly<Record<string, string | number>>;
 
@@ -43,7 +50,8 @@ export function sambaConfig(settings: SmbSettings, shares: readonly ServedShare[
   ]);
 }
 
-function globalParameters({ serverName, port }: SmbSettings, { work, smbpasswd }: SambaHost): Parameters {
+function globalParameters({ serverName, port }: SmbSettings, host: SambaHost): Parameters {
+  const { work, smbpasswd } = host;
   return {
     "server role": "standalone server",
     "netbios name": serverName,
@@ -73,8 +81,11 @@ function globalParameters({ serverName, port }: SmbSettings, { work, smbpasswd }
     "pid directory": `${work}/pid`,
     "ncalrpc dir": `${work}/rpc`,
     "winbindd socket directory": `${work}/winbindd`,
-    "log file": `${work}/helpers.log`,
-    "max log size": 1024,
+    "log file": host.log,
+    "log level": `0 auth_audit:2@${host.signInPipe}`,
+    // In KiB. Samba rotates its log itself, also while microcephd is stopped.
+    "max log size": 8192,
+    "max smbd processes": host.maxConnections + helperProcesses,
     "enable core files": "no",
     // macOS would otherwise change the Unix modes of files, and lock other users out.
     "fruit:nfs_aces": "no",

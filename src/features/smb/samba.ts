@@ -17,7 +17,8 @@ import type { Handle } from "../../ids/ids.ts";
 import { missingPackages } from "../../node/services/service-packages.ts";
 import { activeRuntime } from "../../process/runtime.ts";
 import { account } from "../users/accounts.ts";
-import { groupFile, passwdFile, sambaConfig, smbpasswdFile } from "./samba-config.ts";
+import { connectionLimit } from "./connection-limit.ts";
+import { groupFile, helperProcesses, passwdFile, sambaConfig, smbpasswdFile } from "./samba-config.ts";
 import { servedShare } from "./served.ts";
 import { smbSettings, smbUser } from "./spec.ts";
 
@@ -39,6 +40,7 @@ const storedSchema = z.object({
   settings: smbSettings,
   shares: z.array(servedShare),
   logins: z.array(account.extend({ hash: ntHashText })),
+  maxConnections: z.int().positive().default(connectionLimit(0)),
 });
 export type StoredSamba = z.output<typeof storedSchema>;
 
@@ -54,6 +56,9 @@ function files({ paths, handle }: Located) {
     keyring: join(home, "keyring"),
     smbpasswd: join(home, "smbpasswd"),
     work,
+    signInPipe: join(work, "sign-ins"),
+    signInLog: join(paths.logs, "smb-failed-sign-ins.log"),
+    log: join(paths.logs, "smb.log"),
     config: join(work, "smb.conf"),
     passwd: join(work, "passwd"),
     group: join(work, "group"),
@@ -95,9 +100,9 @@ export async function writeStored(node: Located, stored: StoredSamba): Promise<v
 /** Writes the files that Samba reads. */
 export async function configureSamba(
   node: SambaNode,
-  { settings, shares, logins }: StoredSamba,
+  { settings, shares, logins, maxConnections }: StoredSamba,
 ): Promise<void> {
-  const { work, config, passwd, group, smbpasswd } = files(node);
+  const { work, config, passwd, group, smbpasswd, log, signInPipe } = files(node);
   for (const name of ["", "lock", "state", "cache", "pid", "rpc"])
     await mkdir(join(work, name), { recursive: true, mode: 0o755 });
   await mkdir(join(work, "private"), { recursive: true, mode: 0o700 });
@@ -110,7 +115,10 @@ export async function configureSamba(
     cephConf: node.paths.cephConf,
     work,
     smbpasswd,
+    log,
+    signInPipe,
     hasShadowCopy,
+    maxConnections,
   };
   await writeIfChanged(group, groupFile, 0o644);
   await writeIfChanged(passwd, passwdFile(logins), 0o644);
@@ -142,15 +150,16 @@ export async function startSamba(node: SambaNode, stored: StoredSamba): Promise<
 
 /** smbd runs as root, because it changes its user for each connection. */
 function unitSpec(node: Located): UnitSpec {
-  const { config, keyring, passwd, group } = files(node);
+  const { config, keyring, passwd, group, log, signInPipe, signInLog } = files(node);
   const launcher = pythonModuleCommand(import.meta.dirname, "smbd_launcher");
-  const command = ["smbd", "--foreground", "--debug-stdout", `--configfile=${config}`];
+  // Without the last option, smbd would log to the directory of the host's own Samba until it has read smb.conf.
+  const command = ["smbd", "--foreground", `--configfile=${config}`, `--option=log file=${log}`];
   return {
     argv: launcher.argv,
     env: {
       ...daemonEnvironment(),
       ...launcher.env,
-      MICROCEPH_SMBD_COMMAND: JSON.stringify(command),
+      MICROCEPH_SMBD: JSON.stringify({ command, signInPipe, signInLog }),
       // Samba requires a Unix user for each account. This library provides them without touching the host's users.
       LD_PRELOAD: "libnss_wrapper.so",
       NSS_WRAPPER_PASSWD: passwd,
@@ -170,6 +179,13 @@ export async function sambaPid({
   handle,
 }: Pick<SambaNode, "runner" | "handle">): Promise<number | null> {
   return (await runner.status(unitName("smb", handle)))?.pid ?? null;
+}
+
+/** The number of connections to the gateway; 0 if it does not answer. */
+export async function sambaConnections(node: SambaNode): Promise<number> {
+  const args = [`--configfile=${files(node).config}`, "--timeout=2", "smbd", "num-children"];
+  const answer = await node.run("smbcontrol", args, { deadlineMs: programTimeoutMs }).catch(() => null);
+  return Number(/^(\d+) children$/m.exec(answer?.stdout ?? "")?.[1] ?? helperProcesses) - helperProcesses;
 }
 
 /** Makes all of the gateway's processes read their configuration again, and closes the connections to some shares. */

@@ -14,6 +14,8 @@ import struct
 import sys
 from typing import NoReturn
 
+from failed_sign_ins import start_logger
+
 COPY_FILE_RANGE = {"x86_64": 326, "aarch64": 285, "riscv64": 285, "ppc64le": 379, "s390x": 375}
 
 # From linux/prctl.h, linux/seccomp.h and linux/bpf_common.h.
@@ -61,8 +63,9 @@ def fail(reason: str) -> NoReturn:
 
 
 def main() -> NoReturn:
-    """Replaces this process with the command in MICROCEPH_SMBD_COMMAND, which is a JSON array."""
-    command = json.loads(os.environ["MICROCEPH_SMBD_COMMAND"])
+    """Replaces this process with the command in the request MICROCEPH_SMBD."""
+    request = json.loads(os.environ["MICROCEPH_SMBD"])
+    command = request["command"]
     environment = {name: value for name, value in os.environ.items() if not name.startswith(("MICROCEPH_", "PYTHON"))}
     try:
         if can_copy_file_range():
@@ -75,6 +78,7 @@ def main() -> NoReturn:
     for number in (signal.SIGPIPE, signal.SIGXFSZ):
         signal.signal(number, signal.SIG_DFL)
     try:
+        start_logger(request["signInPipe"], request["signInLog"])
         os.execvpe(command[0], command, environment)
     except OSError as error:
         fail(str(error))

@@ -1,5 +1,6 @@
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { Upkeep, UpkeepTask } from "../../node/member/upkeep-task.ts";
+import { connectionLimit } from "./connection-limit.ts";
 import { smbKind } from "./kind.ts";
 import { updatePreviousVersions } from "./previous-versions.ts";
 import { desiredOf } from "./served.ts";
@@ -55,11 +56,15 @@ function applyShares(member: Pick<MemberContext, "deps" | "document" | "self" | 
     trouble: "could not update the shares and users of the SMB gateway yet",
     run: async () => {
       if (!gateway.isHere) return;
-      await gateway.update(desiredOf(document.view().services)).finally(async () => {
-        const { shareUpdateError } = await gateway.faults();
-        const published = document.view().nodes[member.self]?.shareUpdateError;
+      const { services, nodes } = document.view();
+      const limit = connectionLimit(nodes[member.self]?.memory?.budgetBytes ?? 0);
+      await gateway.update(desiredOf(services), limit).finally(async () => {
+        const { shareUpdateError, reachedShareLimit } = await gateway.faults();
+        const published = document.view().nodes[member.self];
         // Each publication runs this task again, so a mere change of the error's text waits for the next regular one.
-        if (Boolean(shareUpdateError) !== Boolean(published)) await member.upkeep.settleFacts();
+        const isErrorPublished = Boolean(shareUpdateError) === Boolean(published?.shareUpdateError);
+        if (!isErrorPublished || reachedShareLimit !== published?.reachedShareLimit)
+          await member.upkeep.settleFacts();
       });
     },
   };

@@ -74,6 +74,8 @@ export interface NodeFacts {
   readonly missingExports?: readonly string[] | undefined;
   /** Why its SMB gateway could not apply the current shares and users. */
   readonly shareUpdateError?: string | undefined;
+  /** The limit on connections of its SMB gateway; absent unless the gateway has reached that limit recently. */
+  readonly reachedShareLimit?: number | undefined;
   /** Why it could not start the gateways that follow the virtual IP; absent if it could, or cannot hold that address. */
   readonly gatewayObstacle?: string | undefined;
   /** The services that are deployed on the node and fail their probes; absent while there is none. */

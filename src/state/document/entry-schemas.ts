@@ -145,6 +145,7 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
   killed: z.array(z.string().max(128)).max(mostOfFacts.exits).optional(),
   missingExports: z.array(z.string().max(1024)).max(mostOfFacts.missingExports).optional(),
   shareUpdateError: z.string().max(500).optional(),
+  reachedShareLimit: z.int().positive().optional(),
   gatewayObstacle: z.string().max(500).optional(),
   unreached: z.array(z.string().max(128)).max(mostOfFacts.unreached).optional(),
   notAnswering: z

@@ -54,6 +54,7 @@ export async function startPlainSamba(lab: Lab, server: Server, shares = [refere
     path = ${root}/${name}
     vfs objects = fruit streams_xattr
     fruit:metadata = stream
+    fruit:veto_appledouble = no
     read only = no`,
   );
   await startSamba(lab, server, sections.join("\n"));

@@ -101,6 +101,6 @@ export class SmbClient {
 
 /** The end of the gateway's log, for a test that has failed. */
 export async function gatewayLog(lab: Lab, node: string): Promise<string> {
-  const logs = `/var/lib/microceph/supervisors/smb.${node}/log /var/lib/microceph/data/smb/samba/helpers.log`;
+  const logs = `/var/lib/microceph/supervisors/smb.${node}/log /var/lib/microceph/logs/smb.log`;
   return (await lab.exec(node, ["sh", "-c", `tail -n 30 ${logs}`])).stdout;
 }

@@ -34,7 +34,16 @@ it.each<[Partial<Share>, Partial<Share>, boolean]>([
 });
 
 it.each(["/srv/100%U", "/srv\\", "/srv\n\tguest ok = yes"])("never writes %j into smb.conf", (work) => {
-  const host = { cephUser: "smb.n1", cephConf: "/ceph.conf", smbpasswd: "/smbpasswd", work };
+  const host = {
+    cephUser: "smb.n1",
+    cephConf: "/ceph.conf",
+    smbpasswd: "/smbpasswd",
+    work,
+    hasShadowCopy: true,
+    log: "/log",
+    signInPipe: "/pipe",
+    maxConnections: 20,
+  };
   expect(() => sambaConfig({ serverName: "A", port: 445 }, [], host)).toThrow("not valid");
 });
 
