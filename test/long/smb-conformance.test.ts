@@ -1,98 +1,47 @@
-// Samba's smbtorture runs against our gateway, and against a Samba that was configured by hand on the same CephFS.
+// All of smbtorture's suites `smb2` and `vfs.fruit` run against our gateway, and against a plain Samba on ext4.
+// TORTURE_CASES narrows the run with a regular expression.
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { nodeStateDir } from "../../scripts/lab/layout.ts";
 import { minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
-import { referenceShare, startReferenceSamba } from "../lab/support/reference-gateways.ts";
+import { startPlainSamba } from "../lab/support/reference-gateways.ts";
 import { addUser, passwordOf, SmbClient } from "../lab/support/smb-client.ts";
+import { differenceOf } from "../lab/support/smb-differences.ts";
+import { Smbtorture, type TortureShare } from "../lab/support/smbtorture.ts";
 
-/** Suites or single cases of `smb2`. Many cases wait for timeouts, so the groups run at once, each in its own share. */
-const groups: Readonly<Record<string, readonly string[]>> = {
-  basic: ["connect", "tcon", "mkdir", "read", "rw", "getinfo", "winattr", "dir.find", "dir.fixed"],
-  creation: ["create", "compound"],
-  locking: ["lock", "sharemode"],
-  rename: ["rename", "dirlease.overwrite", "dirlease.rename", "lease.breaking1", "lease.v2_rename"],
-};
+const shareNames = ["s1", "s2", "s3", "s4", "s5", "s6"];
+const referencePort = 4450;
+const selection = new RegExp(process.env.TORTURE_CASES ?? "");
 
-/** These cases measure speed, or send thousands of requests. */
-const slowCases = /bench|gentest|path-length/;
-
-/** The cases that only the reference passes, because our gateway is meant to differ (see docs/design/shares.md). */
-const deliberateDifferences: readonly string[] = [
-  // Access applies to a whole share, so files have no access control lists.
-  "smb2.create.aclfile",
-  "smb2.create.acldir",
-  "smb2.create.nulldacl",
-  "smb2.create.mkdir-visible",
-  "smb2.compound.related4",
-  "smb2.compound.related7",
-  // With several channels, a client would bypass the virtual IP.
-  "smb2.lock.replay_smb3_specification_multi",
-];
-
-interface Server {
-  readonly share: string;
-  readonly port: number;
-}
-
-labSuite("the SMB gateway, compared with a Samba that was configured by hand", () => {
+labSuite("the SMB gateway, compared with a plain Samba on ext4", () => {
   let lab: Lab;
-  let address: string;
+  let torture: Smbtorture;
+  const ours: TortureShare[] = [];
+  let reference: TortureShare[];
 
-  const ours = (group: string): Server => ({ share: group, port: 445 });
-  const reference = (group: string): Server => ({
-    share: referenceShare,
-    port: 4450 + Object.keys(groups).indexOf(group),
-  });
-
-  /** Runs cases of one suite. Returns the cases that have passed, and smbtorture's output. */
-  async function torture(
-    { share, port }: Server,
-    cases: readonly string[],
-  ): Promise<{ passed: string[]; output: string }> {
-    const command = [
-      "env",
-      `PASSWD=${passwordOf("alice")}`,
-      "LANG=C.UTF-8",
-      "smbtorture",
-      `//${address}/${share}`,
-    ];
-    const options = [
-      "--configfile=/dev/null",
-      "--user=alice",
-      `--smb-ports=${port}`,
-      "--basedir=/run",
-      "--seed=1",
-    ];
-    const { stdout, stderr } = await lab.exec("n2", [...command, ...options, ...cases], minutes(10));
-    const lines = stdout.split("\n");
-    return {
-      passed: cases.filter((name) => lines.includes(`success: ${name.split(".").at(-1)}`)),
-      output: `${stdout}${stderr}`,
-    };
-  }
+  const sh = (script: string): Promise<string> => lab.run("n1", ["sh", "-ec", script], minutes(5));
 
   beforeAll(async () => {
-    lab = await Lab.up("torture", { nodes: 1, expect: 3 });
-    await lab.add("n2", { bare: true });
-    address = (await lab.node("n1")).ip;
-    await lab.run(
-      "n1",
-      ["sh", "-ec", "microceph cluster bootstrap; microceph disk add loop,2G,3"],
-      minutes(5),
-    );
+    lab = await Lab.up("torture", { nodes: 1 });
+    torture = new Smbtorture(lab, "n1");
+    await sh("microceph cluster bootstrap; microceph disk add loop,8G,1");
     await addUser(lab, "n1", "alice");
-    for (const group of Object.keys(groups)) {
-      await lab.run("n1", ["microceph", "share", "create", group], minutes(5));
-      await startReferenceSamba(lab, { name: group, host: "n1", fs: "shares", port: reference(group).port });
+    for (const name of shareNames) {
+      await sh(`microceph share create ${name} --no-vip`);
+      const path = await sh(`ceph fs subvolume getpath shares ${name} --group_name microceph-shares`);
+      ours.push({ name, port: 445, directory: `/run/cephfs${path.trim()}` });
     }
+    await sh("mkdir /run/cephfs; ceph-fuse /run/cephfs >/dev/null 2>&1 </dev/null");
+    const root = await startPlainSamba(lab, { name: "plain", host: "n1", port: referencePort }, shareNames);
+    reference = shareNames.map((name) => ({ name, port: referencePort, directory: `${root}/${name}` }));
   });
   afterAll(() => lab?.down());
 
   it("refuses a password change from a client, which the reference accepts", async () => {
     const [before, after] = [passwordOf("alice"), "Another password 2"];
     const directories = "private dir = /run\nlock directory = /run\nstate directory = /run\n";
-    const change = async ({ port }: Server, from: string, to: string): Promise<string> => {
+    const change = async (port: number, from: string, to: string): Promise<string> => {
       const command = [
         "env",
         "LANG=C.UTF-8",
@@ -101,49 +50,55 @@ labSuite("the SMB gateway, compared with a Samba that was configured by hand", (
         "/run/smb.conf",
         "-s",
         "-r",
-        address,
+        "127.0.0.1",
         "-U",
         "alice",
       ];
-      await lab.run("n2", ["tee", "/run/smb.conf"], {
+      await lab.run("n1", ["tee", "/run/smb.conf"], {
         input: `[global]\nclient smb transports = tcp:${port}\n${directories}`,
       });
-      const { stdout, stderr } = await lab.exec("n2", command, { input: `${from}\n${to}\n${to}\n` });
+      const { stdout, stderr } = await lab.exec("n1", command, { input: `${from}\n${to}\n${to}\n` });
       return `${stdout}${stderr}`;
     };
-    expect.soft(await change(reference("basic"), before, after)).toContain("Password changed");
-    await change(reference("basic"), after, before);
-    expect
-      .soft(await change(ours("basic"), before, after))
-      .toContain("password update rule has been violated");
-    const smb = new SmbClient(lab, "n2", address);
-    expect(await smb.try("alice", "basic", "ls", after)).toContain("NT_STATUS_LOGON_FAILURE");
-    await smb.run("alice", "basic", "ls");
+    expect.soft(await change(referencePort, before, after)).toContain("Password changed");
+    await change(referencePort, after, before);
+    expect.soft(await change(445, before, after)).toContain("password update rule has been violated");
+    const smb = new SmbClient(lab, "n1", "127.0.0.1");
+    expect(await smb.try("alice", "s1", "ls", after)).toContain("NT_STATUS_LOGON_FAILURE");
+    await smb.run("alice", "s1", "ls");
   });
 
-  it.concurrent.for(Object.entries(groups))(
-    "passes each of the %s cases that the reference passes",
-    async ([group, suites], { expect }) => {
-      const listed = await lab.run("n2", ["smbtorture", "--list"]);
-      // The list has the lines `smb2.SUITE.CASE.CASE`, and `smb2.SUITE.SUITE` for a suite with a single case.
-      const all = listed.split("\n").map((line) => line.replace(/\.[^.]*$/, ""));
-      for (const suite of suites) {
-        const cases = all.filter((name) => `${name}.`.startsWith(`smb2.${suite}.`) && !slowCases.test(name));
-        const [own, theirs] = await Promise.all([
-          torture(ours(group), cases),
-          torture(reference(group), cases),
-        ]);
-        process.stderr.write(
-          `${suite}: of ${cases.length} cases, we pass ${own.passed.length} and the reference ${theirs.passed.length}.\n`,
-        );
-        expect.soft(theirs.passed, theirs.output).not.toEqual([]);
-        for (const name of theirs.passed) {
-          if (own.passed.includes(name) || deliberateDifferences.includes(name)) continue;
-          // Some cases depend on timing, and a case that has failed can leave files that disturb the next one.
-          const again = await torture(ours(group), [name]);
-          expect.soft(again.passed, again.output).toEqual([name]);
-        }
-      }
-    },
-  );
+  async function compare(suite: string): Promise<void> {
+    const cases = (await torture.cases()).filter(
+      (name) => name.startsWith(`${suite}.`) && selection.test(name),
+    );
+    const [own, theirs] = await Promise.all([torture.runAll(cases, ours), torture.runAll(cases, reference)]);
+    const passed = (results: typeof own): string[] =>
+      cases.filter((name) => results.get(name)?.outcome === "passed");
+    const missing = passed(theirs).filter((name) => own.get(name)?.outcome !== "passed");
+    // Some cases depend on timing, so each unexplained failure gets a second run without others beside it.
+    const again = await torture.runAll(
+      missing.filter((name) => !differenceOf(name)),
+      ours.slice(0, 1),
+    );
+    for (const [name, result] of again) own.set(name, result);
+    const explained = missing.filter((name) => differenceOf(name));
+    process.stderr.write(
+      `${suite}: of ${cases.length} cases, we pass ${passed(own).length} (${passed(again).length} at the second run) and the reference ${passed(theirs).length}. Listed differences: ${explained.join(", ")}\n`,
+    );
+    expect(passed(theirs).length).toBeGreaterThanOrEqual(cases.length / 2);
+    for (const [name, { outcome, output }] of again)
+      expect.soft(outcome, `${name}\n${output}`).toBe("passed");
+  }
+
+  it("passes each case of smb2 that the reference passes", { timeout: 3_600_000 }, () => compare("smb2"));
+
+  it("passes each case of vfs.fruit that the reference passes", { timeout: 900_000 }, async () => {
+    // Half of these cases stop at once unless the server announces two optional extensions, so both servers do.
+    const configs = `${nodeStateDir}/data/smb/samba/smb.conf ${nodeStateDir}/by-hand/plain/smb.conf`;
+    await sh(
+      `sed -i -e '/fruit:nfs_aces/d' -e '/^\\[global\\]/a fruit:nfs_aces = yes\\nfruit:copyfile = yes' ${configs}`,
+    );
+    await compare("vfs.fruit");
+  });
 });

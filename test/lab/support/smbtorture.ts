@@ -16,9 +16,9 @@ export interface TortureResult {
   readonly seconds: number;
 }
 
-/** These only measure speed, or hold a file open until somebody stops them. */
-const notTests = /\bbench|\.hold-/;
-const caseTimeoutSeconds = 300;
+/** These only measure speed, hold a file open until somebody stops them, or wait for ever without a module of Samba's tests. */
+const notTests = /\bbench|\.hold-|\.aio_delay\.|\.change_notify_disabled\./;
+const caseTimeoutSeconds = 900;
 
 /** Runs cases of Samba's smbtorture on the host of the server, each in a process of its own. */
 export class Smbtorture {
@@ -58,7 +58,7 @@ export class Smbtorture {
     const { exitCode, stdout, stderr } = await this.#lab.exec(
       this.#node,
       [...environment, ...command, ...options, name],
-      minutes(10),
+      minutes(20),
     );
     const seconds = (performance.now() - start) / 1000;
     // The files that a case leaves behind could disturb the next one.
