@@ -1,8 +1,8 @@
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { Upkeep, UpkeepTask } from "../../node/member/upkeep-task.ts";
+import { updatePreviousVersions } from "../shares/previous-versions.ts";
 import { connectionLimit } from "./connection-limit.ts";
 import { smbKind } from "./kind.ts";
-import { updatePreviousVersions } from "./previous-versions.ts";
 import { desiredOf } from "./served.ts";
 
 export const smbUpkeep: Upkeep = (member) => [

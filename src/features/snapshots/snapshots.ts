@@ -2,8 +2,8 @@ import { z } from "zod";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { shellWord } from "../../ids/shell-word.ts";
 import type { HasClocks, WritesDocument } from "../../node/member/member-roles.ts";
+import { updatePreviousVersions } from "../shares/previous-versions.ts";
 import { sharesOf } from "../shares/stored-shares.ts";
-import { updatePreviousVersions } from "../smb/previous-versions.ts";
 import { entryType, type SnapshotFiles, type SnapshotList, type SnapshotRow } from "./contract.ts";
 import { runFileTask } from "./file-task.ts";
 import { dropStoppedHolds, holdsOn, isRunning, type KnowsHolds } from "./holds.ts";
@@ -74,8 +74,7 @@ async function showAsPreviousVersion(
 ): Promise<void> {
   if (source.kind === "image") return;
   const shares = sharesOf(cluster.document.view().services).filter(
-    ({ smb, fs, name }) =>
-      smb && fs === source.fs && (source.target.kind !== "share" || name === source.target.name),
+    ({ fs, name }) => fs === source.fs && (source.target.kind !== "share" || name === source.target.name),
   );
   await updatePreviousVersions(cluster.deps.cephNode.deps.paths, shares, signal).catch(() => undefined);
 }

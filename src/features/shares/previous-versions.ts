@@ -3,7 +3,7 @@ import { pythonModuleCommand } from "../../ceph/command/python-module.ts";
 import type { CephPaths } from "../../ceph/config/ceph-paths.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { runProgram } from "../../process/run-program.ts";
-import type { Share } from "../shares/stored-shares.ts";
+import type { Share } from "./stored-shares.ts";
 
 // Samba's module `shadow_copy2` serves Previous Versions. It reads the time of a snapshot from the snapshot's name, so
 // each share has a directory in which a symbolic link with such a name points to each snapshot.
@@ -18,7 +18,7 @@ export function versionsDirectory({ path }: Pick<Share, "path">): string {
 /** Makes Previous Versions show exactly the present snapshots of these shares. Throws PROGRAM_FAILED, DEADLINE_EXCEEDED. */
 export async function updatePreviousVersions(
   { cephConf: conf, adminKeyring: keyring }: Pick<CephPaths, "cephConf" | "adminKeyring">,
-  shares: readonly Pick<Share, "fs" | "path">[],
+  shares: readonly Pick<Share, "fs" | "path" | "smb">[],
   signal: AbortSignal,
 ): Promise<void> {
   const python = pythonModuleCommand(import.meta.dirname, "previous_versions");
@@ -32,6 +32,11 @@ export async function updatePreviousVersions(
         `could not list the snapshots of the shares in ${fs}: ${stderr}`,
       );
   };
-  const byFileSystem = [...Map.groupBy(shares, ({ fs }) => fs)];
+  const byFileSystem = [
+    ...Map.groupBy(
+      shares.filter(({ smb }) => smb),
+      ({ fs }) => fs,
+    ),
+  ];
   await Promise.all(byFileSystem.map(([fs, some]) => update(fs, some.map(versionsDirectory))));
 }
