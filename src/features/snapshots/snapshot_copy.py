@@ -8,7 +8,7 @@ from collections.abc import Callable
 
 from snapshot_entries import CopyEvents, Entry, copy_metadata, create_copy, is_identical
 from snapshot_guard import Guard
-from snapshot_names import Match, Naming
+from snapshot_names import FORK_PREFIX, Match, Naming
 from snapshot_pairs import Live, fork_of, pair
 from snapshot_paths import Refusal, is_directory, opened, remove_tree, walked
 
@@ -168,14 +168,16 @@ class TreeCopy:
         """Renames an entry that is in the way of another type of entry, to a name that is not taken."""
         taken = {self._naming.key(one) for one in os.listdir(live.descriptor)}
         stem = os.fsencode(name)[:230].decode(errors="ignore")
+        fork = fork_of(self._naming, live.entry(name))
+        prefixes = [""] if fork is None else ["", FORK_PREFIX]
         aside, number = f"{stem} (replaced)", 1
-        while any(self._naming.key(one) in taken for one in (aside, self._naming.fork_name(aside) or aside)):
+        while any(self._naming.key(prefix + aside) in taken for prefix in prefixes):
             number += 1
             aside = f"{stem} (replaced {number})"
-        fork, fork_name = fork_of(self._naming, live.entry(name)), self._naming.fork_name(aside)
+        # After a crash between the two steps, the next run chooses the same name, so the file rejoins its fork.
+        if fork is not None:
+            rename(fork, live.entry(FORK_PREFIX + aside))
         rename(live.entry(name), live.entry(aside))
-        if fork is not None and fork_name is not None:
-            rename(fork, live.entry(fork_name))
 
     def _count(self, more_bytes: int) -> None:
         self._bytes += more_bytes

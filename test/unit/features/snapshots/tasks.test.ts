@@ -185,9 +185,13 @@ describe("a resource fork", () => {
     expect(contents()).toEqual(["._a:bad", "._b:edited", "a:edited", "b:bad"]);
   });
 
-  it("moves aside with a file that is in the way of a directory", () => {
+  it.each([
+    ["in one run", ":"],
+    ["after a crash", "mv ._a '._a (replaced)'"],
+  ])("moves aside with a file that is in the way of a directory, %s", (_, earlierRun) => {
     startOver("old", "mkdir a");
     startOver("safety", "echo new | tee a ._a");
+    shell(`cd live; ${earlierRun}`);
     replace("", [], smb);
     expect(contents()).toEqual(["._a (replaced):new", "a (replaced):new"]);
   });
