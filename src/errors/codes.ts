@@ -503,7 +503,7 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "Some members run a version that does not support this service. Those members would stop working if the service were enabled.",
+      "Some members run a version that does not support this service or setting. Those members would stop working, or would apply the setting wrongly.",
     remedy:
       "Install the current package on every member, or remove members that are gone for good. Then try again.",
   },

@@ -3,7 +3,8 @@ import { whileLoading } from "../../ceph/command/while-refused.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { shellWord } from "../../ids/shell-word.ts";
 import type { Call } from "../../node/call.ts";
-import type { ReadsDocument } from "../../node/member/member-roles.ts";
+import { namedMembers } from "../../node/member/cluster-report.ts";
+import type { KnowsMembers, ReadsDocument } from "../../node/member/member-roles.ts";
 import { specOf, virtualIpOf } from "../../node/services/placed-report.ts";
 import { fileSystemsOf } from "../file-systems/file-systems.ts";
 import { assertNfsPackages } from "../nfs/following.ts";
@@ -14,6 +15,7 @@ import { checkSmbGateway } from "../smb/configure.ts";
 import { smbKind } from "../smb/kind.ts";
 import { refuseSnapshotsInUse } from "../snapshots/share-guard.ts";
 import { accountNamed } from "../users/users.ts";
+import { clientListsOf } from "./client-lists.ts";
 import type { CreateShareRequest, SetShareRequest } from "./contract.ts";
 import { refuseConflictingExports, refuseExposure } from "./guards.ts";
 import type { ShareRemoval } from "./jobs.ts";
@@ -68,6 +70,7 @@ export async function checkCreation(request: CreateShareRequest, call: Request):
   const settings = newSettings(request, fs);
   refuseOtherShare(call.cluster, settings);
   for (const user of [...settings.users, ...settings.readOnlyUsers]) accountNamed(call.cluster, user);
+  refuseOlderMembers(call.cluster, settings);
   await checkServable(settings, settings, call);
   if (findShare(services, request.name) === undefined) refuseExposure(services, settings);
   return settings;
@@ -78,15 +81,15 @@ export async function refuseOpeningKeptFiles(
   settings: ShareSettings,
   { cluster, ceph, signal }: Request,
 ): Promise<void> {
-  const { name, smb, nfs, allUsers, clients } = settings;
-  const isOpenByNfs = nfs && clients.length === 0;
+  const { name, smb, nfs, allUsers } = settings;
+  const isOpenByNfs = nfs && clientListsOf(settings).nfs.length === 0;
   const isOpen = isOpenByNfs || (smb && allUsers);
   if (!isOpen || findShare(cluster.document.view().services, name) !== undefined) return;
   const read = () => readSubvolume(ceph, settings, { deadlineMs: changeTimeoutMs, signal });
   const kept = await whileLoading(read, signal);
   if (kept === null || kept.usedBytes === 0) return;
   const [who, restriction, opening] = isOpenByNfs
-    ? ["client", "--client NETWORK", "--client '*'"]
+    ? ["client", "--nfs-client NETWORK", "--nfs-client '*'"]
     : ["user", "--user", "--all-users true"];
   throw new MicrocephError(
     "SHARE_EXPOSED",
@@ -106,7 +109,27 @@ export async function checkChange(name: string, change: SetShareRequest, call: R
   for (const user of change.remove_users) {
     if (![...before.users, ...before.readOnlyUsers].includes(user)) accountNamed(call.cluster, user);
   }
+  // An existing share must stay changeable after a downgrade, for example to take access away.
+  if (before.clientsByProtocol === undefined) refuseOlderMembers(call.cluster, settings);
   await checkServable(settings, change, call);
+}
+
+/** Throws MEMBERS_NOT_UPGRADED if a member would lock clients out, because it cannot keep the two lists apart. */
+export function refuseOlderMembers(cluster: KnowsMembers, { clientsByProtocol }: ShareSettings): void {
+  if (clientsByProtocol === undefined) return;
+  const { nodes } = cluster.document.view();
+  const older = namedMembers(cluster)
+    .filter(({ id }) => id !== cluster.self && nodes[id]?.separatesClientLists !== true)
+    .map(({ name }) => name);
+  if (older.length === 0) return;
+  throw new MicrocephError(
+    "MEMBERS_NOT_UPGRADED",
+    `separate client lists for SMB and NFS require a newer version of MicroCeph Mesh on ${older.join(", ")}`,
+    {
+      hint: "Install the current package there, or use one list for both protocols with --client. Nothing was changed.",
+      data: { nodes: older },
+    },
+  );
 }
 
 /** The protocols whose gateways a request enables if necessary. Other changes leave a disabled gateway disabled. */
@@ -122,7 +145,7 @@ export async function checkServable(
   if (!settings.nfs) return;
   const virtualIp = virtualIpOf(cluster);
   if (isBehindVirtualIp(virtualIp))
-    refuseHiddenClients([{ pseudo: pseudoPathOf(settings), clients: settings.clients }]);
+    refuseHiddenClients([{ pseudo: pseudoPathOf(settings), clients: clientListsOf(settings).nfs }]);
   if (!enabled.nfs || specOf(cluster, nfsKind) !== null) return;
   if (!isBehindVirtualIp(virtualIp)) refuseVirtualPort(defaultNfsPort, virtualIp?.ports ?? []);
   await assertNfsPackages(cluster, { targets: [], follow_vip: true }, signal);

@@ -10,8 +10,9 @@ import type { ShareChange } from "./contract.ts";
 import { shareTable, shareText, unconfirmedText } from "./share-text.ts";
 import { chooseVirtualIp, type VirtualIpChoice } from "./virtual-ip-question.ts";
 
-const clientHelp =
-  "address or network that is allowed to connect, such as 192.0.2.0/24, or '*' for all; repeatable";
+const clientHelp = (protocols: string): string =>
+  `address or network that is allowed to connect by ${protocols}, such as 192.0.2.0/24, or '*' for all; repeatable`;
+const unlessEmpty = (list: string[]): string[] | undefined => (list.length === 0 ? undefined : list);
 
 export const commands: CliCommand[] = [
   command("share", "Share directories with Windows, macOS and Linux"),
@@ -19,7 +20,7 @@ export const commands: CliCommand[] = [
   command("share create", "Create a share, and the file system and gateways that it needs")
     .argument("<name>", "name under which clients see the share")
     .option("--smb", "offer the share by SMB (default, unless --nfs is given)")
-    .option("--nfs", "offer the share by NFS; requires --client")
+    .option("--nfs", "offer the share by NFS; requires --nfs-client or --client")
     .option(
       "--writer <protocol>",
       "protocol that has write access if the share is offered by both SMB and NFS; the other protocol is read-only (default: smb)",
@@ -32,7 +33,9 @@ export const commands: CliCommand[] = [
       [],
     )
     .preset("--read-only <name>", "user who gets read-only access; repeatable", collect, [])
-    .preset("--client <address>", clientHelp, collect, [])
+    .preset("--smb-client <address>", `${clientHelp("SMB")} (default: all)`, collect, [])
+    .preset("--nfs-client <address>", clientHelp("NFS"), collect, [])
+    .preset("--client <address>", clientHelp("SMB and NFS"), collect, [])
     .option("--quota <size>", "maximum size of the share, such as 500G or 2T", quota)
     .option("--time-machine", "offer the share to macOS as a backup target")
     .option(
@@ -57,6 +60,8 @@ export const commands: CliCommand[] = [
         users: options.user,
         read_only_users: options.readOnly,
         clients: options.client,
+        smb_clients: unlessEmpty(options.smbClient),
+        nfs_clients: unlessEmpty(options.nfsClient),
         quota_bytes: options.quota || undefined,
         time_machine: options.timeMachine,
         vip,
@@ -84,7 +89,9 @@ export const commands: CliCommand[] = [
       "whether all users have read-write access, including those not given with --user",
       truth,
     )
-    .preset("--client <address>", `${clientHelp}; replaces the current list`, collect, [])
+    .preset("--smb-client <address>", `${clientHelp("SMB")}; replaces the list for SMB`, collect, [])
+    .preset("--nfs-client <address>", `${clientHelp("NFS")}; replaces the list for NFS`, collect, [])
+    .preset("--client <address>", `${clientHelp("SMB and NFS")}; replaces both lists`, collect, [])
     .option("--quota <size>", "maximum size of the share, such as 2T, or 'none'", quota)
     .option("--smb <bool>", "whether the share is offered by SMB", truth)
     .option("--nfs <bool>", "whether the share is offered by NFS", truth)
@@ -98,7 +105,9 @@ export const commands: CliCommand[] = [
         add_users: options.user,
         add_read_only_users: options.readOnly,
         remove_users: options.removeUser,
-        clients: options.client.length === 0 ? undefined : options.client,
+        clients: unlessEmpty(options.client),
+        smb_clients: unlessEmpty(options.smbClient),
+        nfs_clients: unlessEmpty(options.nfsClient),
         quota_bytes: options.quota === 0 ? null : options.quota,
         time_machine: options.timeMachine,
       });

@@ -9,6 +9,13 @@ import { protocol, shareName } from "./names.ts";
 
 const userNames = z.array(userName).max(500).default([]);
 const clients = z.array(typedNfsClient).max(64);
+const protocolClients = (name: string) =>
+  clients
+    .min(1)
+    .optional()
+    .describe(
+      `the addresses and networks that are allowed to connect by ${name}, or \`*\` for all clients; takes precedence over \`clients\``,
+    );
 const quota = z.int().min(1024 ** 2, "must be at least 1 MiB");
 const fileSystem = newPoolName.max(48);
 
@@ -42,7 +49,17 @@ const shareRow = z.object({
   read_only_users: z.array(z.string()),
   clients: z
     .array(z.string())
-    .describe("addresses and networks that are allowed to connect; an empty list allows all clients"),
+    .describe(
+      "addresses and networks that are allowed to connect by every protocol that the share offers; an empty list allows all clients",
+    ),
+  smb_clients: z
+    .array(z.string())
+    .optional()
+    .describe("the list for SMB; if it is absent, `clients` applies"),
+  nfs_clients: z
+    .array(z.string())
+    .optional()
+    .describe("the list for NFS; if it is absent, `clients` applies"),
   quota_bytes: z.number().nullable(),
   used_bytes: z.number().nullable().describe("the space that the share uses; null if Ceph did not answer"),
   time_machine: z.boolean(),
@@ -69,7 +86,11 @@ export const createShareRequest = z.strictObject({
   read_only_users: userNames,
   clients: clients
     .default([])
-    .describe("addresses and networks that are allowed to connect, or `*` for all clients; required for NFS"),
+    .describe(
+      "addresses and networks that are allowed to connect by either protocol, or `*` for all clients; NFS requires this list or `nfs_clients`",
+    ),
+  smb_clients: protocolClients("SMB"),
+  nfs_clients: protocolClients("NFS"),
   quota_bytes: quota.optional(),
   time_machine: flag("offer the share to macOS as a backup target"),
   vip: enableIngressRequest.shape.vip
@@ -90,7 +111,11 @@ export const setShareRequest = z.strictObject({
   clients: clients
     .min(1)
     .optional()
-    .describe("the new list of addresses and networks that are allowed to connect, or `*` for all clients"),
+    .describe(
+      "the new list of addresses and networks that are allowed to connect by either protocol, or `*` for all clients",
+    ),
+  smb_clients: protocolClients("SMB"),
+  nfs_clients: protocolClients("NFS"),
   quota_bytes: quota.nullable().optional().describe("the maximum size of the share; null removes the quota"),
   time_machine: z.boolean().optional(),
 });

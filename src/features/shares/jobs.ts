@@ -18,6 +18,7 @@ import {
   refuseOtherShare,
   shareNamed,
 } from "./checks.ts";
+import { clientListsOf } from "./client-lists.ts";
 import { type ShareChange, setShareRequest } from "./contract.ts";
 import { whileDisksSettle } from "./first-disks.ts";
 import { enableGateways, enableVirtualIp } from "./gateways.ts";
@@ -196,7 +197,8 @@ async function publish(stored: Share, enabled: Enabled, work: CephWork): Promise
   if (!stored.nfs) removeExportOf(cluster, stored);
   cluster.document.setService(shareKey(stored.name), stored);
   if (stored.nfs) {
-    const { fs, path, clients, writer } = stored;
+    const { fs, path, writer } = stored;
+    const clients = clientListsOf(stored).nfs;
     const access = { read_only: writer !== "nfs", squash: "root", clients, update: true } as const;
     await createExport(cluster, { pseudo_path: pseudoPathOf(stored), fs, path, ...access }, signal);
   }

@@ -25,6 +25,7 @@ import { isApplied } from "../smb/applied.ts";
 import { smbKind } from "../smb/kind.ts";
 import { servedShares } from "../smb/served.ts";
 import { accountsOf, usableAccounts } from "../users/accounts.ts";
+import { clientListsOf } from "./client-lists.ts";
 import type { ShareEndpoint, ShareRow } from "./contract.ts";
 import { pseudoPathOf, type Share } from "./stored-shares.ts";
 import { readSubvolume } from "./subvolumes.ts";
@@ -66,6 +67,7 @@ export async function reportShare(
     ...(share.smb ? [{ protocol: "smb", ...smbGateway(cluster, share, isCurrent) } as const] : []),
     ...(share.nfs ? [{ protocol: "nfs", ...nfsGateway(cluster, share) } as const] : []),
   ];
+  const lists = clientListsOf(share);
   return {
     name: share.name,
     fs: share.fs,
@@ -74,7 +76,9 @@ export async function reportShare(
     all_users: share.allUsers,
     users: share.users,
     read_only_users: share.readOnlyUsers,
-    clients: share.clients,
+    clients: share.smb && share.nfs ? share.clients : lists[share.smb ? "smb" : "nfs"],
+    smb_clients: lists.smb,
+    nfs_clients: lists.nfs,
     quota_bytes: share.quotaBytes,
     used_bytes: usedBytes,
     time_machine: share.timeMachine,

@@ -1,6 +1,7 @@
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import { clientListsOf, withClientLists } from "./client-lists.ts";
 import type { CreateShareRequest, SetShareRequest } from "./contract.ts";
-import type { ShareSettings } from "./stored-shares.ts";
+import type { ClientLists, ShareSettings } from "./stored-shares.ts";
 
 const defaultFileSystem = "shares";
 
@@ -25,10 +26,10 @@ export function newSettings(request: CreateShareRequest, fs: string): ShareSetti
   const smb = request.smb || !nfs;
   const writer = request.writer ?? (smb ? "smb" : "nfs");
   if (!{ smb, nfs }[writer]) throw usage(`--writer ${writer} requires --${writer}`);
-  if (nfs && request.clients.length === 0) throw clientsRequired();
+  if (nfs && (request.nfs_clients ?? request.clients).length === 0) throw clientsRequired();
   refuseRepeated(users, readOnlyUsers);
   if (!smb) refuseUsersForNfs([...users, ...readOnlyUsers]);
-  return checked({
+  const settings = checked({
     name,
     fs,
     smb,
@@ -37,10 +38,11 @@ export function newSettings(request: CreateShareRequest, fs: string): ShareSetti
     allUsers: users.length + readOnlyUsers.length === 0,
     users: sorted(users),
     readOnlyUsers: sorted(readOnlyUsers),
-    clients: clientList(request.clients),
+    clients: [],
     quotaBytes: request.quota_bytes ?? null,
     timeMachine: request.time_machine,
   });
+  return withClientLists<ShareSettings>(settings, changedLists({ smb: [], nfs: [] }, request, settings));
 }
 
 /** The settings of a share after a change. Applying a change twice gives the same result. Throws USAGE. */
@@ -57,21 +59,38 @@ export function changedSettings<Settings extends ShareSettings>(
       `${removed.join(", ")} would still have access, because the share is open to all users: add --all-users false, and add --user for each user who keeps access`,
     );
   }
-  if (nfs && !before.nfs && before.clients.length === 0 && change.clients === undefined)
+  const lists = clientListsOf(before);
+  if (nfs && !before.nfs && lists.nfs.length === 0 && (change.nfs_clients ?? change.clients) === undefined)
     throw clientsRequired();
   const named = [...writers, ...readers, ...removed];
   const others = (names: readonly string[]): string[] => names.filter((name) => !named.includes(name));
-  return checked({
+  const settings = checked({
     ...before,
     smb,
     nfs,
     allUsers,
     users: sorted([...others(before.users), ...writers]),
     readOnlyUsers: sorted([...others(before.readOnlyUsers), ...readers]),
-    clients: clientList(change.clients ?? before.clients),
     quotaBytes: change.quota_bytes === undefined ? before.quotaBytes : change.quota_bytes,
     timeMachine: change.time_machine ?? before.timeMachine,
   });
+  // NFS must not inherit a list that was chosen for SMB and is being replaced.
+  const dropsNfsList = !before.nfs && !nfs && change.smb_clients && before.clientsByProtocol === undefined;
+  return withClientLists(
+    settings,
+    changedLists(dropsNfsList ? { ...lists, nfs: [] } : lists, change, settings),
+  );
+}
+
+/** The list for one protocol takes precedence over the list for both. Throws USAGE. */
+function changedLists(
+  before: ClientLists,
+  { clients, smb_clients: smb, nfs_clients: nfs }: Pick<SetShareRequest, `${"" | "smb_" | "nfs_"}clients`>,
+  offered: Pick<ShareSettings, "smb" | "nfs">,
+): ClientLists {
+  if (smb !== undefined && !offered.smb) throw usage("--smb-client requires a share that is offered by SMB");
+  if (nfs !== undefined && !offered.nfs) throw usage("--nfs-client requires a share that is offered by NFS");
+  return { smb: clientList(smb ?? clients ?? before.smb), nfs: clientList(nfs ?? clients ?? before.nfs) };
 }
 
 function checked<Settings extends ShareSettings>(settings: Settings): Settings {
@@ -85,13 +104,13 @@ function checked<Settings extends ShareSettings>(settings: Settings): Settings {
 
 function clientsRequired(): MicrocephError {
   return usage(
-    "NFS has no passwords, so it requires a list of clients: add --client NETWORK, or --client '*' to allow all clients",
+    "NFS has no passwords, so it requires a list of clients: add --nfs-client NETWORK, or --nfs-client '*' to allow all clients",
   );
 }
 
 function refuseUsersForNfs(names: readonly string[]): void {
   if (names.length > 0)
-    throw usage("users apply only to SMB, which this share does not offer; restrict NFS with --client");
+    throw usage("users apply only to SMB, which this share does not offer; restrict NFS with --nfs-client");
 }
 
 function refuseRepeated(...lists: readonly (readonly string[])[]): void {

@@ -27,7 +27,10 @@ export function shareText(share: ShareRow): string {
     ["State", stateText(share)],
     ["Protocols", share.endpoints.map(protocolText).join(", ")],
     ...(share.endpoints.some(({ protocol }) => protocol === "smb") ? [["SMB users", usersText(share)]] : []),
-    ["Clients", share.clients.join(", ") || "all"],
+    ...share.endpoints.map(({ protocol }) => [
+      `${protocol.toUpperCase()} clients`,
+      allowedClients(share, protocol).join(", ") || "all",
+    ]),
     ["Used", usedText(share)],
     ["Quota", quotaText(share)],
     ...(share.time_machine ? [["Time Machine", "yes"]] : []),
@@ -36,6 +39,11 @@ export function shareText(share: ShareRow): string {
   const connections = share.endpoints.flatMap((endpoint) => connectionFields(share, endpoint));
   const connect = connections.length === 0 ? "" : `\nConnect from:\n${aligned(connections, "  ")}`;
   return `${aligned(fields, "")}${connect}${addressNotes(share)}${readOnlyNote(share)}${share.gateways_fail_over ? "" : `\n${noFailover}`}`;
+}
+
+/** An empty list means all clients. A member of an earlier version reports one list for both protocols. */
+export function allowedClients(share: ShareRow, protocol: ShareEndpoint["protocol"]): readonly string[] {
+  return share[`${protocol}_clients`] ?? share.clients;
 }
 
 /** A client in another network, or one without multicast DNS, cannot resolve a name that ends in `.local`. */

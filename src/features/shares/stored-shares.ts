@@ -8,6 +8,13 @@ import { fileSystemName, protocol, shareName } from "./names.ts";
 /** The number of the user and the group that own all files written through SMB. It lies below the accounts' numbers. */
 export const fileOwnerId = 60_600;
 
+export const maxClients = 64;
+/** If the list is empty, clients may connect from any address. */
+const clientList = z.array(nfsClient).max(maxClients);
+/** While NFS is off, its empty list means that the operator has not chosen NFS clients yet. */
+const clientLists = z.object({ smb: clientList, nfs: clientList });
+export type ClientLists = z.output<typeof clientLists>;
+
 /** What the operator has chosen for a share. */
 export const shareSettings = z.object({
   name: shareName,
@@ -20,8 +27,9 @@ export const shareSettings = z.object({
   allUsers: z.boolean(),
   users: z.array(userName).max(500),
   readOnlyUsers: z.array(userName).max(500),
-  /** If the list is empty, clients may connect from any address. */
-  clients: z.array(nfsClient).max(64),
+  /** Read the two fields with `clientListsOf`, and write them with `withClientLists`. */
+  clients: clientList,
+  clientsByProtocol: clientLists.exactOptional(),
   quotaBytes: z.int().min(1).nullable(),
   timeMachine: z.boolean(),
 });

@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { z } from "zod";
 import type { DesiredServices } from "../../control/services/daemon-kind.ts";
+import { clientListsOf } from "../shares/client-lists.ts";
 import { type Share, share, sharesOf } from "../shares/stored-shares.ts";
 import { type Account, accountsOf, usableAccounts } from "../users/accounts.ts";
 
@@ -33,7 +34,8 @@ export function servedShares(
   accounts: readonly Pick<Account, "name">[],
 ): ServedShare[] {
   return shares.flatMap((one) => {
-    const { name, fs, path, clients, quotaBytes, timeMachine, users, readOnlyUsers } = one;
+    const { name, fs, path, quotaBytes, timeMachine, users, readOnlyUsers } = one;
+    const clients = clientListsOf(one).smb;
     const admitted = accounts
       .map((account) => account.name)
       .filter((user) => one.allUsers || users.includes(user) || readOnlyUsers.includes(user));

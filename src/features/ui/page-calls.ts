@@ -4,7 +4,16 @@ import { adminView, type CallRule, change, view } from "./call-rule.ts";
 
 const downgradeFields = ["confirm_crush_downgrade", "prohibit_crush_scaledown"] as const;
 const replacementFields = ["osdid", "path", "wipe", "encrypt", "confirm_no_redundancy"] as const;
-const shareFields = ["name", "smb", "nfs", "clients", "quota_bytes", "time_machine"] as const;
+const shareFields = [
+  "name",
+  "smb",
+  "nfs",
+  "smb_clients",
+  "nfs_clients",
+  "clients",
+  "quota_bytes",
+  "time_machine",
+] as const;
 
 /**
  * The routes that a browser may call. The daemon runs them as root, so no field in this table may name a file or a

@@ -265,6 +265,7 @@ export class MemberUpkeep {
       knowsOrigin: true,
       serviceKinds: cephNode.kinds.services.map(({ type }) => type),
       announcesName: true,
+      separatesClientLists: true,
       cephLinks: cephLinks(interfaces(), this.#runtime.publicNetwork()),
     };
     this.#runtime.document.setFacts(fitFacts(facts));

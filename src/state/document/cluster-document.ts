@@ -93,6 +93,8 @@ export interface NodeFacts {
   readonly serviceKinds?: readonly string[] | undefined;
   /** It can announce the cluster's name. Absent from nodes of an earlier version. */
   readonly announcesName?: boolean | undefined;
+  /** It keeps a share's client lists for SMB and NFS apart. Absent from nodes of an earlier version. */
+  readonly separatesClientLists?: boolean | undefined;
   /** Absent from nodes of an earlier version, which cannot move monitors on request. */
   readonly cephLinks?: readonly CephLink[] | undefined;
   /** Network cards in Ceph's networks that have negotiated 100 Mbit/s or less. Absent if there are none. */

@@ -162,6 +162,7 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
   knowsOrigin: z.boolean().optional(),
   serviceKinds: z.array(z.string().max(128)).max(mostOfFacts.services).optional(),
   announcesName: z.boolean().optional(),
+  separatesClientLists: z.boolean().optional(),
   cephLinks: z
     .array(
       z.object({

@@ -1,6 +1,7 @@
 import type { DraftOf } from "../../../../api/contract/endpoint.ts";
 import type { Endpoints } from "../../../routes.ts";
 import type { ShareRow } from "../../../shares/contract.ts";
+import { allowedClients } from "../../../shares/share-text.ts";
 
 /** What the form for a share contains. */
 export interface ShareForm {
@@ -10,7 +11,9 @@ export interface ShareForm {
   /** The two lists apply only if `allUsers` is false. */
   readonly writers: readonly string[];
   readonly readers: readonly string[];
-  readonly clients: readonly string[];
+  /** Empty means all computers. */
+  readonly smbClients: readonly string[];
+  readonly nfsClients: readonly string[];
   /** Null: no limit; undefined: unchanged. */
   readonly quota: number | null | undefined;
   readonly timeMachine: boolean;
@@ -27,11 +30,13 @@ export function shareFormProblem({
   allUsers,
   writers,
   readers,
-  clients,
+  nfsClients,
 }: ShareForm): string | null {
   if (!smb && !nfs) return "Choose SMB, NFS or both";
   if (smb && !allUsers && writers.length + readers.length === 0) return "Give at least one user access";
-  return nfs && clients.length === 0 ? "Enter the allowed computers, or * to allow all computers" : null;
+  return nfs && nfsClients.length === 0
+    ? "Enter the computers that may use NFS, or * to allow all computers"
+    : null;
 }
 
 export function createRequest(name: string, form: ShareForm): DraftOf<Endpoints["createShare"]> {
@@ -42,7 +47,8 @@ export function createRequest(name: string, form: ShareForm): DraftOf<Endpoints[
     nfs: form.nfs,
     users: namesUsers ? [...form.writers] : [],
     read_only_users: namesUsers ? [...form.readers] : [],
-    clients: [...form.clients],
+    ...(form.smb && form.smbClients.length > 0 && { smb_clients: [...form.smbClients] }),
+    ...(form.nfs && { nfs_clients: [...form.nfsClients] }),
     time_machine: form.timeMachine,
     ...(typeof form.quota === "number" && { quota_bytes: form.quota }),
   };
@@ -52,8 +58,10 @@ export function createRequest(name: string, form: ShareForm): DraftOf<Endpoints[
 export function changeRequest(before: ShareRow, form: ShareForm): DraftOf<Endpoints["setShare"]> {
   const without = (names: readonly string[], others: readonly string[]): string[] =>
     names.filter((name) => !others.includes(name));
-  const clients = form.clients.length === 0 ? ["*"] : [...form.clients];
-  const addsNfs = form.nfs && !offers(before, "nfs");
+  const smbClients = form.smbClients.length === 0 ? ["*"] : [...form.smbClients];
+  const setsList = (protocol: "smb" | "nfs", clients: readonly string[]): boolean =>
+    form[protocol] &&
+    (!offers(before, protocol) || clients.join() !== (allowedClients(before, protocol).join() || "*"));
   return {
     name: before.name,
     ...(form.smb !== offers(before, "smb") && { smb: form.smb }),
@@ -68,7 +76,8 @@ export function changeRequest(before: ShareRow, form: ShareForm): DraftOf<Endpoi
           [...form.writers, ...form.readers],
         ),
       }),
-    ...((addsNfs || clients.join() !== (before.clients.join() || "*")) && { clients }),
+    ...(setsList("smb", smbClients) && { smb_clients: smbClients }),
+    ...(setsList("nfs", form.nfsClients) && { nfs_clients: [...form.nfsClients] }),
     ...(form.quota !== undefined && { quota_bytes: form.quota }),
     ...(form.timeMachine !== before.time_machine && { time_machine: form.timeMachine }),
   };

@@ -1,6 +1,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { ShareChange, ShareRow } from "../../../shares/contract.ts";
+import { allowedClients } from "../../../shares/share-text.ts";
 import { call, finish, Refusal } from "../api.ts";
 import { type Report, useAnswer } from "../hooks.ts";
 import { Shown } from "../kit/feedback.tsx";
@@ -34,9 +35,10 @@ export function ShareDialog({ share }: Props): VNode {
   const [smb, setSmb] = useState(share === undefined || offers(share, "smb"));
   const [nfs, setNfs] = useState(share !== undefined && offers(share, "nfs"));
   const [who, setWho] = useState<Who>(share?.all_users === false ? "chosen" : "all");
-  // The field moves when NFS is switched on or off, and must keep its text.
-  const [clientsText, setClientsText] = useState(
-    share && (share.clients.join(", ") || (offers(share, "nfs") ? "*" : "")),
+  // Each field disappears while its protocol is switched off, and must keep its text.
+  const [smbClients, setSmbClients] = useState(share && allowedClients(share, "smb").join(", "));
+  const [nfsClients, setNfsClients] = useState(
+    share && offers(share, "nfs") ? allowedClients(share, "nfs").join(", ") || "*" : "",
   );
   const losesWriter = share !== undefined && !{ smb, nfs }[share.writer];
   const save = async (fields: Fields, report: Report): Promise<Outcome> => {
@@ -55,16 +57,6 @@ export function ShareDialog({ share }: Props): VNode {
     toast(`Created the share ${name}.`);
     return <ConnectShare name={name} />;
   };
-  const clients = (
-    <Field
-      label="Allowed computers"
-      name="clients"
-      optional={!nfs}
-      value={clientsText}
-      onInput={setClientsText}
-      hint="Addresses or networks such as 192.0.2.0/24, or * for all computers."
-    />
-  );
   return (
     <FormDialog
       title={share ? `Edit ${share.name}` : "New share"}
@@ -109,12 +101,27 @@ export function ShareDialog({ share }: Props): VNode {
           <Access names={users.value} share={share} who={who} onChange={setWho} />
         ))
       )}
-      {nfs && clients}
+      {nfs && (
+        <Field
+          label="Computers that may use NFS"
+          name="nfsClients"
+          value={nfsClients}
+          onInput={setNfsClients}
+          hint="Addresses or networks such as 192.0.2.7, or * for all computers. These computers need no password."
+        />
+      )}
       <VirtualIpOfferFields offer={offer} />
       <QuotaField quota={share?.quota_bytes ?? null} />
       {smb && (
         <Details summary="More options">
-          {!nfs && clients}
+          <Field
+            label="Computers that may use SMB"
+            name="smbClients"
+            optional
+            value={smbClients}
+            onInput={setSmbClients}
+            hint="Addresses or networks such as 192.0.2.0/24. By default, people can sign in from all computers."
+          />
           <Check
             name="timeMachine"
             label="Offer the share for Time Machine backups"
@@ -134,16 +141,19 @@ function readForm(
 ): ShareForm {
   const withAccess = (access: string): string[] =>
     users.filter((name) => fields.text(`access:${name}`) === access);
+  const listIn = (field: string): string[] =>
+    fields
+      .text(field)
+      .split(/[\s,;]+/)
+      .filter(Boolean);
   return {
     smb: fields.checked("smb"),
     nfs: fields.checked("nfs"),
     allUsers: who === "all",
     writers: withAccess("write"),
     readers: withAccess("read"),
-    clients: fields
-      .text("clients")
-      .split(/[\s,;]+/)
-      .filter(Boolean),
+    smbClients: listIn("smbClients"),
+    nfsClients: listIn("nfsClients"),
     quota: enteredQuota(fields, share?.quota_bytes ?? null),
     timeMachine: fields.checked("timeMachine"),
   };

@@ -1,6 +1,7 @@
 import { FolderOpen, History, Pencil, Plug, Plus, Trash2 } from "lucide";
 import type { VNode } from "preact";
 import type { ShareRow } from "../../../shares/contract.ts";
+import { allowedClients } from "../../../shares/share-text.ts";
 import { call } from "../api.ts";
 import { useStatus } from "../context.ts";
 import { useAnswer } from "../hooks.ts";
@@ -80,20 +81,20 @@ function protocolsText({ endpoints, time_machine }: ShareRow): string {
 }
 
 function accessText(share: ShareRow): VNode {
-  const { all_users, users, read_only_users, clients } = share;
+  const { all_users, users, read_only_users } = share;
   const people = [
     ...(all_users ? ["All users"] : users),
     ...read_only_users.map((name) => `${name} (read only)`),
   ];
-  const computers = clients.length > 0 ? `from ${clients.join(", ")}` : "from all computers";
+  const smbClients = allowedClients(share, "smb").join(", ");
+  const nfsClients = allowedClients(share, "nfs").join(", ") || "all computers";
   const hasSmb = offers(share, "smb");
   const hasNfs = offers(share, "nfs");
   return (
     <>
       {hasSmb ? people.join(", ") || "Nobody" : "No password"}
-      {(hasNfs || clients.length > 0) && (
-        <small>{hasSmb && hasNfs ? `NFS without a password, ${computers}` : computers}</small>
-      )}
+      {hasSmb && smbClients !== "" && <small>from {smbClients}</small>}
+      {hasNfs && <small>{`${hasSmb ? "NFS without a password, " : ""}from ${nfsClients}`}</small>}
     </>
   );
 }

@@ -35,7 +35,8 @@ const unchanged: ShareForm = {
   allUsers: false,
   writers: ["alice", "bob"],
   readers: ["carol"],
-  clients: [],
+  smbClients: [],
+  nfsClients: [],
   quota: undefined,
   timeMachine: false,
 };
@@ -49,7 +50,9 @@ it.each<[string, Partial<ShareForm>, object]>([
     { add_users: ["carol"], add_read_only_users: ["alice"], remove_users: ["bob"] },
   ],
   ["the quota", { quota: null }, { quota_bytes: null }],
-  ["NFS for all clients", { nfs: true, clients: ["*"] }, { nfs: true, clients: ["*"] }],
+  ["NFS for all clients", { nfs: true, nfsClients: ["*"] }, { nfs: true, nfs_clients: ["*"] }],
+  ["NFS for one server", { nfs: true, nfsClients: ["192.0.2.7"] }, { nfs: true, nfs_clients: ["192.0.2.7"] }],
+  ["the list for SMB", { smbClients: ["192.0.2.0/24"] }, { smb_clients: ["192.0.2.0/24"] }],
 ])("sends only what has changed: %s", (_, change, request) => {
   expect(changeRequest(share, { ...unchanged, ...change })).toEqual({ ...noChange, ...request });
 });
