@@ -26,8 +26,8 @@ export interface AnyFeature {
   readonly services?: readonly ServiceKind[];
   /** The jobs that the feature starts, and that resume after a crash. */
   readonly jobs?: readonly JobKind<never>[];
-  /** A component that runs on every node for as long as the daemon does. */
-  readonly resident?: ResidentKind;
+  /** The components that run on every node for as long as the daemon does. */
+  readonly resident?: ResidentKind | readonly ResidentKind[];
   /** The feature's reconcilers, which run on every member. */
   readonly upkeep?: Upkeep;
   /** The feature's planners and executors, which run on the leader. */

@@ -17,7 +17,7 @@ export class Residents {
 
   /** Once the node has its parts. */
   make(node: NodeContext, features: readonly AnyFeature[]): void {
-    this.#all = features.flatMap(({ resident: Kind }) => (Kind === undefined ? [] : [new Kind(node)]));
+    this.#all = features.flatMap(({ resident = [] }) => resident).map((Kind) => new Kind(node));
   }
 
   of<One extends Resident>(kind: ResidentKind<One>): One {

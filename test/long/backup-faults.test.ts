@@ -175,7 +175,6 @@ rootSuite("faults of a backup to a disk", "mounts", () => {
     // At an address that the cluster does not know as its own, the gateway stands in for another S3 service.
     const [plain, secure] = ["http://127.0.0.2", "https://127.0.0.2"];
     expect(await host.refusal(add("mistaken", plain))).toMatch(/key.*BACKUP_TARGET_UNREACHABLE/s);
-    expect(await host.refusal(add(keys[0]?.secret_key, plain))).toContain("Use an s3:https:// URL");
     await host.sh(`
       openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=nas -addext subjectAltName=IP:127.0.0.2 \\
         -keyout /mnt/nas.key -out /mnt/nas.crt

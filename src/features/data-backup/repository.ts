@@ -6,10 +6,11 @@ import { type MountedCommand, mountFailure } from "../../ceph/command/cephfs-mou
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { jsonIn } from "../../ids/json.ts";
 import { runProgram } from "../../process/run-program.ts";
+import { signatureV2Credentials } from "../s3/client-settings.ts";
 import { credentials } from "./contract.ts";
 import type { Command } from "./helper.ts";
 import type { Location } from "./location.ts";
-import { exitCodeOf, exitCodes, isFinalRefusal, resticFailure } from "./restic-errors.ts";
+import { exitCodeOf, exitCodes, isDeniedOverHttp, isFinalRefusal, resticFailure } from "./restic-errors.ts";
 import type { Snapshot } from "./retention.ts";
 
 /** Everything secret about a repository. The monitors' key store holds it. */
@@ -78,6 +79,8 @@ export class Repository {
   readonly #options: RepositoryOptions;
   #hasUnreadableSnapshots = false;
   #id: string | undefined;
+  /** The variables that replace the access key once the server has denied an upload with the default signature. */
+  #olderSignature: Record<string, string> | undefined;
 
   private constructor(options: RepositoryOptions, workDirectory: string) {
     this.url = options.location.url;
@@ -168,6 +171,7 @@ export class Repository {
       ...(secrets.access_key !== undefined && { AWS_ACCESS_KEY_ID: secrets.access_key }),
       ...(secrets.secret_key !== undefined && { AWS_SECRET_ACCESS_KEY: secrets.secret_key }),
       ...(secrets.region !== undefined && { AWS_DEFAULT_REGION: secrets.region }),
+      ...this.#olderSignature,
     };
   }
 
@@ -185,7 +189,27 @@ export class Repository {
     }
   }
 
-  async #runOnce({ argv, env }: Command, options: RunOptions): Promise<void> {
+  /** The first upload of every command is its lock or its key, so a denied command has changed nothing. */
+  async #runOnce(command: Command, options: RunOptions): Promise<void> {
+    const hadOlderSignature = this.#olderSignature !== undefined;
+    try {
+      await this.#execute(command, options);
+    } catch (error) {
+      const { access_key, secret_key } = this.#options.secrets;
+      if (hadOlderSignature || !access_key || !secret_key || !isDeniedOverHttp(this.url, error)) throw error;
+      const file = join(this.workDirectory, "s3-key.json");
+      await writeFile(file, signatureV2Credentials({ access_key, secret_key }), { mode: 0o600 });
+      this.#olderSignature = {
+        AWS_ACCESS_KEY_ID: "",
+        AWS_SECRET_ACCESS_KEY: "",
+        AWS_SHARED_CREDENTIALS_FILE: "/dev/null",
+        MINIO_SHARED_CREDENTIALS_FILE: file,
+      };
+      await this.#execute(command, options);
+    }
+  }
+
+  async #execute({ argv, env }: Command, options: RunOptions): Promise<void> {
     const { signal, secrets } = this.#options;
     const { onMessage, onOutput, cwd, input, mount, deadlineMs = longestRunMs } = options;
     // On SIGTERM, restic removes its lock.

@@ -15,6 +15,13 @@ interface Refusal {
   readonly isRetried?: true;
 }
 
+const uploadDenied = /PutObject: Access ?Denied/;
+
+/** Whether the server may have denied an upload only because of its signature (see `signatureV2Credentials`). */
+export function isDeniedOverHttp(url: string, error: unknown): boolean {
+  return url.startsWith("s3:http:") && isMicrocephError(error) && uploadDenied.test(error.message);
+}
+
 /** Refusals of an S3 service, each with its remedy. The first rule that matches applies. */
 const s3Refusals: readonly Refusal[] = [
   {
@@ -29,13 +36,6 @@ const s3Refusals: readonly Refusal[] = [
     text: /signature we calculated does not match|SignatureDoesNotMatch|access key id .* does not exist|InvalidAccessKeyId/i,
     isRetried: true,
     remedy: "The server does not accept the access key or the secret key",
-  },
-  {
-    // Over HTTP, restic's S3 library does not sign the Content-Type header (minio-go issue 2300).
-    url: /^s3:http:/,
-    text: /PutObject: Access ?Denied/,
-    remedy:
-      "Either the access key is not allowed to write to the bucket, or the server refuses restic's uploads over plain HTTP, as Ceph 20.2.4 does. Use an s3:https:// URL",
   },
   { url: /^s3:/, text: /Access ?Denied/, remedy: "Check the key, and its permissions for the bucket" },
 ];

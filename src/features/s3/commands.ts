@@ -15,7 +15,7 @@ export const commands: CliCommand[] = [
 
   command(
     "s3 user create",
-    "Create a user with an access key, and print the settings for awscli, s3cmd, rclone and swift",
+    "Create a user with an access key, and print the settings for awscli, s3cmd, rclone, restic and swift",
   )
     .argument("<name>", "user name; for a user of a tenant, write 'TENANT$USER' in single quotes")
     .option("--display-name <text>", "display name (default: the user name)")
@@ -27,7 +27,7 @@ export const commands: CliCommand[] = [
 
   command("s3 user list", "List the users").list(({ client, print }) => print(client.s3Users(), userTable)),
 
-  command("s3 user key", "Show a user's keys, and the settings for awscli, s3cmd, rclone and swift")
+  command("s3 user key", "Show a user's keys, and the settings for awscli, s3cmd, rclone, restic and swift")
     .argument("<name>", "user name")
     .option("--new", "create an additional key, and show it with the existing keys")
     .option("--swift", "with --new, replace the user's Swift key instead of adding an S3 key")

@@ -16,6 +16,7 @@ import { hostsOf, specOf } from "../../node/services/placed-report.ts";
 import { putSpec, refuseOwnPorts, targetsOf, zoneOf } from "../../node/services/placed-services.ts";
 import { createStorage } from "../pools/new-storage.ts";
 import { hasStorageOptions } from "../pools/storage-values.ts";
+import { newClusterCertificate } from "./certificate-renewal.ts";
 import { readCertificate, storeCertificatePair } from "./certificate-store.ts";
 import type { certificateRequest, enableGatewayRequest } from "./contract.ts";
 import {
@@ -42,8 +43,13 @@ export async function configureGateways(
   signal: AbortSignal,
 ): Promise<FollowedService> {
   const cluster = runtimeOf(daemon);
-  const targets = (): readonly PeerId[] =>
-    targetsOf(cluster, request, specOf(cluster, s3Kind) ?? { targets: [], count: 0 });
+  const targets = (): readonly PeerId[] => {
+    const before = specOf(cluster, s3Kind);
+    // Turning HTTPS on is not a request for another gateway on this node.
+    const keepsPlacement = request.https && request.targets.length === 0 && request.count === undefined;
+    if (before !== null && keepsPlacement) return before.targets;
+    return targetsOf(cluster, request, before ?? { targets: [], count: 0 });
+  };
   // Everything else in the request is checked before a pool is created.
   targets();
   const { pair } = listenersOf(daemon, request);
@@ -68,21 +74,28 @@ export async function configureGateways(
 function listenersOf(
   daemon: NodeContext,
   request: Shape<typeof enableGatewayRequest>,
-): { readonly port: number | null; readonly tlsPort: number; readonly pair: CertificatePair | null } {
+): {
+  readonly port: number | null;
+  readonly tlsPort: number;
+  readonly pair: CertificatePair | null;
+  readonly needsClusterCertificate: boolean;
+} {
   const before: Pick<GatewaySpec, "port" | "tls"> = specOf(runtimeOf(daemon), s3Kind) ?? {
     port: defaultPort,
   };
   const pair = givenPair(request);
   const tlsPort = request.ssl_port ?? before.tls?.port ?? defaultTlsPort;
-  if (pair === null && before.tls === undefined && request.ssl_port !== undefined) {
-    throw new MicrocephError("USAGE", "--ssl-port requires a certificate");
+  const needsClusterCertificate = request.https === true && pair === null && before.tls === undefined;
+  const getsCertificate = pair !== null || needsClusterCertificate;
+  if (!getsCertificate && before.tls === undefined && request.ssl_port !== undefined) {
+    throw new MicrocephError("USAGE", "--ssl-port requires a certificate, or --https");
   }
   const port = request.port ?? (pair === null ? before.port : null);
-  refuseOwnPorts(daemon, port, pair === null ? undefined : tlsPort);
-  if (port === tlsPort && (pair !== null || before.tls !== undefined)) {
+  refuseOwnPorts(daemon, port, getsCertificate ? tlsPort : undefined);
+  if (port === tlsPort && (getsCertificate || before.tls !== undefined)) {
     throw new MicrocephError("USAGE", `port ${port} cannot be used for both HTTP and HTTPS`);
   }
-  return { port, tlsPort, pair };
+  return { port, tlsPort, pair, needsClusterCertificate };
 }
 
 async function gatewaysOn(
@@ -93,7 +106,8 @@ async function gatewaysOn(
 ): Promise<FollowedService> {
   const cluster = runtimeOf(daemon);
   const before = specOf(cluster, s3Kind) ?? { port: defaultPort, targets: [], count: 0 };
-  const { port, tlsPort, pair } = listenersOf(daemon, request);
+  const { port, tlsPort, pair: supplied, needsClusterCertificate } = listenersOf(daemon, request);
+  const pair = needsClusterCertificate ? await newClusterCertificate({ cluster, daemon }) : supplied;
   const given = pair === null ? undefined : await storeCertificate(daemon, pair, signal);
   const running = hostsOf(cluster, s3Kind);
   const added = targets.filter((peer) => !running.includes(peer));

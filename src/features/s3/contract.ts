@@ -35,6 +35,12 @@ export const s3User = z.object({
   swift_keys: z.array(z.object({ user: text, secret_key: text })).default([]),
   /** The URLs at which S3 is served. */
   endpoints: z.array(z.string()),
+  authority: z
+    .array(z.string())
+    .optional()
+    .describe(
+      "the lines of the PEM certificate that clients must trust, if the gateways use the cluster's certificate authority",
+    ),
 });
 export type S3User = Shape<typeof s3User>;
 const s3UserRow = z.object({ name: text });
@@ -73,6 +79,12 @@ export const enableGatewayRequest = placementRequest.extend({
     .optional()
     .describe(
       "HTTP port (default: the current port, or 80 if none is set). With a certificate, HTTP is off unless you set this port",
+    ),
+  https: z
+    .boolean()
+    .optional()
+    .describe(
+      "also serve HTTPS, with a certificate from the cluster's certificate authority unless the gateways have one",
     ),
   ssl_port: port.optional().describe("HTTPS port; omitted: unchanged, initially 443"),
   ...certificateFields.partial().shape,

@@ -9,6 +9,7 @@ import { publishedPrograms } from "../upgrade/member-programs.ts";
 import { gatewayFaultConditions } from "../upgrade/version-conditions.ts";
 import { bucketDetails } from "./bucket-stats.ts";
 import { CertificateExpiry } from "./certificate-expiry.ts";
+import { CertificateRenewal } from "./certificate-renewal.ts";
 import { configureBucket } from "./configure-bucket.ts";
 import { configureGateways, setCertificate } from "./configure-gateways.ts";
 import { s3Endpoints } from "./contract.ts";
@@ -27,13 +28,17 @@ export const feature: Feature<typeof s3Endpoints> = {
   jobs: [removeS3UserJob, removeBucketJob],
   services: [s3Kind],
   upkeep: reconcilePoolTags,
-  resident: CertificateExpiry,
+  resident: [CertificateExpiry, CertificateRenewal],
   conditions: (node) => {
     const { cluster } = node;
     if (cluster === null) return [];
     const hosts = deployedDaemons(s3Kind, cluster.journal.entries()).map(({ handle }) => handle);
     const programs = publishedPrograms(cluster).filter(({ handle }) => hosts.some((host) => host === handle));
-    return [...gatewayFaultConditions(programs), ...node.resident(CertificateExpiry).conditions()];
+    return [
+      ...gatewayFaultConditions(programs),
+      ...node.resident(CertificateExpiry).conditions(),
+      ...node.resident(CertificateRenewal).conditions(),
+    ];
   },
   handlers: {
     gateways: (_, { cluster }) => placedReport(cluster, s3Kind),

@@ -5,8 +5,11 @@ import { defineJob } from "../../node/define-job.ts";
 import type { JobTools } from "../../node/jobs.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { KnowsMembers, KnowsServices } from "../../node/member/member-roles.ts";
-import { activeVirtualIp, placedReport } from "../../node/services/placed-report.ts";
+import { commandsOf } from "../../node/runtime-of.ts";
+import { activeVirtualIp, placedReport, specOf } from "../../node/services/placed-report.ts";
 import { bucketRow, bucketStats } from "./bucket-stats.ts";
+import { readCertificate } from "./certificate-store.ts";
+import { authorityIn } from "./cluster-certificate.ts";
 import type { S3Bucket, S3User, S3UserRow } from "./contract.ts";
 import { s3Kind } from "./kind.ts";
 import { adminTimeoutMs, type RadosgwAdmin, radosgwAdminOf, removeInRounds } from "./radosgw-admin.ts";
@@ -23,8 +26,14 @@ const userSchema = z.object({
 export class S3Users {
   readonly #run: RadosgwAdmin;
   readonly #endpoints: () => string[];
+  readonly #authority: () => Promise<string[] | undefined>;
 
-  constructor(run: RadosgwAdmin, endpoints: () => string[]) {
+  constructor(
+    run: RadosgwAdmin,
+    endpoints: () => string[],
+    authority: () => Promise<string[] | undefined> = async () => undefined,
+  ) {
+    this.#authority = authority;
     this.#run = run;
     this.#endpoints = endpoints;
   }
@@ -149,15 +158,39 @@ export class S3Users {
 
   /** Runs a command that prints the user. */
   async #user(command: readonly string[], name: string, ...flags: string[]): Promise<S3User> {
+    // The certificate is read first, so that its failure cannot hide a key that has been created.
+    const authority = await this.#authority();
     const answer = await this.#admin([...command, `--uid=${name}`, ...flags], name);
     const { user_id, display_name, keys, swift_keys } = userSchema.parse(answer);
-    return { name: user_id, display_name, endpoints: this.#endpoints(), keys, swift_keys };
+    return {
+      name: user_id,
+      display_name,
+      endpoints: this.#endpoints(),
+      keys,
+      swift_keys,
+      ...(authority && { authority }),
+    };
   }
 }
 
 /** Each method of the result throws GATEWAY_NEEDED if no gateway is deployed. */
 export function s3UsersOf(call: Pick<Call, "cluster" | "signal">): S3Users {
-  return new S3Users(radosgwAdminOf(call), () => endpoints(call.cluster));
+  return new S3Users(
+    radosgwAdminOf(call),
+    () => endpoints(call.cluster),
+    () => gatewayAuthority(call),
+  );
+}
+
+/** The lines of the authority's certificate; undefined unless the gateways use the cluster's authority. */
+async function gatewayAuthority({
+  cluster,
+  signal,
+}: Pick<Call, "cluster" | "signal">): Promise<string[] | undefined> {
+  const digest = specOf(cluster, s3Kind)?.tls?.certificate;
+  if (digest === undefined) return undefined;
+  const pair = await readCertificate(commandsOf(cluster), digest, { deadlineMs: adminTimeoutMs, signal });
+  return pair && authorityIn(pair.certificate)?.trim().split("\n");
 }
 
 /** The job of `s3 user remove`. */

@@ -28,6 +28,10 @@ export const serviceCommands: CliCommand[] = [
       "HTTP port (default: the current port, or 80 if none is set); with a certificate, HTTP is off unless you set this port",
       portNumber,
     )
+    .option(
+      "--https",
+      "also serve HTTPS, with a self-renewing certificate from the cluster's certificate authority unless the gateways already have a certificate",
+    )
     .option("--ssl-port <port>", "HTTPS port (default: unchanged, initially 443)", portNumber)
     .option(...certificateOption)
     .option(...keyOption)
@@ -42,6 +46,7 @@ export const serviceCommands: CliCommand[] = [
           ...placementOf(options),
           ...storage,
           port: options.port || undefined,
+          https: options.https,
           ssl_port: options.sslPort || undefined,
           ...(await pairOf(options)),
         });

@@ -91,7 +91,7 @@ export const accountCommands: CliCommand[] = [
 
   command(
     "certificate authority",
-    "Print the certificate that makes browsers trust the web page; the first run creates the cluster's certificate authority",
+    "Print the certificate that makes browsers trust the web page, and S3 clients trust the gateways of `enable rgw --https`; the first run creates the cluster's certificate authority",
   )
     .option(
       "--replace",

@@ -12,6 +12,7 @@ import { actionOf, actors, subjectOf } from "./accounts/activity.ts";
 import type { AuthorityReport, uiEndpoints } from "./contract.ts";
 import { PageHost } from "./page-host.ts";
 import { stateMessage } from "./shared/replica.ts";
+import type { Authority } from "./shared/state.ts";
 import { authorityReport, ensureAuthority } from "./tls/authority-admin.ts";
 
 type LinkRoutes = "openPage" | "closePage" | "pageCertificate" | "redeemPageLink";
@@ -38,10 +39,10 @@ export const accountHandlers: HandlersOf<Omit<typeof uiEndpoints, LinkRoutes>> =
   createPageAuthority: async (request, call) => {
     const { authority } = await call.daemon.resident(PageHost).replica.current();
     if (authority !== null) return authorityReport(authority, call.cluster);
-    return change("createPageAuthority", request, call, () => storeAuthority(false, call));
+    return change("createPageAuthority", request, call, () => reportStored(false, call));
   },
   replacePageAuthority: (request, call) =>
-    change("replacePageAuthority", request, call, () => storeAuthority(true, call)),
+    change("replacePageAuthority", request, call, () => reportStored(true, call)),
   exchangePageState: (message, { daemon }) => {
     const { digest, state } = daemon.resident(PageHost).replica.answer(stateMessage.parse(message));
     return { digest, state };
@@ -63,16 +64,23 @@ async function change<Reply>(
   return reply;
 }
 
-async function storeAuthority(replace: boolean, { cluster, daemon }: Call): Promise<AuthorityReport> {
+async function reportStored(replace: boolean, call: Call): Promise<AuthorityReport> {
+  return authorityReport(await storeAuthority(replace, call), call.cluster);
+}
+
+/** Returns the existing authority unless `replace` is set. */
+export function storeAuthority(
+  replace: boolean,
+  { cluster, daemon }: Pick<Call, "cluster" | "daemon">,
+): Promise<Authority> {
   const host = daemon.resident(PageHost);
   const interfaces = interfaceFacts(daemon.settings.interfaces).filter(({ defaultRoute }) => defaultRoute);
   const routable = host.addresses();
-  const authority = await ensureAuthority(replace, {
+  return ensureAuthority(replace, {
     member: cluster,
     replica: host.replica,
     ownNetworks: interfaces.map(({ cidr }) => cidr),
     ownAddresses: interfaces.map(({ address }) => address).filter((address) => routable.includes(address)),
     now: daemon.now(),
   });
-  return authorityReport(authority, cluster);
 }

@@ -90,7 +90,7 @@ export const pageCalls = {
   locateDisk: change(["osdid", "on"]),
 
   gateways: view(),
-  enableGateway: change(["count"]),
+  enableGateway: change(["count", "https"]),
   ingress: view(),
   suggestVirtualIp: adminView(),
   enableIngress: change(["vip"]),

@@ -42,13 +42,14 @@ export function issueServerCertificate(
   hosts: readonly string[],
   issuer: CertificatePair | null,
   now: number,
+  purpose = "web page",
 ): CertificatePair {
   const names = hosts.map((host) => {
     const address = subnetOf(`${host}/${host.includes(":") ? 128 : 32}`);
     return address === undefined ? dnsName(host) : ipName(address.bytes);
   });
   const extensions = [extension(oids.subjectAltName, der.sequence(...names))];
-  const commonName = issuer === null ? selfSignedName : `${selfSignedName} web page`;
+  const commonName = issuer === null ? selfSignedName : `${selfSignedName} ${purpose}`;
   return issue({ commonName, days: serverDays, extensions }, issuer, now);
 }
 

@@ -122,7 +122,7 @@ describe("the choice of what to restore", () => {
 
 describe("a failure of restic", () => {
   it.each([
-    ["s3:http://nas/b", "Save(<key/1>) failed: client.PutObject: Access Denied.", "Use an s3:https:// URL"],
+    ["s3:http://nas/b", "Save(<key/1>) failed: client.PutObject: Access Denied.", "its permissions"],
     ["s3:https://nas/b", "Save(<lock/1>) failed: client.PutObject: Access Denied.", "its permissions"],
     ["s3:https://nas/b", "tls: failed to verify certificate: x509: unknown", "update-ca-certificates"],
   ])("gives the remedy if %s answers: %s", (url, complaint, remedy) => {

@@ -76,7 +76,8 @@ function Authority({ authority }: AuthorityProps): VNode {
           >
             <p>
               Every device will warn again until you install the new certificate. Also delete the old
-              certificate from each device.
+              certificate from each device. S3 programs that use this certificate stop working until they have
+              the new one.
             </p>
           </ConfirmDialog>
         </DialogButton>

@@ -29,7 +29,7 @@ export function NewBucket(): VNode {
         report(`Creating ${name}`);
         await createBucket(name, owner);
         toast(`Created the bucket ${name}.`);
-        return <Keys owner={owner} />;
+        return <Keys owner={owner} bucket={name} />;
       }}
     >
       <Field

@@ -87,7 +87,7 @@ function BucketActions({ bucket }: { readonly bucket: S3Bucket }): VNode {
   return (
     <>
       <DialogButton label="Show keys" name={`Show keys for ${bucket.name}`} icon={KeyRound}>
-        <Keys owner={bucket.owner} />
+        <Keys owner={bucket.owner} bucket={bucket.name} />
       </DialogButton>
       <Menu label={`Actions for ${bucket.name}`}>
         <DialogButton label="Quota and versions" icon={Pencil}>
