@@ -6,7 +6,8 @@ set -eu
 root=$(cd "$(dirname "$0")/../.." && pwd)
 
 # test/lab/support/released.ts has the same list.
-for commit in b3edead5a23e17f42c4c3bf42128a3cee15a6e9a d72783f752b88eeae5936cf7a8ebae6d2bc3e242; do
+for commit in b3edead5a23e17f42c4c3bf42128a3cee15a6e9a d72783f752b88eeae5936cf7a8ebae6d2bc3e242 \
+  9f8c85468c185e27a78b4c1239b923f0d2bfbc45; do
   directory=$root/dist/released/$(printf %.7s "$commit")
   if [ -f "$directory/dist/.built" ]; then continue; fi
   if ! git -C "$root" cat-file -e "$commit^{commit}" 2>/dev/null; then

@@ -487,9 +487,9 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "The new share could expose private files. Either an existing NFS export includes the share's directory, or the share would give every user access to the files of a removed share with the same name.",
+      "The request could expose private files. An existing NFS export or a client's key would reach the share, or the share would give every user access to the files of a removed share with the same name.",
     remedy:
-      "Put the share into another file system with --fs, or remove the export with `microceph nfs export remove`. Nothing was changed.",
+      "Put the share into another file system with --fs, remove the export with `microceph nfs export remove`, or narrow the key with `microceph connect KIND NAME --narrow`. Nothing was changed.",
   },
   SECOND_WRITER: {
     http: 409,

@@ -12,7 +12,13 @@ export interface ImageObjects {
 }
 
 export interface Grants {
-  readonly files: { readonly fs: string; readonly path: string; readonly metadataPool: string } | null;
+  readonly files: {
+    readonly fs: string;
+    readonly path: string;
+    readonly metadataPool: string;
+    /** The RADOS namespace that holds the data below `path`. Without it, the key reaches all data of the file system. */
+    readonly namespace?: string | undefined;
+  } | null;
   /** Without an image, the client may use the whole pool. */
   readonly blocks: {
     readonly pool: string;
@@ -79,10 +85,13 @@ function blockGrants(kind: ClientKind, { pool, dataPool, image }: NonNullable<Gr
   return [monitor, ...objects.map((capability): Grant => ["osd", capability])];
 }
 
-function fileGrants(kind: ClientKind, { fs, path, metadataPool }: NonNullable<Grants["files"]>): Grant[] {
+function fileGrants(
+  kind: ClientKind,
+  { fs, path, metadataPool, namespace }: NonNullable<Grants["files"]>,
+): Grant[] {
   const common: Grant[] = [
     ["mon", `allow r fsname=${fs}`],
-    ["osd", `allow rw tag cephfs data=${fs}`],
+    ["osd", `allow rw ${namespace === undefined ? "" : `namespace=${namespace} `}tag cephfs data=${fs}`],
   ];
   if (kind === "incus") {
     // Incus mounts the root to create a storage pool. It sets quotas (p) and takes snapshots (s).

@@ -8,10 +8,12 @@ import type { MemberContext } from "../../node/member/member-context.ts";
 import type { KnowsAddresses, KnowsCephAccess, KnowsMembers } from "../../node/member/member-roles.ts";
 import { plannedMembers } from "../../node/member/planned-members.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
+import { type Share, sharesOf } from "../shares/stored-shares.ts";
 import { warning } from "../status/condition.ts";
 import type { ClientRow } from "./contract.ts";
 import { knownMonitors, type MonitorFacts, wouldStrand } from "./monitor-list.ts";
 import { type ClientRecord, clientRecords, entityOf } from "./records.ts";
+import { reachableShares } from "./share-access.ts";
 
 const seatOrder = { preferred: 0, none: 1, away: 2 } as const;
 
@@ -26,18 +28,24 @@ export function monitorFacts(
   return { monitors: cluster.deps.cephNode.access?.monitors ?? [], candidates };
 }
 
-export function clientRow(record: ClientRecord, monitors: MonitorFacts["monitors"]): ClientRow {
+export function clientRow(
+  { chosen: _, ...record }: ClientRecord,
+  monitors: MonitorFacts["monitors"],
+  shares: readonly Share[] = [],
+): ClientRow {
   return {
     ...record,
     entity: entityOf(record.name),
     known_monitors: knownMonitors(record.addresses, monitors).length,
     monitors: monitors.length,
+    reachable_shares: reachableShares(record, shares),
   };
 }
 
 export function listClients(cluster: KnowsCephAccess & Pick<MemberContext, "document">): ClientRow[] {
   const monitors = cluster.deps.cephNode.access?.monitors ?? [];
-  return clientRecords(cluster).map((record) => clientRow(record, monitors));
+  const shares = sharesOf(cluster.document.view().services);
+  return clientRecords(cluster).map((record) => clientRow(record, monitors, shares));
 }
 
 const commandFor = ({ kind, name }: Pick<ClientRecord, "kind" | "name">): string =>

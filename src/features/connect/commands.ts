@@ -9,7 +9,11 @@ type Options = Partial<Omit<ConnectRequest, "kind" | "name" | "newer_key">> & { 
 
 const fsOption = [
   "--fs <name>",
-  'existing file system (default: the cluster\'s only file system, or a new one named "files" if there is none)',
+  'existing file system (default: the cluster\'s only file system, preferring one without shares, or a new one named "files"); if you name a file system with shares, the key reaches those shares',
+] as const;
+const narrowOption = [
+  "--narrow",
+  "keep the key away from all shares, even with --fs; an existing client gets a separate folder instead of its present files",
 ] as const;
 const folderOption = [
   "--folder <name>",
@@ -37,8 +41,8 @@ function kindCommand(kind: ClientKind, description: string): CommandBuilder<[str
 const connect =
   (kind: ClientKind) =>
   async (session: Session, name: string, { newerKey, ...storage }: Options): Promise<void> => {
-    const { fs, folder, mount, pool, image, size } = storage;
-    const request = { kind, name, fs, folder, mount, pool, image, size, newer_key: newerKey };
+    const { fs, folder, mount, pool, image, size, narrow } = storage;
+    const request = { kind, name, fs, folder, mount, pool, image, size, narrow, newer_key: newerKey };
     const connection = await session.client.connectClient(request);
     // Standard output carries only the script, so it can be piped to ssh.
     if (session.format === "table") session.tell(connection, introduction);
@@ -53,8 +57,15 @@ export const commands: CliCommand[] = [
     "Mount a file system and map an image on a Linux machine; if you give options for just one of the two, the other is not set up",
   )
     .option(...fsOption)
-    .option("--folder <name>", "confine the client to /volumes/NAME (default: the whole file system)")
-    .option("--mount <path>", "mount point on the client (default: /mnt/FS)")
+    .option(
+      "--folder <name>",
+      "confine the client to /volumes/NAME (default: the whole file system, or /volumes/files if the file system holds shares)",
+    )
+    .option(...narrowOption)
+    .option(
+      "--mount <path>",
+      "mount point on the client (default: /mnt/FS, or /mnt/files for the folder /volumes/files next to shares)",
+    )
     .option(
       "--pool <name>",
       'existing pool that holds the image (default: the pool "images", which is created if it is missing)',
@@ -77,12 +88,14 @@ export const commands: CliCommand[] = [
     .option(...poolOption)
     .option(...fsOption)
     .option(...folderOption)
+    .option(...narrowOption)
     .run(connect("proxmox")),
 
   kindCommand("incus", "Add an RBD storage pool to Incus, or a CephFS pool with --fs")
     .option(...poolOption)
     .option(...fsOption)
     .option(...folderOption)
+    .option(...narrowOption)
     .run(connect("incus")),
 
   kindCommand(
@@ -92,6 +105,7 @@ export const commands: CliCommand[] = [
     .option(...poolOption)
     .option(...fsOption)
     .option(...folderOption)
+    .option(...narrowOption)
     .run(connect("kubernetes")),
 
   command(
@@ -155,7 +169,7 @@ function clientTable(clients: readonly ClientRow[]): Table {
       client.name,
       client.kind,
       client.entity,
-      storageOf(client).join(", "),
+      [...storageOf(client), ...(client.reachable_shares ?? []).map((name) => `share ${name}`)].join(", "),
       `${client.known_monitors} of ${client.monitors}`,
     ]),
   };

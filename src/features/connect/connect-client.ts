@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import { ciphersOf } from "../../ceph/command/ciphers.ts";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
@@ -8,15 +9,19 @@ import { cephKeyKind } from "../../ceph/config/keyring.ts";
 import { olderKind } from "../../ceph/plan/key-renewal.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Handler } from "../../node/feature.ts";
+import type { MemberContext } from "../../node/member/member-context.ts";
 import { accessOf } from "../../node/runtime-of.ts";
 import { connectedClients, describeUse } from "../config/connected-clients.ts";
 import { createClientKey, removeClientKey } from "../config/older-keys.ts";
+import { sharesOf } from "../shares/stored-shares.ts";
 import { capabilitiesFor } from "./capabilities.ts";
 import { clientRow, monitorFacts } from "./client-monitors.ts";
 import { hostsOf, monitorList } from "./monitor-list.ts";
 import { provideStorage } from "./provide-storage.ts";
-import { clientRecords, deleteRecord, entityOf, saveRecord } from "./records.ts";
+import { type ClientRecord, clientRecords, deleteRecord, entityOf, saveRecord } from "./records.ts";
 import { setupScript, undoScript } from "./setup/scripts.ts";
+import { exposureText } from "./share-access.ts";
+import { narrows, pathOf } from "./storage-plan.ts";
 
 const callMs = 60_000;
 const refreshMs = 3_000;
@@ -34,7 +39,7 @@ async function findUser(
 
 /**
  * The order is storage, record, key. A key without a record therefore belongs to somebody else, and a run that was
- * interrupted completes when it is repeated.
+ * interrupted completes when it is repeated. A key is narrowed before its record says so.
  */
 export const connectClient: Handler<"connectClient"> = async (request, { cluster, ceph, signal }) => {
   const { kind, name } = request;
@@ -64,6 +69,9 @@ export const connectClient: Handler<"connectClient"> = async (request, { cluster
     );
   }
 
+  const replaced = narrows(request, previous) ? previous : undefined;
+  if (replaced !== undefined) await refuseConnected(cluster, name, "Without its present files", "", signal);
+
   const { storage, grants, notes } = await provideStorage(cluster, request, previous, call);
   // A client's record is compared with the known pools, so a new pool must be known first.
   if (previous === undefined && storage.pool !== null) await cluster.cephView.renewed(refreshMs);
@@ -73,21 +81,51 @@ export const connectClient: Handler<"connectClient"> = async (request, { cluster
   const mode = await readEncryption(ceph, call);
   const encryption = mode === "custom" ? "off" : mode;
   const addresses = [...new Set(endpoints.flatMap(hostsOf))];
-  const record = { name, kind, ...storage, addresses };
+  const chosen = request.fs !== undefined || previous?.chosen === true;
+  const record = { name, kind, ...storage, addresses, ...(chosen && { chosen }) };
   // The record keeps its old addresses until the script exists, so that a failed run does not clear a warning.
   if (previous === undefined) saveRecord(cluster, record);
   const key = await createClientKey(cluster, { entity, caps, older }, call);
-  if (previous !== undefined && previous.addresses.join() !== addresses.join()) saveRecord(cluster, record);
+  if (previous !== undefined && !isDeepStrictEqual(previous, record)) saveRecord(cluster, record);
+  const shares = sharesOf(cluster.document.view().services);
+  const exposure = exposureText(record, shares);
   return {
-    ...clientRow(record, monitors),
+    ...clientRow(record, monitors, shares),
     fsid,
     key,
     older_key: cephKeyKind(key) === olderKind,
     caps,
-    notes,
+    notes: [
+      ...notes,
+      ...(replaced ? formerFilesNotes(replaced, record) : []),
+      ...(exposure === null ? [] : [`Warning: ${exposure}`]),
+    ],
     script: setupScript({ ...record, fsid, key, endpoints, encryption }),
   };
 };
+
+function formerFilesNotes(before: ClientRecord, after: ClientRecord): string[] {
+  if (before.fs === after.fs && before.folder === after.folder) return [];
+  return [
+    `${before.name} can no longer use ${pathOf(before)} in the file system ${before.fs}. The files there are kept.`,
+    `If the client still has its earlier setup, first paste the output of \`microceph connect remove ${before.name} --dry-run\` there.`,
+  ];
+}
+
+/** Throws CLIENT_CONNECTED. */
+async function refuseConnected(
+  cluster: MemberContext,
+  name: string,
+  loss: string,
+  alternative: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const use = describeUse(await connectedClients(cluster, signal), entityOf(name));
+  if (use === null) return;
+  throw new MicrocephError("CLIENT_CONNECTED", `${use} ${loss}, ${name} could lose unwritten data`, {
+    hint: `Paste the output of \`microceph connect remove ${name} --dry-run\` on the client first${alternative}.`,
+  });
+}
 
 /** The key is removed before the record, so an interrupted run never leaves a key that nobody lists. */
 export const disconnectClient: Handler<"disconnectClient"> = async (request, { cluster, signal }) => {
@@ -101,16 +139,7 @@ export const disconnectClient: Handler<"disconnectClient"> = async (request, { c
   const script = undoScript({ ...record, fsid: accessOf(cluster).fsid });
   if (request.dry_run) return { name, removed: false, script };
   const call = { deadlineMs: callMs, signal };
-  const use = request.force ? null : describeUse(await connectedClients(cluster, signal), entityOf(name));
-  if (use !== null) {
-    throw new MicrocephError(
-      "CLIENT_CONNECTED",
-      `${use} Without its key, ${name} could lose unwritten data`,
-      {
-        hint: `Paste the output of \`microceph connect remove ${name} --dry-run\` on the client first, or add \`--force\`.`,
-      },
-    );
-  }
+  if (!request.force) await refuseConnected(cluster, name, "Without its key", ", or add `--force`", signal);
   await removeClientKey(cluster, entityOf(name), call);
   deleteRecord(cluster, name);
   return { name, removed: true, script };

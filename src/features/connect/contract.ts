@@ -45,6 +45,12 @@ const connectRequest = z.strictObject({
     .max(2 ** 50, "an image can have at most 1PiB")
     .optional()
     .describe("size in bytes with which the image is created if it is missing (Linux clients only)"),
+  narrow: z
+    .boolean()
+    .optional()
+    .describe(
+      "confine the key to a folder that is separate from all shares, even with `fs`; an existing client loses access to its present files",
+    ),
   newer_key: flag("use the key type aes256k, which needs Linux 7.0 and Ceph 19.2.6 or 20.2.4 on the client"),
 });
 export type ConnectRequest = Shape<typeof connectRequest>;
@@ -70,6 +76,8 @@ const clientRow = clientStorage.extend({
   addresses: z.array(z.string()).describe("IP addresses at which the client searches for a monitor"),
   known_monitors: z.int().describe("number of current monitors whose address the client knows"),
   monitors: z.int().describe("how many monitors the cluster has"),
+  confined: z.boolean().optional().describe("true if the OSDs, too, confine the key to its folder"),
+  reachable_shares: z.array(z.string()).optional().describe("the shares that the key can read and change"),
 });
 export type ClientRow = Shape<typeof clientRow>;
 

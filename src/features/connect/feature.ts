@@ -1,8 +1,11 @@
 import type { Feature } from "../../node/feature.ts";
+import { sharesOf } from "../shares/stored-shares.ts";
 import { clientConditions, listClients, monitorGuards } from "./client-monitors.ts";
 import { connectClient, disconnectClient } from "./connect-client.ts";
 import { connectEndpoints } from "./contract.ts";
 import { missingPoolConditions } from "./missing-pools.ts";
+import { clientRecords } from "./records.ts";
+import { shareAccessConditions } from "./share-access.ts";
 import { storageGuards } from "./storage-guards.ts";
 
 /** Outside clients: their storage, keys, setup scripts and monitor lists. */
@@ -15,6 +18,7 @@ export const feature: Feature<typeof connectEndpoints> = {
     const { health, maps } = cluster.cephView;
     return [
       ...clientConditions(clients),
+      ...shareAccessConditions(clientRecords(cluster), sharesOf(cluster.document.view().services)),
       ...(health === null ? [] : missingPoolConditions(clients, maps.pools)),
     ];
   },

@@ -14,10 +14,19 @@ import { createFolder } from "../file-systems/create-folder.ts";
 import { createFileSystem, fileSystemsOf } from "../file-systems/file-systems.ts";
 import { companionOf } from "../pools/data-companion.ts";
 import { makePools } from "../pools/new-pools.ts";
+import { sharesOf } from "../shares/stored-shares.ts";
+import { fileSystemsWithShares } from "../shares/subvolumes.ts";
 import type { Grants, ImageObjects } from "./capabilities.ts";
-import type { ClientStorage, ConnectRequest } from "./contract.ts";
+import type { ConnectRequest } from "./contract.ts";
+import { isolateFolder, namespaceOf } from "./folder-namespace.ts";
 import { type ClientRecord, clientRecords } from "./records.ts";
-import { checkImageOwner, pathOf, planStorage } from "./storage-plan.ts";
+import {
+  checkImageOwner,
+  dependsOnShares,
+  type PlannedStorage,
+  pathOf,
+  planStorage,
+} from "./storage-plan.ts";
 
 /** Images are thinly provisioned, so the size costs nothing until it is used. */
 const defaultImageBytes = 10 * 2 ** 30;
@@ -32,10 +41,11 @@ const imageInfo = z.object({
   parent: z.object({ pool: z.string(), id: z.string() }).optional(),
 });
 type ImageInfo = z.output<typeof imageInfo>;
+type Member = KnowsMembers & Pick<MemberContext, "deps" | "document">;
 type Call = CallOptions & { readonly signal: AbortSignal };
 
 export interface ProvidedStorage {
-  readonly storage: ClientStorage;
+  readonly storage: PlannedStorage;
   readonly grants: Grants;
   /** Sentences about what was created. */
   readonly notes: readonly string[];
@@ -43,10 +53,10 @@ export interface ProvidedStorage {
 
 /**
  * Check the request, then create whatever of the client's storage is missing. Every step is idempotent, and nothing that
- * exists is changed. Throws what `planStorage` throws, OSD_NEEDED, MDS_NEEDED, CEPH_REFUSED.
+ * exists is changed. Throws what `planStorage` throws, OSD_NEEDED, MDS_NEEDED, SHARE_EXPOSED, CEPH_REFUSED.
  */
 export async function provideStorage(
-  cluster: KnowsMembers & Pick<MemberContext, "deps" | "document">,
+  cluster: Member,
   request: ConnectRequest,
   record: ClientRecord | undefined,
   call: Call,
@@ -54,15 +64,24 @@ export async function provideStorage(
   const ceph = commandsOf(cluster);
   const rbd = CephProgram.own(cluster.deps.cephNode.deps.paths);
   const [fileSystems, pools] = await Promise.all([fileSystemsOf(ceph, call), ceph.pools(call)]);
-  const storage = planStorage(request, record, { fileSystems: fileSystems.map(({ name }) => name), pools });
+  const names = fileSystems.map(({ name }) => name);
+  const withShares = dependsOnShares(request, record)
+    ? await fileSystemsWithShares(ceph, names, sharesOf(cluster.document.view().services), call.signal)
+    : [];
+  const storage = planStorage(request, record, { fileSystems: names, withShares, pools });
   const warnings = checkImageOwner(request, storage, clientRecords(cluster));
-  const { fs, folder, pool, image } = storage;
+  const { fs, pool, image } = storage;
   const existingPool = pools.find(({ name }) => name === pool);
   const spec = `${pool}/${image}`;
   const existingImage = image !== null && existingPool ? await readImage(rbd, [spec], call) : undefined;
   if (image !== null) checkImage(spec, existingImage, request.size, (record ?? request).image != null);
 
   const notes: string[] = [...warnings];
+  const isNewFileSystem = fs !== null && !names.includes(fs);
+  // A recorded client must get its script even while the file system is down.
+  const mayBeDown = record !== undefined && !dependsOnShares(request, record);
+  // The files come first, because a folder can still be refused.
+  const files = await provideFiles(cluster, storage, { isNewFileSystem, mayBeDown }, call);
   let blocks: Grants["blocks"] = null;
   if (pool !== null) {
     if (!existingPool?.applications.includes("rbd")) {
@@ -86,28 +105,35 @@ export async function provideStorage(
     };
   }
 
-  let files: Grants["files"] = null;
-  if (fs !== null) {
-    if (!fileSystems.some(({ name }) => name === fs)) {
-      await createFileSystem(cluster, { name: fs, confirmed: false }, call.signal);
-      notes.push(`Created the file system ${fs}.`);
-    }
-    // A recorded client must get its script even while the file system is down.
-    const { metadata, active } = await waitUntil(
-      `the start of a metadata server for ${fs}`,
-      async () =>
-        (await fileSystemsOf(ceph, call)).find(
-          ({ name, active }) => name === fs && (record !== undefined || active.length > 0),
-        ),
-      { deadlineMs: mdsTimeoutMs, intervalMs: 500, signal: call.signal },
-    );
-    if (folder !== null && active.length > 0) await createFolder(ceph, { name: fs, folder }, call.signal);
-    const metadataPool = (await ceph.pools(call)).find(({ id }) => id === metadata)?.name;
-    if (metadataPool === undefined)
-      throw new MicrocephError("NOT_FOUND", `the file system ${fs} was removed`);
-    files = { fs, path: pathOf(storage), metadataPool };
-  }
+  if (isNewFileSystem) notes.push(`Created the file system ${fs}.`);
   return { storage, grants: { files, blocks }, notes };
+}
+
+async function provideFiles(
+  cluster: Member,
+  { fs, folder, confined }: PlannedStorage,
+  { isNewFileSystem, mayBeDown }: { readonly isNewFileSystem: boolean; readonly mayBeDown: boolean },
+  call: Call,
+): Promise<Grants["files"]> {
+  if (fs === null) return null;
+  const ceph = commandsOf(cluster);
+  if (isNewFileSystem) await createFileSystem(cluster, { name: fs, confirmed: false }, call.signal);
+  const { metadata, active } = await waitUntil(
+    `the start of a metadata server for ${fs}`,
+    async () =>
+      (await fileSystemsOf(ceph, call)).find(
+        ({ name, active }) => name === fs && (mayBeDown || active.length > 0),
+      ),
+    { deadlineMs: mdsTimeoutMs, intervalMs: 500, signal: call.signal },
+  );
+  if (folder !== null && active.length > 0) {
+    await createFolder(ceph, { name: fs, folder }, call.signal);
+    if (confined) await isolateFolder(cluster.deps.cephNode.deps.paths, { fs, folder }, call.signal);
+  }
+  const metadataPool = (await ceph.pools(call)).find(({ id }) => id === metadata)?.name;
+  if (metadataPool === undefined) throw new MicrocephError("NOT_FOUND", `the file system ${fs} was removed`);
+  const namespace = confined && folder !== null ? namespaceOf(folder) : undefined;
+  return { fs, path: pathOf({ folder }), metadataPool, namespace };
 }
 
 async function readImage(

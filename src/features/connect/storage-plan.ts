@@ -1,4 +1,5 @@
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import { sharesDirectory } from "../shares/subvolumes.ts";
 import { type ClientKind, type ClientStorage, type ConnectRequest, storageName } from "./contract.ts";
 import type { ClientRecord } from "./records.ts";
 
@@ -16,8 +17,15 @@ const optionsOf: Readonly<Record<ClientKind, readonly Option[]>> = {
 /** Kinds that get a file system when the request names no storage. Every kind then gets block storage. */
 const filesByDefault: readonly ClientKind[] = ["linux", "proxmox", "kubernetes"];
 
+/** The name of a new file system, and of the folder that Linux clients share in a file system with shares. */
+const defaultName = "files";
+
+export type PlannedStorage = ClientStorage & Pick<ClientRecord, "confined">;
+
 export interface ExistingStorage {
   readonly fileSystems: readonly string[];
+  /** The file systems that hold the files of shares. It is needed only if `dependsOnShares`. */
+  readonly withShares: readonly string[];
   readonly pools: readonly {
     readonly name: string;
     readonly applications: readonly string[];
@@ -25,24 +33,36 @@ export interface ExistingStorage {
   }[];
 }
 
+/** Whether a request replaces the files of a recorded client. */
+export function narrows({ narrow }: ConnectRequest, record: ClientRecord | undefined): boolean {
+  return narrow === true && record !== undefined && record.fs !== null && !record.confined;
+}
+
+export function dependsOnShares(request: ConnectRequest, record: ClientRecord | undefined): boolean {
+  if (record !== undefined) return narrows(request, record);
+  return wantsFiles(request) && (request.fs === undefined || request.narrow === true);
+}
+
 /**
- * Decide which storage a client gets. A recorded client keeps its storage. Defaults may name storage that does not exist
+ * Decide which storage a client gets. A recorded client keeps its storage, unless the request narrows its key. Defaults may name storage that does not exist
  * yet; what the operator names must exist. Throws USAGE, NAME_TAKEN, NOT_FOUND.
  */
 export function planStorage(
   request: ConnectRequest,
   record: ClientRecord | undefined,
   existing: ExistingStorage,
-): ClientStorage {
+): PlannedStorage {
   const { kind } = request;
   const foreign = optionsOf.linux.find((one) => request[one] !== undefined && !optionsOf[kind].includes(one));
   if (foreign !== undefined) {
     throw new MicrocephError("USAGE", `--${foreign} does not apply to a client of the kind ${kind}`);
   }
-  if (record !== undefined) checkUnchanged(request, record);
-  const named = record ?? request;
+  const isNarrowing = narrows(request, record);
+  const kept = isNarrowing ? { ...request, fs: undefined, folder: undefined } : request;
+  if (record !== undefined) checkUnchanged(kept, record);
+  const named = { fs: request.fs ?? record?.fs, pool: (record ?? request).pool };
   const hintFor = (create: string): string =>
-    record === undefined
+    record === undefined || isNarrowing
       ? `Check the name, or run \`microceph ${create}\` first.`
       : `The client ${record.name} was set up with a file system that has since been removed. To set the client up with new, empty storage, run \`microceph connect remove ${record.name}\`, then run this command again.`;
   if (named.fs != null && !existing.fileSystems.includes(named.fs)) {
@@ -58,7 +78,15 @@ export function planStorage(
           : `If you renamed the pool, restore its name with \`ceph osd pool rename NEW-NAME ${named.pool}\`. If you removed the pool, run \`microceph connect remove ${record.name}\` to start again with empty storage.`,
     });
   }
-  const { fs, folder, mount, pool, image } = record ?? chooseStorage(request, existing);
+  const storage =
+    record === undefined
+      ? chooseStorage(request, existing)
+      : isNarrowing
+        ? narrowed(request, record, existing)
+        : record;
+  const { fs, folder, mount, pool, image, confined } = storage;
+  if (confined && pathOf(storage) === sharesDirectory)
+    throw new MicrocephError("USAGE", `the folder ${folder} holds the shares; choose another with --folder`);
   if (kind === "proxmox" && fs !== null && !/^[a-z][\w-]+$/i.test(fs)) {
     throw new MicrocephError(
       "USAGE",
@@ -70,7 +98,7 @@ export function planStorage(
     const reason = chosen.erasure ? "is erasure-coded" : `is used for ${chosen.applications.join(", ")}`;
     throw new MicrocephError("USAGE", `the pool ${pool} ${reason}; name a replicated RBD pool with --pool`);
   }
-  return { fs, folder, mount, pool, image };
+  return { fs, folder, mount, pool, image, ...(confined && { confined }) };
 }
 
 /**
@@ -111,30 +139,65 @@ function checkUnchanged(request: ConnectRequest, record: ClientRecord): void {
   });
 }
 
-function chooseStorage(request: ConnectRequest, existing: ExistingStorage): ClientStorage {
+const namesFiles = ({ fs, folder, mount }: ConnectRequest): boolean => (fs ?? folder ?? mount) !== undefined;
+const namesBlocks = ({ pool, image, size }: ConnectRequest): boolean => (pool ?? image ?? size) !== undefined;
+
+function wantsFiles(request: ConnectRequest): boolean {
+  return namesFiles(request) || (!namesBlocks(request) && filesByDefault.includes(request.kind));
+}
+
+function chooseStorage(request: ConnectRequest, existing: ExistingStorage): PlannedStorage {
   const { kind, name } = request;
-  const namesFiles = (request.fs ?? request.folder ?? request.mount) !== undefined;
-  const namesBlocks = (request.pool ?? request.image ?? request.size) !== undefined;
-  const wantsFiles = namesFiles || (!namesBlocks && filesByDefault.includes(kind));
-  const wantsBlocks = namesBlocks || !namesFiles;
-  const fs = wantsFiles ? (request.fs ?? defaultFileSystem(existing.fileSystems)) : null;
+  const wantsBlocks = namesBlocks(request) || !namesFiles(request);
   // Hypervisors name images by their own numbering, so two of them must not share a pool by default.
   const defaultPool = kind === "linux" ? "images" : `${kind}-${name}`;
   return {
-    fs,
-    folder: fs === null ? null : (request.folder ?? (kind === "linux" ? null : `${kind}-${name}`)),
-    mount: fs !== null && kind === "linux" ? (request.mount ?? `/mnt/${fs}`) : null,
+    ...(wantsFiles(request) ? chooseFiles(request, existing) : { fs: null, folder: null, mount: null }),
     pool: wantsBlocks ? (request.pool ?? defaultPool) : null,
     image: wantsBlocks && kind === "linux" ? (request.image ?? name) : null,
   };
 }
 
-function defaultFileSystem(names: readonly string[]): string {
-  const [first = "files", ...others] = names;
-  if (others.length > 0) {
+/** A key reaches the shares only if the request names their file system. */
+function chooseFiles(
+  request: ConnectRequest,
+  existing: ExistingStorage,
+): Omit<PlannedStorage, "pool" | "image"> {
+  const { kind, name, narrow = false } = request;
+  const fs = request.fs ?? defaultFileSystem(kind, existing);
+  const avoidsShares = existing.withShares.includes(fs) && (narrow || request.fs === undefined);
+  if (kind === "incus" && avoidsShares) {
     throw new MicrocephError(
       "USAGE",
-      `the cluster has several file systems (${names.join(", ")}); choose one with --fs`,
+      `Incus must be able to read the whole file system, and ${fs} holds shares; choose another file system with --fs`,
+    );
+  }
+  const confined = kind !== "incus" && (narrow || avoidsShares);
+  if (kind !== "linux") return { fs, folder: request.folder ?? `${kind}-${name}`, mount: null, confined };
+  const commonFolder = confined && request.folder === undefined ? defaultName : null;
+  const mount = request.mount ?? `/mnt/${commonFolder ?? fs}`;
+  return { fs, folder: request.folder ?? commonFolder, mount, confined };
+}
+
+/** The data of a client's present folder lies among that of the shares, so the client needs another folder. */
+function narrowed(request: ConnectRequest, record: ClientRecord, existing: ExistingStorage): PlannedStorage {
+  const isIncus = record.kind === "incus";
+  const staysIn = isIncus && existing.withShares.includes(record.fs ?? "") ? null : record.fs;
+  const nextFolder = record.folder === null || isIncus ? record.folder : `${record.folder.slice(0, 61)}_2`;
+  const files = { fs: request.fs ?? staysIn ?? undefined, folder: request.folder ?? nextFolder ?? undefined };
+  return { ...record, ...chooseFiles({ ...request, ...files }, existing), mount: record.mount };
+}
+
+/** Prefers the file systems without shares. An Incus key cannot be confined, so Incus gets a new one if necessary. */
+function defaultFileSystem(kind: ClientKind, { fileSystems, withShares }: ExistingStorage): string {
+  const withoutShares = fileSystems.filter((name) => !withShares.includes(name));
+  const hasOnlyShares = withoutShares.length === 0 && kind !== "incus";
+  const [first = defaultName, ...others] = hasOnlyShares ? fileSystems : withoutShares;
+  if (others.length > 0) {
+    const advice = withShares.length > 0 ? ", and add --narrow if that file system holds shares" : "";
+    throw new MicrocephError(
+      "USAGE",
+      `the cluster has several file systems (${fileSystems.join(", ")}); choose one with --fs${advice}`,
     );
   }
   if (!storageName.safeParse(first).success) {

@@ -5,8 +5,10 @@ import { shellWord } from "../../ids/shell-word.ts";
 import type { Call } from "../../node/call.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type { KnowsMembers, ReadsDocument } from "../../node/member/member-roles.ts";
+import { daemonLimit } from "../../node/member/voter-control.ts";
 import { specOf, virtualIpOf } from "../../node/services/placed-report.ts";
-import { fileSystemsOf } from "../file-systems/file-systems.ts";
+import { clientRecords } from "../connect/records.ts";
+import { fileSystemsOf, readFileSystems } from "../file-systems/file-systems.ts";
 import { assertNfsPackages } from "../nfs/following.ts";
 import { nfsKind } from "../nfs/kind.ts";
 import { defaultNfsPort, isBehindVirtualIp, refuseVirtualPort } from "../nfs/spec.ts";
@@ -15,11 +17,12 @@ import { checkSmbGateway } from "../smb/configure.ts";
 import { smbKind } from "../smb/kind.ts";
 import { refuseSnapshotsInUse } from "../snapshots/share-guard.ts";
 import { accountNamed } from "../users/users.ts";
+import { chooseFileSystem } from "./choose-file-system.ts";
 import { clientListsOf } from "./client-lists.ts";
 import type { CreateShareRequest, SetShareRequest } from "./contract.ts";
 import { refuseConflictingExports, refuseExposure } from "./guards.ts";
 import type { ShareRemoval } from "./jobs.ts";
-import { changedSettings, chooseFileSystem, newSettings } from "./settings.ts";
+import { changedSettings, newSettings } from "./settings.ts";
 import {
   findShare,
   pseudoPathOf,
@@ -28,7 +31,7 @@ import {
   shareSettings,
   sharesOf,
 } from "./stored-shares.ts";
-import { changeTimeoutMs, readSubvolume, subvolumeIdentity } from "./subvolumes.ts";
+import { changeTimeoutMs, fileSystemsWithShares, readSubvolume, subvolumeIdentity } from "./subvolumes.ts";
 
 // Everything that can refuse a request about a share, before anything is changed.
 
@@ -63,10 +66,7 @@ export function refuseOtherShare(cluster: ReadsDocument, settings: ShareSettings
 /** @returns the settings of the new share */
 export async function checkCreation(request: CreateShareRequest, call: Request): Promise<ShareSettings> {
   const { services } = call.cluster.document.view();
-  const fs =
-    request.fs ??
-    findShare(services, request.name)?.fs ??
-    chooseFileSystem(await fileSystemNames(call), sharesOf(services));
+  const fs = request.fs ?? findShare(services, request.name)?.fs ?? (await defaultFileSystem(call));
   const settings = newSettings(request, fs);
   refuseOtherShare(call.cluster, settings);
   for (const user of [...settings.users, ...settings.readOnlyUsers]) accountNamed(call.cluster, user);
@@ -74,6 +74,23 @@ export async function checkCreation(request: CreateShareRequest, call: Request):
   await checkServable(settings, settings, call);
   if (findShare(services, request.name) === undefined) refuseExposure(services, settings);
   return settings;
+}
+
+async function defaultFileSystem({ cluster, ceph, signal }: Request): Promise<string> {
+  const { all, standby } = readFileSystems(
+    await ceph.run(["fs", "dump"], { deadlineMs: callTimeoutMs, signal }),
+  );
+  const existing = all.map(({ name }) => name);
+  const clients = clientRecords(cluster).filter(({ fs }) => fs !== null);
+  const used = [...new Set(sharesOf(cluster.document.view().services).map(({ fs }) => fs))];
+  // A share that is created again must find its files, although a key reaches them.
+  const mayAvoidFiles = used.length === 0 && clients.length > 0;
+  return chooseFileSystem({
+    existing,
+    withShares: mayAvoidFiles ? await fileSystemsWithShares(ceph, existing, [], signal) : used,
+    clients,
+    hasSpareMds: standby > 0 || all.length < Math.min(daemonLimit, cluster.journal.members().size),
+  });
 }
 
 /** Throws SHARE_EXPOSED if a new share would give every user or client the files of a removed share, which may have been private. */

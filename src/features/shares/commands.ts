@@ -40,7 +40,7 @@ export const commands: CliCommand[] = [
     .option("--time-machine", "offer the share to macOS as a backup target")
     .option(
       "--fs <name>",
-      'file system to use or create (default: the cluster\'s only file system, or a new one named "shares" if there is none)',
+      'file system to use or create (default: that of the other shares, or the only one that no key of `microceph connect` reaches, or a new one named "shares")',
     )
     .option(
       "--vip <address>",

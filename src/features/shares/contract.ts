@@ -60,6 +60,10 @@ const shareRow = z.object({
     .array(z.string())
     .optional()
     .describe("the list for NFS; if it is absent, `clients` applies"),
+  direct_clients: z
+    .array(z.string())
+    .optional()
+    .describe("the clients of `microceph connect` whose keys reach the share, regardless of its settings"),
   quota_bytes: z.number().nullable(),
   used_bytes: z.number().nullable().describe("the space that the share uses; null if Ceph did not answer"),
   time_machine: z.boolean(),

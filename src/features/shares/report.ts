@@ -16,6 +16,8 @@ import {
   specOf,
   virtualIpHolders,
 } from "../../node/services/placed-report.ts";
+import { clientRecords } from "../connect/records.ts";
+import { reachesAllOf } from "../connect/share-access.ts";
 import { ingressKind } from "../ingress/kind.ts";
 import { hostNames } from "../lan-name/member-plan.ts";
 import { nfsKind } from "../nfs/kind.ts";
@@ -79,6 +81,7 @@ export async function reportShare(
     clients: share.smb && share.nfs ? share.clients : lists[share.smb ? "smb" : "nfs"],
     smb_clients: lists.smb,
     nfs_clients: lists.nfs,
+    direct_clients: clientRecords(cluster).flatMap((one) => (reachesAllOf(one, share.fs) ? one.name : [])),
     quota_bytes: share.quotaBytes,
     used_bytes: usedBytes,
     time_machine: share.timeMachine,

@@ -3,23 +3,6 @@ import { clientListsOf, withClientLists } from "./client-lists.ts";
 import type { CreateShareRequest, SetShareRequest } from "./contract.ts";
 import type { ClientLists, ShareSettings } from "./stored-shares.ts";
 
-const defaultFileSystem = "shares";
-
-/**
- * The file system for a new share: the one that all other shares use, or the only one, or a new one. Each further file
- * system occupies a metadata server that would otherwise be a standby. Throws USAGE if the choice is not obvious.
- */
-export function chooseFileSystem(
-  existing: readonly string[],
-  shares: readonly Pick<ShareSettings, "fs">[],
-): string {
-  const used = [...new Set(shares.map(({ fs }) => fs))];
-  const candidates = used.length > 0 ? used : existing;
-  if (candidates.length === 0 || candidates.includes(defaultFileSystem)) return defaultFileSystem;
-  if (candidates.length === 1 && candidates[0] !== undefined) return candidates[0];
-  throw usage(`the cluster has the file systems ${existing.join(", ")}; choose one with --fs`);
-}
-
 /** The settings of a new share. Throws USAGE. */
 export function newSettings(request: CreateShareRequest, fs: string): ShareSettings {
   const { name, nfs, users, read_only_users: readOnlyUsers } = request;

@@ -27,10 +27,7 @@ export function shareText(share: ShareRow): string {
     ["State", stateText(share)],
     ["Protocols", share.endpoints.map(protocolText).join(", ")],
     ...(share.endpoints.some(({ protocol }) => protocol === "smb") ? [["SMB users", usersText(share)]] : []),
-    ...share.endpoints.map(({ protocol }) => [
-      `${protocol.toUpperCase()} clients`,
-      allowedClients(share, protocol).join(", ") || "all",
-    ]),
+    ...clientFields(share),
     ["Used", usedText(share)],
     ["Quota", quotaText(share)],
     ...(share.time_machine ? [["Time Machine", "yes"]] : []),
@@ -38,7 +35,18 @@ export function shareText(share: ShareRow): string {
   ];
   const connections = share.endpoints.flatMap((endpoint) => connectionFields(share, endpoint));
   const connect = connections.length === 0 ? "" : `\nConnect from:\n${aligned(connections, "  ")}`;
-  return `${aligned(fields, "")}${connect}${addressNotes(share)}${readOnlyNote(share)}${share.gateways_fail_over ? "" : `\n${noFailover}`}`;
+  return `${aligned(fields, "")}${connect}${addressNotes(share)}${readOnlyNote(share)}${directAccessNote(share)}${share.gateways_fail_over ? "" : `\n${noFailover}`}`;
+}
+
+function clientFields(share: ShareRow): string[][] {
+  const lists = share.endpoints.map(({ protocol }) => allowedClients(share, protocol).join(", ") || "all");
+  if (new Set(lists).size === 1) return [["Clients", lists[0] ?? ""]];
+  return share.endpoints.map(({ protocol }, at) => [`${protocol.toUpperCase()} clients`, lists[at] ?? ""]);
+}
+
+function directAccessNote({ direct_clients: clients = [] }: ShareRow): string {
+  if (clients.length === 0) return "";
+  return `\nThe keys of these clients can read and change this share without a password: ${clients.join(", ")}. To narrow a key, run: microceph connect KIND NAME --narrow\n`;
 }
 
 /** An empty list means all clients. A member of an earlier version reports one list for both protocols. */

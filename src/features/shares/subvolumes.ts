@@ -47,6 +47,24 @@ export async function readSubvolume(
   return { path, usedBytes };
 }
 
+/** The file systems that hold the files of a share, even of one that was removed. Each needs a metadata server. */
+export async function fileSystemsWithShares(
+  ceph: Ceph,
+  names: readonly string[],
+  shares: readonly Pick<ShareSettings, "fs">[],
+  signal: AbortSignal,
+): Promise<string[]> {
+  const holdsShares = async (fs: string): Promise<boolean> => {
+    if (shares.some((share) => share.fs === fs)) return true;
+    const args = ["fs", "subvolume", "ls", fs, `--group_name=${group}`];
+    const list = () => ceph.run(args, { deadlineMs: changeTimeoutMs, signal });
+    const answer = await whileLoading(list, signal).catch(tolerate("ENOENT"));
+    return parseAnswer("fs subvolume ls", z.array(z.unknown()), answer ?? []).length > 0;
+  };
+  const answers = await Promise.all(names.map(holdsShares));
+  return names.filter((_, at) => answers[at]);
+}
+
 /** A key in a subvolume's metadata. It gets a new random value whenever a share is created on the subvolume. */
 const generationKey = "microceph-generation";
 const metadataSchema = z.object({ [generationKey]: z.string().default("") });

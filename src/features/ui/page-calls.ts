@@ -134,7 +134,7 @@ export const pageCalls = {
 
   connectedClients: view(),
   // `mount` is a directory on the client. It appears only in the script that the reply contains.
-  connectClient: change(["kind", "name", "fs", "folder", "mount", "pool", "image", "size"]),
+  connectClient: change(["kind", "name", "fs", "folder", "mount", "pool", "image", "size", "narrow"]),
   disconnectClient: change(["name", "dry_run"], {
     confirm: ({ name, dry_run }) => (dry_run === true ? null : `disconnect ${name}`),
   }),

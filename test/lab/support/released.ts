@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { checkout } from "../../../scripts/lab/layout.ts";
 
 /** The released commits, oldest first. scripts/lab/released.sh builds the same list. */
-export const releasedCommits = ["b3edead", "d72783f"] as const;
+export const releasedCommits = ["b3edead", "d72783f", "9f8c854"] as const;
 export type ReleasedCommit = (typeof releasedCommits)[number];
 
 /** Returns the path of a released binary. Throws if it is not built, so that an upgrade test cannot be left out. */

@@ -10,6 +10,7 @@ import {
 const none = { fs: null, folder: null, mount: null, pool: null, image: null };
 const existing: ExistingStorage = {
   fileSystems: ["home"],
+  withShares: [],
   pools: [
     { name: "vms", applications: ["rbd"], erasure: false },
     { name: "coded", applications: ["rbd"], erasure: true },
@@ -62,6 +63,68 @@ describe("the storage of a new client", () => {
     [{ kind: "libvirt", fs: "home" }, "USAGE", "--fs does not apply"],
   ])("for %j is refused with %s", (request, code, text) => {
     expect(() => plan(request)).toThrow(refusal(code, text));
+  });
+});
+
+describe("the storage of a client next to shares", () => {
+  const shared = { ...existing, withShares: ["home"] };
+  const confined = { fs: "home", confined: true };
+
+  it.each<[Partial<ConnectRequest>, object]>([
+    [{}, { ...confined, folder: "files", mount: "/mnt/files", pool: "images", image: "a" }],
+    [{ folder: "media" }, { ...confined, folder: "media", mount: "/mnt/home" }],
+    [{ kind: "proxmox" }, { ...confined, folder: "proxmox-a", pool: "proxmox-a" }],
+    [
+      { kind: "incus", folder: "x" },
+      { fs: "files", folder: "x" },
+    ],
+    [{ fs: "home" }, { fs: "home", mount: "/mnt/home" }],
+    [
+      { fs: "home", narrow: true },
+      { ...confined, folder: "files", mount: "/mnt/files" },
+    ],
+  ])("for %j is %j", (request, storage) => {
+    expect(plan(request, undefined, shared)).toEqual({ ...none, ...storage });
+  });
+
+  it("is the whole file system that has no shares, if there is one", () => {
+    const both = { ...shared, fileSystems: ["home", "work"] };
+    expect(plan({ mount: "/srv" }, undefined, both)).toEqual({ ...none, fs: "work", mount: "/srv" });
+  });
+
+  it.each<Partial<ConnectRequest>>([
+    { folder: "microceph-shares" },
+    { kind: "incus", fs: "home", narrow: true },
+  ])("is refused for %j", (request) =>
+    expect(() => plan(request, undefined, shared)).toThrow(refusal("USAGE", "shares")),
+  );
+
+  it.each<[Partial<ClientRecord>, object]>([
+    [{ mount: "/srv" }, { ...confined, folder: "files", mount: "/srv" }],
+    [
+      { kind: "proxmox", folder: "pve" },
+      { ...confined, folder: "pve_2" },
+    ],
+    [
+      { kind: "incus", folder: "x" },
+      { fs: "files", folder: "x" },
+    ],
+  ])("of the wide client %j changes only with --narrow, and only once", (fields, storage) => {
+    const wide: ClientRecord = {
+      ...none,
+      name: "a",
+      kind: "linux",
+      addresses: [],
+      fs: "home",
+      pool: "vms",
+      ...fields,
+    };
+    const { kind } = wide;
+    expect(wide).toMatchObject(plan({ kind }, wide, shared));
+    const narrow = plan({ kind, narrow: true }, wide, shared);
+    expect(narrow).toEqual({ ...none, pool: "vms", ...storage });
+    const after = { ...shared, fileSystems: ["files", "home"] };
+    expect(plan({ kind, narrow: true }, { ...wide, ...narrow }, after)).toEqual(narrow);
   });
 });
 

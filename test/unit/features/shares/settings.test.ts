@@ -1,7 +1,8 @@
 import { expect, it } from "vitest";
+import { clientListsOf } from "../../../../src/features/shares/client-lists.ts";
 import { createShareRequest, setShareRequest } from "../../../../src/features/shares/contract.ts";
 import { shareName } from "../../../../src/features/shares/names.ts";
-import { changedSettings, chooseFileSystem, newSettings } from "../../../../src/features/shares/settings.ts";
+import { changedSettings, newSettings } from "../../../../src/features/shares/settings.ts";
 import { type Share, shareId, shareKey } from "../../../../src/features/shares/stored-shares.ts";
 import { serviceName } from "../../../../src/state/document/entry-schemas.ts";
 import { sampleShare } from "./samples.ts";
@@ -66,9 +67,38 @@ it.each([
   expect(() => changed(before, change)).toThrow(message),
 );
 
-it("chooses a file system only if the choice is obvious", () => {
-  expect(chooseFileSystem([], [])).toBe("shares");
-  expect(chooseFileSystem(["home"], [])).toBe("home");
-  expect(chooseFileSystem(["home", "media"], [{ fs: "media" }])).toBe("media");
-  expect(() => chooseFileSystem(["home", "media"], [])).toThrow("choose one with --fs");
+const lan = "192.0.2.0/24";
+const server = "192.0.2.7";
+
+it("stores one list for both protocols as earlier versions do", () => {
+  const both = changed({ clients: [lan] }, { nfs: true });
+  expect(both).toEqual(sampleShare({ nfs: true, clients: [lan] }));
+  const separate = changed(both, { nfs_clients: [server] });
+  expect(clientListsOf(separate)).toEqual({ smb: [lan], nfs: [server] });
+  expect(changed(separate, { clients: [lan] })).toEqual(both);
+});
+
+it.each([
+  [["*"], [server], [server]],
+  [[lan], ["*"], [lan]],
+  [
+    [lan, "2001:db8::1"],
+    [server, "198.51.100.1", "2001:db8::/32"],
+    [server, "2001:db8::1"],
+  ],
+  [[lan], ["198.51.100.1"], ["100::1"]],
+  [["0.0.0.0/0"], ["::/0"], ["100::1"]],
+])("shows earlier versions only the clients that both %j and %j admit", (smb, nfs, common) => {
+  expect(created({ smb: true, nfs: true, smb_clients: smb, nfs_clients: nfs }).clients).toEqual(common);
+});
+
+it("never lets NFS inherit a list that is for SMB", () => {
+  const restricted = changed({ clients: [server] }, { smb_clients: [lan] });
+  expect(() => changed(restricted, { nfs: true })).toThrow("requires a list of clients");
+  expect(restricted.clients).toEqual(["100::1"]);
+});
+
+it("refuses a list for a protocol that the share does not offer", () => {
+  expect(() => created({ nfs_clients: [server] })).toThrow("--nfs-client requires");
+  expect(() => created({ nfs: true, clients: [lan], smb_clients: [lan] })).toThrow("--smb-client requires");
 });

@@ -1,4 +1,4 @@
-import { Laptop, Plug, ScrollText, Unplug } from "lucide";
+import { Laptop, Plug, ScrollText, ShieldCheck, Unplug } from "lucide";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { ClientKind, ClientRow, Connection } from "../../../connect/contract.ts";
@@ -90,7 +90,7 @@ function ClientTable({
           title: "Name",
           cell: ({ name, kind }) => [<b key="name">{name}</b>, <small key="kind">{kinds[kind].title}</small>],
         },
-        { title: "May use", cell: storageText },
+        { title: "May use", cell: (client) => <Storage client={client} /> },
         { title: "Setup", cell: (client) => <SetupState client={client} /> },
       ]}
       actions={(client) => (
@@ -99,6 +99,11 @@ function ClientTable({
             <ShowSetup client={client} />
           </DialogButton>
           <Menu label={`Actions for ${client.name}`}>
+            {client.fs !== null && !client.confined && (
+              <DialogButton label="Keep away from shares" icon={ShieldCheck}>
+                <Narrow client={client} />
+              </DialogButton>
+            )}
             <DialogButton label="Disconnect" icon={Unplug} tone="danger">
               <Disconnect name={client.name} />
             </DialogButton>
@@ -106,6 +111,21 @@ function ClientTable({
         </>
       )}
     />
+  );
+}
+
+function Storage({ client }: { readonly client: ClientRow }): VNode {
+  const { reachable_shares: shares = [] } = client;
+  return (
+    <>
+      {storageText(client)}
+      {shares.length > 0 && (
+        <small>
+          <Badge tone="warning">Reaches shares</Badge> The client can read and change {shares.join(", ")}{" "}
+          without a password.
+        </small>
+      )}
+    </>
   );
 }
 
@@ -134,16 +154,23 @@ function Connect(): VNode {
   const [kind, setKind] = useState<ClientKind>("linux");
   const [storage, setStorage] = useState<LinuxStorage>("files");
   const fileSystems = useAnswer(() => call("fileSystems", {}), 60).value ?? [];
+  const shares = useAnswer(() => call("shares", {}), 60).value;
   const hasFiles = kind === "linux" ? storage === "files" : kind === "proxmox" || kind === "kubernetes";
   const connect = async (fields: Fields, report: Report): Promise<VNode> => {
     const name = fields.text("name");
-    // Without a folder of its own, a client could read and change every share.
     const files = { folder: fields.text("folder") || name, mount: fields.text("mount") || `/mnt/${name}` };
     const disk = { size: Math.round(Number(fields.text("size")) * 1024 ** 3) };
     report("creating the storage and the key");
     const linux = kind === "linux" && (storage === "files" ? files : disk);
     const fs = fields.text("fs") !== "" && { fs: fields.text("fs") };
-    return <Setup connection={await call("connectClient", { kind, name, ...linux, ...fs })} />;
+    // The daemon does not keep a key away from the shares of a file system that the request names.
+    const namesShares = fs && (shares?.some((share) => share.fs === fs.fs) ?? true);
+    // A key for a new folder loses nothing by being narrow, and does not stand in the way of later shares.
+    const hasOwnFolder = kind === "linux" && hasFiles && fields.text("folder") === "";
+    // An existing client would lose access to its files.
+    const isNew = !(await call("connectedClients", {})).some((client) => client.name === name);
+    const narrow = isNew && (namesShares || hasOwnFolder) && { narrow: true };
+    return <Setup connection={await call("connectClient", { kind, name, ...linux, ...fs, ...narrow })} />;
   };
   return (
     <FormDialog title="Connect a client" submit="Create setup" onSubmit={connect}>
@@ -202,6 +229,26 @@ function ShowSetup({ client: { kind, name } }: { readonly client: ClientRow }): 
       <p>
         The commands contain the secret key of {name}. Pasting them again on that client updates its setup.
       </p>
+    </FormDialog>
+  );
+}
+
+function Narrow({ client: { kind, name } }: { readonly client: ClientRow }): VNode {
+  const undo = useAnswer(() => call("disconnectClient", { name, dry_run: true }), 3600);
+  return (
+    <FormDialog
+      title={`Keep ${name} away from shares`}
+      submit="Change the key's access"
+      onSubmit={async () => <Setup connection={await call("connectClient", { kind, name, narrow: true })} />}
+    >
+      <p>
+        {name} gets a separate folder, and can no longer open its present files. Those files are kept, and its
+        virtual disks do not change. Copy the files that the client still needs, and then paste these commands
+        on the client, so that it stops using the cluster:
+      </p>
+      <Shown answer={undo}>
+        {({ script }) => <Copy text={`${script.join("\n")}\n`} label="the commands" block />}
+      </Shown>
     </FormDialog>
   );
 }

@@ -1,0 +1,44 @@
+import { pythonModuleCommand } from "../../ceph/command/python-module.ts";
+import type { CephPaths } from "../../ceph/config/ceph-paths.ts";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import { runProgram } from "../../process/run-program.ts";
+import { pathOf } from "./storage-plan.ts";
+
+// Only the metadata servers know paths. The OSDs can tell a folder's data from the rest of the file system only if that
+// data is in a RADOS namespace of its own.
+
+const timeoutMs = 60_000;
+
+/**
+ * Makes all files of an existing folder go to the folder's own namespace. Idempotent. Throws SHARE_EXPOSED if the folder
+ * already has files elsewhere, PROGRAM_FAILED, DEADLINE_EXCEEDED.
+ */
+export async function isolateFolder(
+  { cephConf, adminKeyring }: Pick<CephPaths, "cephConf" | "adminKeyring">,
+  { fs, folder }: { readonly fs: string; readonly folder: string },
+  signal: AbortSignal,
+): Promise<void> {
+  const path = pathOf({ folder });
+  const request = { conf: cephConf, keyring: adminKeyring, fs, path, namespace: namespaceOf(folder) };
+  const { argv, env } = pythonModuleCommand(import.meta.dirname, "folder_namespace");
+  const { stdout } = await runProgram("setpriv", ["--pdeathsig", "KILL", ...argv], {
+    deadlineMs: timeoutMs,
+    env: { ...env, MICROCEPH_FOLDER: JSON.stringify(request) },
+    signal,
+  });
+  if (stdout.includes("namespace set")) return;
+  if (!stdout.includes("not empty"))
+    throw new MicrocephError("PROGRAM_FAILED", `could not set the layout of ${path} in ${fs}`);
+  throw new MicrocephError(
+    "SHARE_EXPOSED",
+    `the folder ${path} already has files, and a key that can read them could also read the data of every share in the file system ${fs}`,
+    {
+      hint: `Choose a new folder with --folder. To give a new client this folder and the shares' data, add \`--fs ${fs}\` and omit --narrow.`,
+      data: { fs, folder },
+    },
+  );
+}
+
+export function namespaceOf(folder: string): string {
+  return `folder.${folder}`;
+}

@@ -1,0 +1,22 @@
+import { expect, it } from "vitest";
+import { shareAccessConditions } from "../../../../src/features/connect/share-access.ts";
+import { actionOf, problemAndRemedy } from "../../../../src/features/incidents/words.ts";
+
+const laptop = { name: "laptop", kind: "linux", fs: "shares" } as const;
+const shares = [{ name: "photos", fs: "shares" }];
+
+it.each([
+  [{}, ["warning"]],
+  [{ chosen: true }, ["info"]],
+  [{ confined: true }, []],
+  [{ fs: "files" }, []],
+])("reports a key with %j as %j", (fields, severities) => {
+  const conditions = shareAccessConditions([{ ...laptop, ...fields }], shares);
+  expect(conditions.map(({ severity }) => severity)).toEqual(severities);
+});
+
+it("offers the command that narrows the key as the incident's action", () => {
+  const { problem, remedy } = problemAndRemedy(shareAccessConditions([laptop], shares)[0]?.text ?? "");
+  expect(problem).toMatch(/photos$/);
+  expect(actionOf(remedy ?? "").command).toBe("microceph connect linux laptop --narrow");
+});
