@@ -139,7 +139,7 @@ def fill(request: Request) -> None:
         report("result", directory=None)
         return
     staging = staging_name(request, in_place)
-    naming, contents = Naming.of(request["smb"]), Contents(request)
+    naming, contents = Naming.of(request["naming"]), Contents(request)
     paths = [] if request["path"] is None else contents.find(naming, request["path"])
     if not os.path.lexists(staging):
         here = os.open(".", DIRECTORY)
@@ -183,7 +183,7 @@ def place(request: Request) -> None:
         tree = f"{base}/ready{request['root']}"
         is_staged = os.path.lexists(tree)
         if is_staged:
-            naming = Naming.of(request["smb"])
+            naming = Naming.of(request["naming"])
             if in_place:
                 directory = move_in_place(tree, request["name"], naming)
             else:

@@ -25,7 +25,7 @@ function literalPattern(path: string): string {
 }
 
 function fileSystemSource(name: string): FileSource {
-  return { kind: "files", target: { kind: "fs", name }, fs: name, root: "/", live: "." };
+  return { kind: "files", target: { kind: "fs", name }, fs: name, root: "/", live: ".", naming: "exact" };
 }
 
 function saveFiles(
@@ -92,7 +92,7 @@ async function restoreInto(files: FileSource, restoring: Restoring, isServed = t
   return restoreFiles(restoring, {
     mayCopy: path !== undefined || (isNamed && isServed && newName === undefined),
     target: files.target,
-    smb: files.smb ?? "none",
+    naming: files.naming,
     writable: await writableBytes(work.daemon, work.signal),
     mount: (argv) =>
       mountedCommand(

@@ -1,6 +1,7 @@
 import { z } from "zod";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
+import type { FileNaming } from "../shares/file-naming.ts";
 import {
   type Shortage,
   shortage,
@@ -8,7 +9,6 @@ import {
   shortageText,
   type WritableBytes,
 } from "../snapshots/restore-space.ts";
-import type { SmbAccess } from "../snapshots/sources.ts";
 import type { Target } from "../snapshots/target.ts";
 import { helperCommand } from "./helper.ts";
 import type { RunOptions } from "./repository.ts";
@@ -19,7 +19,7 @@ const answer = z.object({ directory: z.string().nullable(), shortage: shortage.o
 interface Destination extends Pick<RunOptions, "mount" | "cwd"> {
   readonly mayCopy: boolean;
   readonly target: Target;
-  readonly smb: SmbAccess;
+  readonly naming: FileNaming;
   readonly writable: WritableBytes;
 }
 
@@ -51,11 +51,11 @@ export async function restoreFiles(
     remember,
     onMessage,
   }: Omit<Restoring, "work" | "isNamed" | "newName">,
-  { mayCopy, target, smb, writable, ...directory }: Destination,
+  { mayCopy, target, naming, writable, ...directory }: Destination,
 ): Promise<string | null> {
   const run = async (task: string, request: Record<string, Json>): Promise<string | null> => {
     let result: unknown;
-    const shared = { snapshot: entry.snapshot, root: entry.path, path: path ?? null, name: copyName, smb };
+    const shared = { snapshot: entry.snapshot, root: entry.path, path: path ?? null, name: copyName, naming };
     await repository.run(helperCommand(task, { ...shared, ...request }), {
       ...directory,
       onMessage: (message) => {

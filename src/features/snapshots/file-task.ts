@@ -102,7 +102,7 @@ export function taskError(
 /** Runs a task on a private mount, and returns its result. Throws CEPHFS_MOUNT_FAILED, and the task's own errors. */
 export async function runFileTask(
   node: SnapshotNode,
-  { target, fs, root, live, smb = "none" }: FileSource,
+  { target, fs, root, live, naming }: FileSource,
   task: FileTask,
   { signal, deadlineMs = 120_000, onProgress }: FileTaskOptions,
 ): Promise<unknown> {
@@ -114,7 +114,7 @@ export async function runFileTask(
     deadlineMs,
     signal,
     env: { ...python.env, ...env },
-    input: JSON.stringify({ ...task, live, smb }),
+    input: JSON.stringify({ ...task, live, naming }),
     onLine: (line, stream) => {
       const message: Message = (stream === "stdout" && messageSchema.safeParse(jsonIn(line)).data) || {};
       if (message.progress !== undefined) onProgress?.(message.progress);

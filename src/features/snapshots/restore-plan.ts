@@ -135,7 +135,7 @@ function contains(directory: string, path: string): boolean {
 
 /** Whether a restore of `restored` includes `path`. SMB clients may have changed the case of either since the snapshot. */
 export function covers(source: Source, restored: string, path: string): boolean {
-  const ignoresCase = source.kind === "files" && (source.smb ?? "none") !== "none";
+  const ignoresCase = source.kind === "files" && source.naming !== "exact";
   return ignoresCase ? contains(restored.toLowerCase(), path.toLowerCase()) : contains(restored, path);
 }
 

@@ -58,9 +58,9 @@ class Naming(NamedTuple):
     is_written_by_smb: bool
 
     @classmethod
-    def of(cls, smb: str) -> Naming:
-        """`smb` is the type `SmbAccess` of sources.ts."""
-        return cls(smb != "none", smb == "write")
+    def of(cls, naming: str) -> Naming:
+        """`naming` has the type `FileNaming` of file-naming.ts."""
+        return cls(naming != "exact", naming == "mapped")
 
     def key(self, name: str) -> str:
         """Equal for the names under which clients reach the same file."""

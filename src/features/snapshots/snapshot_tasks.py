@@ -56,7 +56,7 @@ class Tasks:
         self._root = root
         self._request = request
         self._live = split(request["live"])
-        self._naming = Naming.of(request.get("smb", "none"))
+        self._naming = Naming.of(request["naming"])
         self._snapshot: str = request.get("snapshot", "")
         self._path = split(request.get("path", ""))
         self._to = split(request.get("to") or "")

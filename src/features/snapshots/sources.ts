@@ -6,11 +6,9 @@ import { tolerate } from "../../ceph/command/words.ts";
 import type { CephPaths } from "../../ceph/config/ceph-paths.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { ReadsDocument } from "../../node/member/member-roles.ts";
+import { type FileNaming, fileNamingOf } from "../shares/file-naming.ts";
 import { findShare, type Share } from "../shares/stored-shares.ts";
 import type { Target } from "./target.ts";
-
-/** What SMB clients can do with a directory. With any access, names ignore case, and files can have resource forks. */
-export type SmbAccess = "none" | "read" | "write";
 
 /** A share or a file system. */
 export interface FileSource {
@@ -21,8 +19,7 @@ export interface FileSource {
   readonly root: string;
   /** The directory of the files, relative to `root`. */
   readonly live: string;
-  /** Absent for a file system. */
-  readonly smb?: SmbAccess;
+  readonly naming: FileNaming;
 }
 
 export interface ImageSource {
@@ -52,16 +49,15 @@ export function cephOf({ commands }: SnapshotNode): Pick<CephCommands, "run"> {
   return commands;
 }
 
-export function shareSource(share: Pick<Share, "name" | "fs" | "path" | "smb" | "writer">): FileSource {
+export function shareSource(share: Omit<Share, "createdAt">): FileSource {
   const { name, fs, path } = share;
-  const smb = share.writer === "smb" ? "write" : share.smb ? "read" : "none";
   return {
     kind: "files",
     target: { kind: "share", name },
     fs,
     root: dirname(path),
     live: basename(path),
-    smb,
+    naming: fileNamingOf(share),
   };
 }
 
@@ -82,7 +78,7 @@ export async function resolveSource(
   }
   if (target.kind === "fs") {
     if (await hasFileSystem(node, name, signal))
-      return { kind: "files", target, fs: name, root: "/", live: "." };
+      return { kind: "files", target, fs: name, root: "/", live: ".", naming: "exact" };
     const hint = "Run `microceph fs list` to see the file systems.";
     throw new MicrocephError("NOT_FOUND", `there is no file system ${name}`, { hint });
   }

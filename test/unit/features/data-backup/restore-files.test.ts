@@ -8,7 +8,7 @@ import type { Entry } from "../../../../src/features/data-backup/catalog.ts";
 import { helperCommand } from "../../../../src/features/data-backup/helper.ts";
 import { Repository } from "../../../../src/features/data-backup/repository.ts";
 import { restoreFiles } from "../../../../src/features/data-backup/restore-files.ts";
-import type { SmbAccess } from "../../../../src/features/snapshots/sources.ts";
+import type { FileNaming } from "../../../../src/features/shares/file-naming.ts";
 import { isInstalled } from "../../../../src/process/is-installed.ts";
 
 const mib = 1024 ** 2;
@@ -29,14 +29,14 @@ describe.skipIf(!isInstalled("restic"))("a restore of files from a backup", { ti
   }
 
   /** Restores into a new directory `out`, in which `meanwhile` runs before the files become visible. */
-  function restore(path: string | undefined, smb: SmbAccess, meanwhile = ":"): Promise<string | null> {
+  function restore(path: string | undefined, naming: FileNaming, meanwhile = ":"): Promise<string | null> {
     shell("rm -rf out; mkdir out");
     const remember = (): void => void shell(`cd out; ${meanwhile}`);
     const target = { kind: "share", name: "docs" } as const;
     return use((repository) =>
       restoreFiles(
         { repository, entry, path, copyName: "copy", resumed: {}, remember, onMessage() {} },
-        { cwd: join(base, "out"), mayCopy: true, target, smb, writable: {} },
+        { cwd: join(base, "out"), mayCopy: true, target, naming, writable: {} },
       ),
     );
   }
@@ -65,17 +65,17 @@ describe.skipIf(!isInstalled("restic"))("a restore of files from a backup", { ti
   afterAll(() => rm(base, { recursive: true, force: true }));
 
   it("finds a path in a client's spelling, and includes the resource fork", async () => {
-    expect(await restore("\\work [1]\\CAFE\u0301", "write", "mkdir COPY")).toBe("copy-2");
+    expect(await restore("\\work [1]\\CAFE\u0301", "mapped", "mkdir COPY")).toBe("copy-2");
     expect(listing()).toEqual(["copy-2/Work [1]/._Caf\u00e9", "copy-2/Work [1]/Caf\u00e9"]);
   });
 
   it("refuses an ambiguous path, and another spelling without SMB", async () => {
-    await expect(restore("Work [1]/TWIN", "write")).rejects.toThrow('"Work [1]/Twin" or "Work [1]/twin"');
-    await expect(restore("note", "none")).rejects.toThrow("does not contain note");
+    await expect(restore("Work [1]/TWIN", "mapped")).rejects.toThrow('"Work [1]/Twin" or "Work [1]/twin"');
+    await expect(restore("note", "exact")).rejects.toThrow("does not contain note");
   });
 
   it("does not hide a file and its fork behind one that a client has created in another case", async () => {
-    expect(await restore(undefined, "write", "touch NOTE")).toBe("copy");
+    expect(await restore(undefined, "mapped", "touch NOTE")).toBe("copy");
     expect(listing().filter((path) => /note/i.test(path))).toEqual(["NOTE", "copy/._Note", "copy/Note"]);
   });
 

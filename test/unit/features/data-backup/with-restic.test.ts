@@ -117,7 +117,7 @@ describe.skipIf(!isInstalled("restic"))(
           cwd: join(base, into),
           mayCopy: request.beside,
           target: { kind: "share", name: "a" },
-          smb: "write",
+          naming: "mapped",
           writable: {},
         });
       });

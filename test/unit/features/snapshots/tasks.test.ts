@@ -10,6 +10,7 @@ const defaults = {
   live: "live",
   snapshot: "old",
   temporary: "job",
+  naming: "exact",
   inPlace: false,
   deletes: false,
   writable: {},
@@ -157,7 +158,7 @@ describe("a restore in place", () => {
 });
 
 describe("a resource fork", () => {
-  const smb = { smb: "write" };
+  const smb = { naming: "mapped" };
   beforeEach(() => startOver("old", "echo data >a; echo fork >._a; echo plain >b"));
 
   it("goes with its file to a new name, and never takes over one that was left behind", () => {
@@ -204,7 +205,8 @@ describe("a resource fork", () => {
 });
 
 describe("the spelling of a path on an SMB share", () => {
-  const inspect = (path: string, to?: string, smb = "write"): unknown => run("inspect", { path, to, smb });
+  const inspect = (path: string, to?: string, naming = "mapped"): unknown =>
+    run("inspect", { path, to, naming });
   beforeEach(() =>
     startOver(
       "old",
@@ -238,29 +240,31 @@ describe("the spelling of a path on an SMB share", () => {
   });
 
   it("applies to listings and destinations", () => {
-    expect(run("browse", { path: "WORK\\", smb: "read" })).toMatchObject({ result: { truncated: false } });
+    expect(run("browse", { path: "WORK\\", naming: "ignore-case" })).toMatchObject({
+      result: { truncated: false },
+    });
     expect(inspect("Work", "WORK\\New\\why?.")).toMatchObject({ result: { to: "Work/New/why\uf025\uf029" } });
-    expect(inspect("Work", "WORK/why?", "read")).toMatchObject({ result: { to: "Work/why?" } });
+    expect(inspect("Work", "WORK/why?", "ignore-case")).toMatchObject({ result: { to: "Work/why?" } });
     expect(inspect("Work", "work/CAFE\u0301")).toMatchObject({ error: { code: "NAME_TAKEN" } });
     for (const to of ["\\", "..\\out", "Work\\.snap\\new"])
       expect(inspect("Work", to), to).toMatchObject({ error: { code: "USAGE" } });
   });
 
   it("does not publish a copy under a name that was taken in another case", () => {
-    const request = { path: "Work/twin", to: "copy", smb: "write" };
+    const request = { path: "Work/twin", to: "copy", naming: "mapped" };
     run("stage", request);
     shell("touch live/COPY");
     expect(run("publish", request)).toMatchObject({ error: { code: "NAME_TAKEN" } });
   });
 
   it("is exact without SMB", () => {
-    expect(inspect("work", undefined, "none")).toMatchObject({ error: { code: "NOT_FOUND" } });
-    expect(inspect("Work", "work\\?", "none")).toMatchObject({ result: { to: "work\\?" } });
+    expect(inspect("work", undefined, "exact")).toMatchObject({ error: { code: "NOT_FOUND" } });
+    expect(inspect("Work", "work\\?", "exact")).toMatchObject({ result: { to: "work\\?" } });
   });
 });
 
 describe("a restore in place over names in another case", () => {
-  const smb = { smb: "write" };
+  const smb = { naming: "mapped" };
   beforeEach(() => startOver("old", "mkdir Work; echo good >Work/Report; ln Work/Report link"));
 
   it("leaves one good file, in the directory that clients see", () => {
@@ -278,7 +282,7 @@ describe("a restore in place over names in another case", () => {
 
   it("removes a twin of the restored name, unless NFS clients write to the share", () => {
     startOver("safety", "mkdir Work; echo bad | tee Work/Report Work/report");
-    replace("Work", [], { smb: "read" });
+    replace("Work", [], { naming: "ignore-case" });
     expect(contents()).toEqual(["Work/Report:good", "Work/report:bad"]);
     replace("Work", [], smb);
     expect(contents()).toEqual(["Work/Report:good"]);
@@ -305,7 +309,7 @@ describe("a restore in place over names in another case", () => {
 });
 
 describe("a restore in place that deletes", () => {
-  const deletes = { deletes: true, smb: "write" };
+  const deletes = { deletes: true, naming: "mapped" };
 
   it("leaves exactly the snapshot's tree, and follows no link", () => {
     shell(`cd live/dir; mv file file.locked; echo fork >._file.locked; mkdir -p new/deep; echo new >new/deep/file
