@@ -218,7 +218,8 @@ with rados.Rados(conffile="") as ceph, ceph.open_ioctx("vms") as pool, rbd.Image
     });
 
     it("leaves one good file in place of a damaged one in another case", async () => {
-      await smb.run("alice", "docs", "deltree Work; mkdir work");
+      await host.inFiles("docs", "rm -r Work");
+      await smb.run("alice", "docs", "mkdir work");
       await write("work/report.txt", "damaged");
       await write("work/report.txt:AFP_Resource", "damaged");
       expect

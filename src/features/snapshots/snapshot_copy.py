@@ -37,8 +37,13 @@ class TreeCopy:
 
     def run(self, source: Entry, live: Live, match: Match) -> None:
         self._top = live
-        remove_tree(live.descriptor, self._temporary)
+        self._remove_unfinished(live)
         self._restore(source, live, match)
+
+    def _remove_unfinished(self, live: Live) -> None:
+        remove_tree(live.descriptor, self._temporary)
+        if self._guard is not None:
+            self._guard.delete_leftovers(live)
 
     def _restore(self, source: Entry, live: Live, match: Match) -> None:
         """Restores an entry under its current name, and gives it the snapshot's spelling last."""
@@ -74,7 +79,7 @@ class TreeCopy:
                 self._move_aside(live, name)
             os.mkdir(name, 0o700, dir_fd=live.descriptor)
         with opened(*source) as reader, live.child(name) as child:
-            remove_tree(child.descriptor, self._temporary)
+            self._remove_unfinished(child)
             for match in pair(self._naming, reader, child.descriptor)[0]:
                 self._restore(Entry(reader, match.name), child, match)
             if self._guard is not None:

@@ -9,7 +9,7 @@ from contextlib import suppress
 
 from snapshot_entries import Entry, is_identical
 from snapshot_names import Match, Naming
-from snapshot_pairs import Live, fork_of, pair
+from snapshot_pairs import Live, fork_of, leftovers, pair
 from snapshot_paths import Refusal, is_directory, opened, status_of
 
 MOST_LISTED = 100
@@ -51,6 +51,13 @@ class Guard:
                 os.unlink(one, dir_fd=live.descriptor)
         return True
 
+    def delete_leftovers(self, live: Live) -> None:
+        """They would use up the quota for ever, because each job names its unfinished file after itself."""
+        for name in leftovers(live.descriptor):
+            if self.may_change(live, name):
+                with suppress(FileNotFoundError):
+                    os.unlink(name, dir_fd=live.descriptor)
+
     def delete_extras(self, source: Entry, live: Live, match: Match, on_progress: Callable[[], None]) -> None:
         """Deletes what the snapshot lacks at and below a match, including an entry that has another type now."""
         for twin in match.twins:
@@ -86,6 +93,7 @@ class Guard:
             return
         skipped = self.skipped_count
         with live.child(name) as child:
+            self.delete_leftovers(child)
             for one in pair(self._naming, None, child.descriptor)[1]:
                 self._delete(child, one, on_progress)
         self.require_snapshots()

@@ -10,7 +10,7 @@ from contextlib import contextmanager, suppress
 
 from snapshot_entries import BLOCK_BYTES, Entry, is_identical, version_of
 from snapshot_names import Match, Naming
-from snapshot_pairs import fork_of, pair
+from snapshot_pairs import fork_of, leftovers, pair
 from snapshot_paths import is_directory, opened, status_of, walked
 from snapshot_space import quota_of, quota_shortage
 
@@ -77,6 +77,7 @@ class Need:
             live = None
         if is_directory(status):
             with opened(*source) as reader, walked(live, [match.current]) as child, self._within(child):
+                self.add_leftovers(child)
                 matches, extras = pair(self._naming, reader, child)
                 for name in extras:
                     self._add_extra(child, name)
@@ -86,6 +87,11 @@ class Need:
             self._add_file(source, None if live is None else Entry(live, match.current))
         fork = None if live is None else fork_of(self._naming, Entry(live, match.current))
         self._add_file(fork_of(self._naming, source), fork)
+
+    def add_leftovers(self, directory: int | None) -> None:
+        """The copy deletes them before it writes to their directory."""
+        for status in filter(None, (status_of(directory, name) for name in leftovers(directory))):
+            self._change(present=status.st_size, freed=status.st_size)
 
     @contextmanager
     def _within(self, directory: int | None) -> Iterator[None]:
@@ -137,7 +143,7 @@ class Need:
         if is_directory(status):
             # A client may delete the directory at any moment.
             with suppress(FileNotFoundError), walked(live, [name]) as child:
-                for one in pair(self._naming, None, child)[1]:
+                for one in (*pair(self._naming, None, child)[1], *leftovers(child)):
                     self._add_extra(child, one)
         elif stat.S_ISREG(status.st_mode):
             self._change(present=size_once(status, self._present_links))

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from snapshot_entries import Entry
 from snapshot_names import FORK_PREFIX, TEMPORARY_PREFIX, Match, Naming
-from snapshot_paths import is_directory, opened, walked
+from snapshot_paths import is_directory, names_in, opened, status_of, walked
 
 
 class Live(NamedTuple):
@@ -48,6 +48,15 @@ def without_forks(naming: Naming, directory: int, names: list[str], owners: set[
         return owner != name and owner in owners and fork_of(naming, Entry(directory, owner)) is not None
 
     return sorted(name for name in names if not name.startswith(TEMPORARY_PREFIX) and not is_fork(name))
+
+
+def leftovers(directory: int | None) -> list[str]:
+    """The unfinished files of interrupted restores in place, of which only one runs at a time.
+
+    Every other kind of restore keeps its unfinished copy in a directory, and may still be running.
+    """
+    names = (name for name in names_in(directory, []) if name.startswith(TEMPORARY_PREFIX))
+    return [name for name in names if not is_directory(status_of(directory, name))]
 
 
 def pair(naming: Naming, reader: int | None, live: int | None) -> tuple[list[Match], list[str]]:

@@ -238,6 +238,8 @@ class Tasks:
             above = found[:-1] if match.current == "." else found
             for is_thorough in (False, True):
                 need = Need(self._naming, self._request["deletes"], is_thorough, end)
+                if match.current != ".":
+                    need.add_leftovers(parent)
                 need.add(source, parent, match)
                 for directory in filter(None, above):
                     need.check_above(directory)

@@ -312,7 +312,7 @@ describe("a restore in place that deletes", () => {
   const deletes = { deletes: true, naming: "mapped" };
 
   it("leaves exactly the snapshot's tree, and follows no link", () => {
-    shell(`cd live/dir; mv file file.locked; echo fork >._file.locked; mkdir -p new/deep; echo new >new/deep/file
+    shell(`cd live/dir; mv file file.locked; echo fork >._file.locked; mkdir -p new/deep; echo new | tee new/deep/file new/.microceph-restore-earlier
       rm -r pipe sub; mkdir pipe; echo inner >pipe/inner; ln -s ../../outside sub; ln -s ../../../outside new/out`);
     takeSnapshot("safety");
     expect(replace("", [], deletes)).toMatchObject({ result: { deleted: 5, skipped: [] } });
@@ -372,6 +372,13 @@ describe("the space that a restore needs", () => {
     expect(measure(copy)).toMatchObject({ result: { shortage: { needed: 20 } } });
     run("stage", copy);
     expect(measure(copy)).toMatchObject(fits);
+  });
+
+  it.each(["", "d/a"])("includes no leftover of an earlier job, which the restore of %j deletes", (path) => {
+    startOver("safety", "mkdir -p d/.microceph-restore-copy; printf %020d 2 >d/.microceph-restore-earlier");
+    expect(measure({ path })).toMatchObject(fits);
+    replace(path);
+    expect(shell("find live -name '.microceph*'")).toBe("live/d/.microceph-restore-copy");
   });
 
   it("counts no holes towards the pool", () => {
