@@ -13,13 +13,23 @@ export interface CephFsDirectory {
   readonly directory: string;
 }
 
-/** Each kind of access has a Ceph user of its own. Only the last one can create and remove snapshots. */
+/**
+ * Each kind of access has a Ceph user of its own. Only the last one can create and remove snapshots, and the flag `f`
+ * allows that in a full cluster too.
+ */
 const capabilities = {
   read: { mon: "allow r", mds: "allow r", osd: "allow r tag cephfs data=*" },
   write: { mon: "allow r", mds: "allow rw", osd: "allow rw tag cephfs data=*" },
-  snapshot: { mon: "allow r", mds: "allow rws", osd: "allow r tag cephfs data=*" },
+  snapshot: { mon: "allow r", mds: "allow rwfs", osd: "allow r tag cephfs data=*" },
 } as const;
 export type MountAccess = keyof typeof capabilities;
+
+/** Ceph refuses a request for an existing user with other capabilities, so changed capabilities need a new name. */
+export const mountUsers: Readonly<Record<MountAccess, string>> = {
+  read: "microceph-files-read",
+  write: "microceph-files-write",
+  snapshot: "microceph-files-snapshot2",
+};
 
 export interface MountingNode {
   readonly commands: Pick<CephCommands, "authGetOrCreate"> | null;
@@ -57,7 +67,7 @@ export async function mountedCommand(
 ): Promise<MountedCommand> {
   if (commands === null)
     throw new MicrocephError("NOT_INITIALIZED", "this node has not received Ceph's configuration yet");
-  const user = `microceph-files-${access}`;
+  const user = mountUsers[access];
   const key = await commands.authGetOrCreate(`client.${user}`, capabilities[access], { signal });
   await mkdir(mountBase(paths), { recursive: true, mode: 0o700 });
   const script = join(import.meta.dirname, "cephfs-mount.sh");

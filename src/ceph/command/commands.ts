@@ -202,6 +202,8 @@ export interface Pool {
   readonly pgNumSoon: number;
   readonly erasure: boolean;
   readonly applications: readonly string[];
+  /** Present while Ceph blocks writes to the pool, because an OSD is full or the pool's quota is used up. */
+  readonly isFull?: true;
   /** The entries of the application metadata whose keys start with `microceph_`. Absent if there are none. */
   readonly tags?: Readonly<Record<string, string>>;
 }

@@ -246,6 +246,7 @@ export const poolsSchema = z
       min_size: z.int(),
       crush_rule: z.int(),
       pg_num: z.int(),
+      flags_names: z.string().default(""),
       pg_autoscale_mode: z.string().default("off"),
       options: z.object({ pg_num_min: z.int().optional() }).default({}),
       application_metadata: z.record(z.string(), z.record(z.string(), z.string())).optional(),
@@ -266,6 +267,7 @@ export const poolsSchema = z
           : pool.pg_num,
       erasure: pool.type === 3,
       applications: Object.keys(pool.application_metadata ?? {}),
+      ...(pool.flags_names.split(",").includes("full") && { isFull: true }),
       ...tagsOf(Object.values(pool.application_metadata ?? {})),
     })),
   );

@@ -4,6 +4,7 @@ import { shareEndpoints } from "./contract.ts";
 import { checkVirtualIp } from "./gateways.ts";
 import { refuseSecondWriter, refuseSharedFileSystem, refuseShareExport } from "./guards.ts";
 import { createShareJob, removeShareJob, setShareJob } from "./jobs.ts";
+import { keepReadsWorking } from "./reads-when-full.ts";
 import { reportShare, reportShares } from "./report.ts";
 import { sharesOf } from "./stored-shares.ts";
 
@@ -11,6 +12,7 @@ import { sharesOf } from "./stored-shares.ts";
 export const feature: Feature<typeof shareEndpoints> = {
   endpoints: shareEndpoints,
   jobs: [createShareJob, setShareJob, removeShareJob],
+  upkeep: keepReadsWorking,
   guards: {
     createExport: ({ pseudo_path: pseudo, fs, path, read_only: readOnly }, { cluster }) => {
       const { services } = cluster.document.view();
