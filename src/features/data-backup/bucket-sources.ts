@@ -16,7 +16,7 @@ import { enableGatewayRequest } from "../s3/contract.ts";
 import { createBucket } from "../s3/create-bucket.ts";
 import { existingBucket, findBucket } from "../s3/find-bucket.ts";
 import { s3Kind } from "../s3/kind.ts";
-import { adminTimeoutMs, radosgwAdminOf } from "../s3/radosgw-admin.ts";
+import { adminTimeoutMs, isAdminBlocked, radosgwAdminOf } from "../s3/radosgw-admin.ts";
 import { endpoints, s3UsersOf } from "../s3/s3-users.ts";
 import { keyOf } from "../s3/signed-put.ts";
 import { type DefinitionOf, type S3UserRecord, sample } from "./catalog.ts";
@@ -52,6 +52,11 @@ async function accessTo(work: S3Work, bucket: string, owner: string): Promise<Re
 }
 
 export async function s3Inventory(work: S3Work): Promise<{ users: S3UserRecord[]; sources: BackupSource[] }> {
+  if (isAdminBlocked(await work.ceph.pools({ signal: work.signal })))
+    throw new MicrocephError(
+      "BACKUP_INCOMPLETE",
+      "buckets cannot be listed while the cluster is full; their earlier backups are kept",
+    );
   const run = radosgwAdminOf(work);
   const users: S3UserRecord[] = [];
   for (const { name } of await s3UsersOf(work).list())

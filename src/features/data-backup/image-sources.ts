@@ -11,8 +11,9 @@ import { shortage, writableBytes } from "../snapshots/restore-space.ts";
 import { hasImage, type ReachesSources } from "../snapshots/sources.ts";
 import { snapshotStore } from "../snapshots/store.ts";
 import type { DefinitionOf } from "./catalog.ts";
+import { confirmFrozen, frozenState } from "./frozen-image.ts";
 import { helperCommand } from "./helper.ts";
-import type { BackupSource } from "./make-backup.ts";
+import type { BackupSource, Saving } from "./make-backup.ts";
 import { shortageError } from "./restore-files.ts";
 import { candidateNames, type Outcome, type Restoring } from "./restoring.ts";
 import { type SnapshotOwner, withSnapshot } from "./source-snapshot.ts";
@@ -79,28 +80,31 @@ function imageBackup(
   const target = { kind: "image", pool: containerOf(definition), name: definition.name } as const;
   const spec = `${target.pool}/${target.name}`;
   const path = `/${imageFile}`;
+  const image = { ...target, target };
+  const saveFrom = async (from: string, { repository, restic, onMessage }: Saving) => {
+    if (holdsOn(cluster, target).some(({ inPlace }) => inPlace))
+      throw new MicrocephError("BACKUP_INCOMPLETE", "the image is being restored from a snapshot");
+    // Recording the time of the access is a write, which would wait in a full pool.
+    const options = [...adminConnection(node.deps.paths), "--rbd_atime_update_interval=0"];
+    const read = ["rbd", ...options, "export", "--no-progress", from, "-"];
+    const sample = await sampleOf(repository, read, path);
+    // Unlike a pipe, this makes restic store nothing if the export fails.
+    const argv = [...restic, `--stdin-filename=${imageFile}`, "--stdin-from-command", "--", ...read];
+    await repository.run({ argv }, { onMessage });
+    return { path, samples: [sample] };
+  };
   return {
     source: `image:${spec}`,
     definition,
     bytes,
-    save: ({ repository, restic, onMessage }) =>
-      withSnapshot(snapshotStore(node, { ...target, target }), owner, async (snapshot) => {
-        if (holdsOn(cluster, target).some(({ inPlace }) => inPlace))
-          throw new MicrocephError("BACKUP_INCOMPLETE", "the image is being restored from a snapshot");
-        const read = [
-          "rbd",
-          ...adminConnection(node.deps.paths),
-          "export",
-          "--no-progress",
-          `${spec}@${snapshot}`,
-          "-",
-        ];
-        const sample = await sampleOf(repository, read, path);
-        // Unlike a pipe, this makes restic store nothing if the export fails.
-        const argv = [...restic, `--stdin-filename=${imageFile}`, "--stdin-from-command", "--", ...read];
-        await repository.run({ argv }, { onMessage });
-        return { path, samples: [sample] };
-      }),
+    save: async (saving) => {
+      const frozen = await frozenState(node, image, owner.signal);
+      if (frozen === null)
+        return withSnapshot(snapshotStore(node, image), owner, (name) => saveFrom(`${spec}@${name}`, saving));
+      const saved = await saveFrom(spec, saving);
+      await confirmFrozen(node, image, frozen, owner.signal);
+      return saved;
+    },
   };
 }
 

@@ -1,3 +1,4 @@
+import type { Pool } from "../../ceph/command/commands.ts";
 import { adminConnection } from "../../ceph/command/rbd.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import type { Call } from "../../node/call.ts";
@@ -18,6 +19,11 @@ const roundTimeoutMs = 120_000;
 /** Whether a gateway has finished its deployment. */
 export function hasGateway(cluster: Call["cluster"]): boolean {
   return placedOn(cluster, s3Kind).some(([, gateway]) => gateway !== undefined && !gateway.open);
+}
+
+/** Even to read, `radosgw-admin` watches an object in the log pool, and that is a write, which waits in a full pool. */
+export function isAdminBlocked(pools: readonly Pool[]): boolean {
+  return pools.some(({ name, isFull }) => isFull && name.endsWith(".rgw.log"));
 }
 
 /** The result throws GATEWAY_NEEDED if no gateway is deployed. */

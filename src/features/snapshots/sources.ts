@@ -1,7 +1,9 @@
 import { basename, dirname } from "node:path/posix";
+import { z } from "zod";
 import type { CephFsDirectory } from "../../ceph/command/cephfs-mount.ts";
 import type { CephCommands } from "../../ceph/command/commands.ts";
 import { CephProgram } from "../../ceph/command/rbd.ts";
+import { parseAnswer } from "../../ceph/command/schemas.ts";
 import { tolerate } from "../../ceph/command/words.ts";
 import type { CephPaths } from "../../ceph/config/ceph-paths.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
@@ -96,6 +98,20 @@ export async function hasFileSystem(node: SnapshotNode, name: string, signal: Ab
 export async function hasImage(node: SnapshotNode, spec: string, signal: AbortSignal): Promise<boolean> {
   const info = CephProgram.own(node.deps.paths).text("rbd", ["info", spec], { signal });
   return (await info.catch(tolerate("ENOENT"))) !== undefined;
+}
+
+const imageInfo = z.object({ block_name_prefix: z.string(), data_pool: z.string().optional() });
+
+/** An ID that no later image of the same name has, and the name of the pool that stores the image's data. */
+export async function describeImage(
+  node: SnapshotNode,
+  { pool, name }: ImageSource,
+  signal: AbortSignal,
+): Promise<{ id: string; dataPool: string }> {
+  const answer = await CephProgram.own(node.deps.paths).json("rbd", ["info", `${pool}/${name}`], { signal });
+  const info = parseAnswer("rbd info", imageInfo, answer);
+  // `pool` may end with a namespace.
+  return { id: info.block_name_prefix, dataPool: info.data_pool ?? pool.replace(/\/.*/, "") };
 }
 
 /** The files of a share or file system in a snapshot, or the current ones if `snapshot` is null. */
