@@ -1,6 +1,7 @@
 import type { Feature } from "../../node/feature.ts";
 import { fileSystemEndpoints } from "./contract.ts";
 import { createFolder } from "./create-folder.ts";
+import { allowLargeFilesInShares } from "./file-size-limit.ts";
 import {
   checkFileSystemRemoval,
   createFileSystem,
@@ -12,6 +13,7 @@ import {
 export const feature: Feature<typeof fileSystemEndpoints> = {
   endpoints: fileSystemEndpoints,
   jobs: [removeFileSystemJob],
+  upkeep: allowLargeFilesInShares,
   handlers: {
     fileSystems: (_, { cluster, signal }) => listFileSystems(cluster, signal),
     createFileSystem: (request, { cluster, signal }) => createFileSystem(cluster, request, signal),

@@ -6,6 +6,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import { type CephWork, defineJob } from "../../node/define-job.ts";
 import type { WritesDocument } from "../../node/member/member-roles.ts";
 import { fileSystemRequest } from "../file-systems/contract.ts";
+import { allowLargeFiles } from "../file-systems/file-size-limit.ts";
 import { createFileSystem, fileSystemsOf } from "../file-systems/file-systems.ts";
 import { createExport } from "../nfs/nfs.ts";
 import { exportKey, exportsOf } from "../nfs/stored-exports.ts";
@@ -182,6 +183,7 @@ export async function ensureFileSystem(
       signal,
     );
   }
+  await allowLargeFiles(ceph, name, { deadlineMs: callTimeoutMs, signal });
   report(10, `waiting for a metadata server to serve ${name}`);
   await waitUntil(`a metadata server to serve ${name}`, async () => (await find())?.active[0], {
     deadlineMs: mdsTimeoutMs,
