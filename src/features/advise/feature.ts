@@ -7,6 +7,7 @@ import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import { advise } from "./advise.ts";
 import { adviseEndpoints } from "./contract.ts";
 import type { Hardware } from "./hardware.ts";
+import { snapshotRecommendations } from "./snapshot-advice.ts";
 
 const tib = 2 ** 40;
 /** How long the advice waits for Ceph's newest maps before it uses the last known ones. */
@@ -52,7 +53,9 @@ export const feature: Feature<typeof adviseEndpoints> = {
   handlers: {
     advice: async (_, { cluster, daemon }) => {
       await Promise.all([daemon.disks.look(), cluster.cephView.renewed(mapsTimeoutMs)]);
-      return advise(hardwareOf(cluster, daemon.disks.all));
+      const { space, recommendations } = advise(hardwareOf(cluster, daemon.disks.all));
+      const snapshots = snapshotRecommendations(cluster.document.view().services);
+      return { space, recommendations: [...recommendations, ...snapshots] };
     },
   },
 };

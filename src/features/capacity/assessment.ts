@@ -106,7 +106,7 @@ export function assess(
   const isWhole =
     promised.every(({ degraded }) => degraded === 0) && live.members.every(({ alive }) => alive);
   const findings = [
-    ...(usageDoubt === null ? fullnessFindings(now) : []),
+    ...(usageDoubt === null ? fullnessFindings(now, reading.snapshotFractions) : []),
     ...raiseFindings(reading),
     ...(isWhole ? exposureFindings(report.survives, view, live) : []),
     ...(isWhole && usageDoubt === null ? overflowFindings(now, reading.overflow) : []),

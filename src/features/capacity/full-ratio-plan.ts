@@ -27,7 +27,7 @@ export interface RaiseFacts {
 }
 
 /** Ceph's default osd_failsafe_full_ratio. The space above it is the reserve of the OSD's own database. */
-const failsafeRatio = 0.97;
+export const failsafeRatio = 0.97;
 /** An OSD that runs out of space entirely aborts and might not start again, so the last percent is never released. */
 const highestRatio = 0.99;
 /** The raise leaves this much room above the fullest OSD if it can, and is pointless with less than `leastRoom`. */

@@ -87,7 +87,7 @@ async function readFacts(ceph: Ceph, call: CallOptions): Promise<RaiseFacts> {
 }
 
 /** Empty without a manager. A raise must end on time even then. */
-async function readFills(ceph: Ceph, call: CallOptions): Promise<OsdFill[]> {
+export async function readFills(ceph: Ceph, call: CallOptions): Promise<OsdFill[]> {
   if (!(await ceph.mgrStat(call)).available) return [];
   const [usage, tree] = await Promise.all([ceph.osdDf(call).catch(() => []), ceph.osdTree(call)]);
   return usage.flatMap(({ id, sizeKiB, availableKiB }) => {

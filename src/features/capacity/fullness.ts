@@ -1,8 +1,11 @@
 import { ruleNamed } from "../../ceph/placement/changes.ts";
 import { domainsOf } from "../../ceph/placement/crush-tree.ts";
 import type { OsdForecast, PoolForecast } from "../../ceph/placement/forecast.ts";
+import { formatBytes } from "../../ids/byte-size.ts";
 import { shellWord } from "../../ids/shell-word.ts";
 import type { Finding } from "../doctor/contract.ts";
+import type { Reading } from "./reading.ts";
+import { estimateSnapshotBytes } from "./snapshot-space.ts";
 import type { SpaceView } from "./space.ts";
 import { listed, percent, poolList } from "./words.ts";
 
@@ -10,7 +13,10 @@ import { listed, percent, poolList } from "./words.ts";
 const unevenBy = 0.1;
 
 /** Names the OSDs that are full or nearly full, with the cause and the steps that help. The codes are Ceph's own. */
-export function fullnessFindings(view: SpaceView): Finding[] {
+export function fullnessFindings(
+  view: SpaceView,
+  snapshotFractions: Reading["snapshotFractions"],
+): Finding[] {
   const { nearfull, backfillfull, full } = view.forecast.ratios;
   const running = view.forecast.osds.filter(({ up }) => up).toSorted((a, b) => b.fill - a.fill);
   const levels = [
@@ -32,10 +38,27 @@ export function fullnessFindings(view: SpaceView): Finding[] {
     const deletion = isFull
       ? "To delete data instead, stop the programs that write, run `microceph capacity raise-full-ratio`, and then delete images, files or objects. `microceph pool remove` works without raising the ratio"
       : "Alternatively, delete data";
-    const remedy = `${diskAdvice(view, osds, main)}. ${deletion}`;
+    const remedy = `${diskAdvice(view, osds, main)}. ${deletion}${snapshotAdvice(view, pools, snapshotFractions)}`;
     return [{ code, severity: isFull ? "error" : "warning", text: `${state}${effect}${cause}`, remedy }];
   });
   return [...findings, ...quotaFindings(view)];
+}
+
+/** Deleting files frees nothing while snapshots contain them. */
+function snapshotAdvice(
+  view: SpaceView,
+  pools: readonly PoolForecast[],
+  fractions: Reading["snapshotFractions"],
+): string {
+  const bytesOf = (pool: PoolForecast): number =>
+    estimateSnapshotBytes(view.factsOf(pool)?.storedBytes ?? null, fractions?.get(pool.id)) ?? 0;
+  const holding = pools.filter((pool) => bytesOf(pool) > 0);
+  if (holding.length === 0) return "";
+  const bytes = holding.reduce((sum, pool) => sum + bytesOf(pool), 0);
+  const held = `. Snapshots hold about ${formatBytes(bytes)} of deleted or overwritten data`;
+  return holding.every(({ degraded }) => degraded > 0)
+    ? `${held}, but Ceph cannot free that space until the missing copies of the data are back`
+    : `${held}, and also hold the files that you delete now. To free that space, run \`microceph snapshot purge\`, which first lists what would be lost`;
 }
 
 /** The pool that occupies the most space on an OSD. */

@@ -67,6 +67,10 @@ const shareRow = z.object({
   quota_bytes: z.number().nullable(),
   used_bytes: z.number().nullable().describe("the space that the share uses; null if Ceph did not answer"),
   time_machine: z.boolean(),
+  suggested_keep: z
+    .string()
+    .optional()
+    .describe("a snapshot policy that suits the share better than its current one"),
   endpoints: z.array(shareEndpoint),
   gateways_fail_over: z
     .boolean()

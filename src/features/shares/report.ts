@@ -26,6 +26,7 @@ import { smbAddress } from "../smb/address.ts";
 import { isApplied } from "../smb/applied.ts";
 import { smbKind } from "../smb/kind.ts";
 import { servedShares } from "../smb/served.ts";
+import { suggestedKeep } from "../snapshots/stored-policies.ts";
 import { accountsOf, usableAccounts } from "../users/accounts.ts";
 import { clientListsOf } from "./client-lists.ts";
 import type { ShareEndpoint, ShareRow } from "./contract.ts";
@@ -85,6 +86,7 @@ export async function reportShare(
     quota_bytes: share.quotaBytes,
     used_bytes: usedBytes,
     time_machine: share.timeMachine,
+    suggested_keep: suggestedKeep(cluster.document.view().services, share),
     endpoints: gateways.map((gateway) => ({
       protocol: gateway.protocol,
       read_only: gateway.protocol !== share.writer,

@@ -3,6 +3,7 @@ import { formatBytes } from "../../ids/byte-size.ts";
 import { hostPort } from "../../ids/host-port.ts";
 import { shellWord } from "../../ids/shell-word.ts";
 import { mountCommand } from "../nfs/mount-command.ts";
+import { timeMachineAdvice } from "../snapshots/time-machine-advice.ts";
 import type { ShareEndpoint, ShareRow } from "./contract.ts";
 
 const smbPort = 445;
@@ -35,7 +36,7 @@ export function shareText(share: ShareRow): string {
   ];
   const connections = share.endpoints.flatMap((endpoint) => connectionFields(share, endpoint));
   const connect = connections.length === 0 ? "" : `\nConnect from:\n${aligned(connections, "  ")}`;
-  return `${aligned(fields, "")}${connect}${addressNotes(share)}${readOnlyNote(share)}${directAccessNote(share)}${share.gateways_fail_over ? "" : `\n${noFailover}`}`;
+  return `${aligned(fields, "")}${connect}${addressNotes(share)}${readOnlyNote(share)}${directAccessNote(share)}${snapshotNote(share)}${share.gateways_fail_over ? "" : `\n${noFailover}`}`;
 }
 
 function clientFields(share: ShareRow): string[][] {
@@ -60,6 +61,12 @@ function addressNotes({ endpoints }: ShareRow): string {
     name ? `If a client cannot resolve ${name}, use ${address} instead.\n` : [],
   );
   return [...new Set(notes)].join("");
+}
+
+function snapshotNote({ name, suggested_keep: keep }: ShareRow): string {
+  if (keep === undefined) return "";
+  const { text, command } = timeMachineAdvice(name, keep);
+  return `\n${text} To keep fewer, run:\n  ${command}\n`;
 }
 
 function readOnlyNote({ name, writer, endpoints }: ShareRow): string {

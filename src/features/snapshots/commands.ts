@@ -1,8 +1,9 @@
 import { type CliCommand, command } from "../../cli/command.ts";
 import { confirmOption } from "../../cli/option-values.ts";
 import { line } from "../../cli/render/words.ts";
-import type { Restored } from "./contract.ts";
+import type { PurgePlan, Restored } from "./contract.ts";
 import { defaultKeep } from "./default-keep.ts";
+import { freedText, purgedSentences } from "./purge-text.ts";
 import { filesText, policyTable, policyText, restoredText, snapshotsText } from "./snapshot-text.ts";
 
 const targetHelp = "name of a share, fs:NAME for a file system, or image:POOL/NAME for a block image";
@@ -71,7 +72,25 @@ export const commands: CliCommand[] = [
     .option("--force", "also remove a snapshot that an interrupted backup has left behind")
     .run(({ client, print }, target, name, { yesIReallyMeanIt: confirmed, force }) =>
       print(client.removeSnapshot({ target, name, confirmed, force }), (removed) =>
-        line(`Removed the snapshot ${removed.name}. Ceph frees its space in the background.`),
+        line(`Removed the snapshot ${removed.name}. ${freedText(removed.waits_for_copies)}`),
+      ),
+    ),
+
+  command(
+    "snapshot purge",
+    "Delete all snapshots to free their space; this also works while the cluster is full",
+  )
+    .argument(
+      "[target]",
+      `${targetHelp} (default: all shares, and all file systems and images with a policy)`,
+    )
+    .option(
+      confirmOption,
+      "agree to lose the data that exists only in the snapshots; without it, they are only listed",
+    )
+    .run(({ client, printResult }, target, { yesIReallyMeanIt: confirmed }) =>
+      printResult<PurgePlan>(client.purgeSnapshots({ target, confirmed }), (result) =>
+        purgedSentences(result).map(line).join(""),
       ),
     ),
 

@@ -3,7 +3,7 @@ import type { DesiredServices } from "../../control/services/daemon-kind.ts";
 import { shellWord } from "../../ids/shell-word.ts";
 import { warning } from "../status/condition.ts";
 import { allHolds, isRunning, type KnowsHolds } from "./holds.ts";
-import { findProblem, keepInEffect, policiesOf } from "./stored-policies.ts";
+import { findProblem, keepInEffect, policiesOf, policyRow } from "./stored-policies.ts";
 import { parseTarget, targetTitle } from "./target.ts";
 
 const code = "SNAPSHOTS_STOPPED";
@@ -33,6 +33,23 @@ export function scheduleConditions(services: DesiredServices, olderLeader: strin
       `the snapshot schedule of ${targetTitle(target)} has stopped (${problem.reason}); ${remedy}`,
     );
   });
+}
+
+/** Policies that take snapshots less often during an outage. */
+export function slowdownConditions(services: DesiredServices): Condition[] {
+  const slowed = policiesOf(services).flatMap((policy) => {
+    const every = policyRow(services, policy)?.slowed_to;
+    return every === undefined ? [] : { every, title: targetTitle(parseTarget(policy.target)) };
+  });
+  const [first] = slowed;
+  if (first === undefined) return [];
+  const subject = slowed.length === 1 ? first.title : `${first.title} and of ${slowed.length - 1} more`;
+  return [
+    warning(
+      "SNAPSHOTS_SLOWED",
+      `snapshots of ${subject} are taken only once a ${first.every}, because Ceph cannot free the space of old snapshots while copies of the data are missing; repair or replace the node or disk that is offline. No snapshot is deleted early, and the usual schedule returns by itself`,
+    ),
+  ];
 }
 
 /** Restores in place that have stopped halfway. */

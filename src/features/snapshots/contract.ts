@@ -3,6 +3,7 @@ import type { Endpoint } from "../../api/contract/endpoint.ts";
 import { flag, type Shape, text, time } from "../../api/contract/shape.ts";
 import { filePath, newSnapshotName, origin, snapshotName } from "./names.ts";
 import { keepText } from "./retention.ts";
+import { slowerInterval } from "./stored-outage.ts";
 import { snapshotTarget as target } from "./target.ts";
 
 const snapshotRow = z.object({
@@ -17,6 +18,9 @@ const policyRow = z.object({
   keep: z.string().describe("for example 24h,7d,4w"),
   every: z.enum(["minute", "hour", "day"]).describe("how often a snapshot is taken"),
   problem: text.nullable().describe("why the schedule fails; null if no failure is known"),
+  slowed_to: slowerInterval
+    .optional()
+    .describe("how often a snapshot is taken instead, while copies of the data are missing"),
 });
 export type PolicyRow = Shape<typeof policyRow>;
 
@@ -71,6 +75,21 @@ export interface Restored {
   readonly skipped_count: number;
 }
 
+const waitsForCopies = z
+  .boolean()
+  .describe("true if Ceph frees the space only after missing copies of the data are back");
+
+const targetSnapshots = z.object({ target, snapshots: z.array(snapshotName) });
+export const purgePlan = z.object({
+  removed: z.array(targetSnapshots).describe("the snapshots that are deleted"),
+  spared: z
+    .array(targetSnapshots)
+    .describe("the snapshots that are kept, because a restore or a backup needs them"),
+  waits_for_copies: waitsForCopies,
+});
+/** It is also the result of the job that purges. */
+export type PurgePlan = Shape<typeof purgePlan>;
+
 /** In a query, `target` would name the member that answers. */
 const targetParams = z.strictObject({ target });
 
@@ -99,7 +118,21 @@ export const snapshotEndpoints = {
       confirmed: flag("agree to lose the data that exists only in this snapshot"),
       force: flag("also remove a snapshot that belongs to a backup"),
     }),
-    reply: z.object({ name: z.string() }),
+    reply: z.object({ name: z.string(), waits_for_copies: waitsForCopies.optional() }),
+  },
+  planSnapshotPurge: {
+    summary: "List the snapshots that a purge of the whole cluster would delete, without changing anything",
+    reply: purgePlan,
+  },
+  purgeSnapshots: {
+    summary:
+      "Delete snapshots to free their space, also in a full cluster; the job's result: {removed, spared, waits_for_copies}",
+    body: z.strictObject({
+      target: target
+        .optional()
+        .describe("default: every share, file system and image whose pool has data in snapshots"),
+      confirmed: flag("agree to lose the data that exists only in these snapshots"),
+    }),
   },
   restoreSnapshot: {
     summary:

@@ -1,21 +1,24 @@
 import type { Feature } from "../../node/feature.ts";
 import { unawareMembers } from "../../node/services/known-kinds.ts";
 import { smbKind } from "../smb/kind.ts";
-import { restoreConditions, scheduleConditions } from "./conditions.ts";
+import { restoreConditions, scheduleConditions, slowdownConditions } from "./conditions.ts";
 import { snapshotEndpoints } from "./contract.ts";
 import { removePolicy, setPolicy } from "./policies.ts";
+import { purgeJob } from "./purge-job.ts";
+import { planPurge, refuseOverfullOsd, refuseUnconfirmedPurge } from "./purge-plan.ts";
 import { restoreJob } from "./restore-job.ts";
 import { planRestore } from "./restore-plan.ts";
 import { writableBytes } from "./restore-space.ts";
 import { Scheduler } from "./scheduler.ts";
 import { createSnapshot, listFiles, listSnapshots, removeSnapshot } from "./snapshots.ts";
+import { waitsForCopies } from "./source-pools.ts";
 import { policiesOf, policyRow } from "./stored-policies.ts";
 import { parseTarget, targetText } from "./target.ts";
 
 /** Snapshots of shares, file systems and images: on a schedule or by hand, and restoring from them. */
 export const feature: Feature<typeof snapshotEndpoints> = {
   endpoints: snapshotEndpoints,
-  jobs: [restoreJob],
+  jobs: [restoreJob, purgeJob],
   upkeep: (member) => {
     const scheduler = new Scheduler(member);
     return [
@@ -23,6 +26,11 @@ export const feature: Feature<typeof snapshotEndpoints> = {
         follows: ["document"],
         trouble: "could not run the snapshot policies",
         run: (signal) => scheduler.run(signal),
+      },
+      {
+        follows: [],
+        trouble: "could not check whether missing copies keep Ceph from freeing snapshots",
+        run: (signal) => scheduler.watchOutages(member.deps.cephNode.commands, signal),
       },
     ];
   },
@@ -33,7 +41,11 @@ export const feature: Feature<typeof snapshotEndpoints> = {
     const older = unawareMembers(cluster, smbKind).find(
       ({ id }) => id === lease.holder && nodes[id] !== undefined,
     );
-    return [...scheduleConditions(services, older?.name), ...restoreConditions(cluster)];
+    return [
+      ...scheduleConditions(services, older?.name),
+      ...slowdownConditions(services),
+      ...restoreConditions(cluster),
+    ];
   },
   handlers: {
     snapshots: ({ target }, { cluster, signal }) => listSnapshots(cluster, parseTarget(target), signal),
@@ -41,9 +53,23 @@ export const feature: Feature<typeof snapshotEndpoints> = {
       listFiles(cluster, parseTarget(target), item, signal),
     createSnapshot: ({ target, name }, { cluster, signal }) =>
       createSnapshot(cluster, parseTarget(target), name, signal),
-    removeSnapshot: async ({ target, ...removal }, { cluster, signal }) => {
-      await removeSnapshot(cluster, parseTarget(target), removal, signal);
-      return { name: removal.name };
+    removeSnapshot: async ({ target, ...removal }, { ceph, cluster, signal }) => {
+      const source = await removeSnapshot(cluster, parseTarget(target), removal, signal);
+      // The snapshot is removed, so a failed check must not fail the request.
+      const waits = await waitsForCopies(cluster, ceph, [source], signal).catch(() => true);
+      return { name: removal.name, ...(waits && { waits_for_copies: true }) };
+    },
+    planSnapshotPurge: (_, { ceph, cluster, signal }) => planPurge(cluster, ceph, undefined, signal),
+    purgeSnapshots: async ({ target, confirmed }, { ceph, cluster, signal, start }) => {
+      await refuseOverfullOsd(cluster, ceph, signal);
+      const plan = await planPurge(
+        cluster,
+        ceph,
+        target === undefined ? undefined : parseTarget(target),
+        signal,
+      );
+      if (!confirmed) refuseUnconfirmedPurge(plan);
+      return start(purgeJob, { ...plan, confirmedAt: cluster.deps.now() });
     },
     restoreSnapshot: async (request, { daemon, cluster, signal, join }) =>
       join(restoreJob, await planRestore(cluster, request, await writableBytes(daemon, signal), signal)),

@@ -5,11 +5,12 @@ import { findShare, type ShareSettings } from "../shares/stored-shares.ts";
 import { subvolumeSnapshots } from "../shares/subvolumes.ts";
 import { enableSchedules, refuseForeignSchedule } from "./ceph-schedule.ts";
 import type { PolicyRow } from "./contract.ts";
-import { defaultKeep } from "./default-keep.ts";
+import { defaultKeep, timeMachineKeep } from "./default-keep.ts";
 import { originOf } from "./names.ts";
 import { refuseLoss, refuseTooMany } from "./policy-checks.ts";
 import { formatKeep, intervalOf, parseKeep } from "./retention.ts";
-import { cephOf, type ReachesSources, resolveSource } from "./sources.ts";
+import { areSchedulesBlocked, type KnowsPools } from "./source-pools.ts";
+import { cephOf, resolveSource } from "./sources.ts";
 import { snapshotStore } from "./store.ts";
 import { findPolicy, findProblem, type Policy, policyKey } from "./stored-policies.ts";
 import { type Target, targetText, targetTitle } from "./target.ts";
@@ -24,7 +25,7 @@ function store(cluster: Writer, target: Target, policy: Omit<Policy, "target">):
 
 /** Throws NOT_FOUND, SNAPSHOT_LIMIT, DATA_LOSS_UNCONFIRMED, SNAPSHOT_SCHEDULE_CONFLICT. */
 export async function setPolicy(
-  cluster: Writer & ReachesSources,
+  cluster: Writer & KnowsPools,
   requested: Target,
   request: { readonly keep: string; readonly confirmed: boolean },
   signal: AbortSignal,
@@ -37,7 +38,8 @@ export async function setPolicy(
     const names = await snapshotStore(cluster.deps.cephNode, source).names(signal);
     refuseLoss(names, findPolicy(cluster.document.view().services, target), keep);
   }
-  if (source.kind === "files") {
+  // In a full cluster, the scheduler reports a conflict later.
+  if (source.kind === "files" && !(await areSchedulesBlocked(cluster, source.fs, signal))) {
     const ceph = cephOf(cluster.deps.cephNode);
     await enableSchedules(ceph, source.fs, signal);
     await refuseForeignSchedule(ceph, source, signal);
@@ -102,7 +104,7 @@ export async function prepareSchedules(
 export async function setDefaultPolicy(
   cluster: Writer & HasClocks,
   ceph: Pick<CephCommands, "run">,
-  share: Pick<ShareSettings, "name" | "fs">,
+  share: Pick<ShareSettings, "name" | "fs" | "timeMachine">,
   signal: AbortSignal,
 ): Promise<void> {
   const target = { kind: "share", name: share.name } as const;
@@ -111,5 +113,6 @@ export async function setDefaultPolicy(
   const policy = findPolicy(services, target);
   if (findShare(services, share.name) !== undefined || (policy?.keep && policy.fs === share.fs)) return;
   if (names.some((name) => originOf(name) === "scheduled")) return;
-  store(cluster, target, { fs: share.fs, keep: defaultKeep, notBefore: cluster.deps.now() });
+  const keep = share.timeMachine ? timeMachineKeep : defaultKeep;
+  store(cluster, target, { fs: share.fs, keep, notBefore: cluster.deps.now() });
 }

@@ -69,8 +69,10 @@ export const intervals = {
   minute: { ms: minuteMs, schedule: "1m" },
   hour: { ms: hourMs, schedule: "1h" },
   day: { ms: dayMs, schedule: "1d" },
+  week: { ms: 7 * dayMs, schedule: "1w" },
 } as const;
-export type Interval = keyof typeof intervals;
+/** How often a policy takes a snapshot. Only an outage can make that weekly. */
+export type Interval = Exclude<keyof typeof intervals, "week">;
 
 /** Weekly and monthly snapshots are chosen from daily ones, so that a single missed slot never costs a whole period. */
 export function intervalOf(keep: Keep): Interval {

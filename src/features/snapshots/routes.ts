@@ -6,6 +6,8 @@ export const routes: Routes<typeof snapshotEndpoints> = {
   snapshotFiles: { method: "GET", path: "/1.0/snapshots/{target}/files", deadline: "minutes" },
   createSnapshot: { method: "POST", path: "/1.0/snapshots", deadline: "minutes" },
   removeSnapshot: { method: "DELETE", path: "/1.0/snapshots", deadline: "minutes" },
+  planSnapshotPurge: { method: "GET", path: "/1.0/snapshot-purge", deadline: "minutes" },
+  purgeSnapshots: { method: "POST", path: "/1.0/snapshot-purge", deadline: "minutes" },
   restoreSnapshot: { method: "POST", path: "/1.0/snapshots/restore", deadline: "minutes" },
   snapshotPolicies: { method: "GET", path: "/1.0/snapshot-policies" },
   setSnapshotPolicy: { method: "PUT", path: "/1.0/snapshot-policies", deadline: "minutes" },

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
+import type { CephCommands } from "../../ceph/command/commands.ts";
 import { tolerate } from "../../ceph/command/words.ts";
 import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { HasClocks, WritesDocument, WritesLog } from "../../node/member/member-roles.ts";
@@ -6,11 +7,14 @@ import type { QuorumView } from "../../node/member/quorum-view.ts";
 import { subvolumeDirectory } from "../shares/subvolumes.ts";
 import { applySchedule, removeSchedule, scheduleFor } from "./ceph-schedule.ts";
 import { isRunning, type KnowsHolds, pruningHolds } from "./holds.ts";
+import { OutageWatch } from "./outage-watch.ts";
 import { keptByOthers } from "./policy-checks.ts";
 import { parseKeep } from "./retention.ts";
 import { dueSlot, dueSnapshot, runSlot, type Schedule } from "./slots.ts";
-import { cephOf, hasFileSystem, type ReachesSources, resolveSource, type Source } from "./sources.ts";
+import { areSchedulesBlocked, dataPoolsOf, fullPools, type KnowsPools } from "./source-pools.ts";
+import { cephOf, hasFileSystem, resolveSource, type Source } from "./sources.ts";
 import { snapshotStore } from "./store.ts";
+import { slowedTo } from "./stored-outage.ts";
 import {
   findPolicy,
   findProblem,
@@ -23,7 +27,7 @@ import {
 } from "./stored-policies.ts";
 import { parseTarget, type Target } from "./target.ts";
 
-export type SchedulerDeps = ReachesSources &
+export type SchedulerDeps = KnowsPools &
   WritesDocument &
   KnowsHolds &
   HasClocks &
@@ -43,7 +47,7 @@ const mostDuringRestore = 90;
 class PausedByRestore extends Error {}
 
 interface Attempt {
-  /** The policy, its holds and its slot. Nothing is left to do until one of them changes. */
+  /** The policy, its holds, its slot and the full pools. Nothing is left to do until one of them changes. */
   readonly inputs: string;
   readonly failure?: { readonly since: number; readonly at: number };
 }
@@ -52,9 +56,11 @@ interface Attempt {
 export class Scheduler {
   readonly #cluster: SchedulerDeps;
   readonly #attempts = new Map<string, Attempt>();
+  readonly #outages: OutageWatch;
 
   constructor(cluster: SchedulerDeps) {
     this.#cluster = cluster;
+    this.#outages = new OutageWatch(cluster);
   }
 
   async run(signal: AbortSignal): Promise<void> {
@@ -62,6 +68,11 @@ export class Scheduler {
     for (const { target } of policiesOf(this.#cluster.document.view().services)) {
       if (this.#isLeader() && this.#cluster.cephView.answers) await this.#check(parseTarget(target), signal);
     }
+  }
+
+  async watchOutages(ceph: CephCommands | null, signal: AbortSignal): Promise<void> {
+    if (!this.#isLeader()) return this.#outages.forget();
+    if (ceph !== null && this.#cluster.cephView.answers) await this.#outages.run(ceph, signal);
   }
 
   #isLeader(): boolean {
@@ -77,15 +88,23 @@ export class Scheduler {
     const { document, deps } = this.#cluster;
     const policy = this.#policy(target);
     if (policy === undefined) return;
-    const keep = keepInEffect(document.view().services, policy);
-    const schedule =
-      keep === null
-        ? null
-        : { keep: parseKeep(keep), notBefore: policy.notBefore, isRunByCeph: policy.fs !== null };
+    const { services } = document.view();
+    const text = keepInEffect(services, policy);
+    const keep = text === null ? null : parseKeep(text);
+    const schedule = keep && {
+      keep,
+      notBefore: policy.notBefore,
+      isRunByCeph: policy.fs !== null,
+      slowedTo: slowedTo(services, policy, keep),
+    };
     const now = deps.now();
     // A daily schedule is also checked every hour, so that its failure is noticed soon.
-    const slot = schedule && [dueSlot(schedule, now), dueSlot({ ...schedule, keep: { h: 1 } }, now)];
-    const inputs = JSON.stringify([policy, pruningHolds(this.#cluster, target), slot]);
+    const slot = schedule && [
+      dueSlot(schedule, now),
+      dueSlot({ ...schedule, keep: { h: 1 }, slowedTo: null }, now),
+    ];
+    const full = fullPools(this.#cluster).map(({ id }) => id);
+    const inputs = JSON.stringify([policy, pruningHolds(this.#cluster, target), slot, schedule, full]);
     const key = policyKey(target);
     const { inputs: before, failure } = this.#attempts.get(key) ?? {};
     if (before === inputs && (failure === undefined || deps.steadyNow() - failure.at < retryMs)) return;
@@ -131,9 +150,11 @@ export class Scheduler {
         cluster.document.setService(policyKey(target), { ...policy, keep: null });
       return;
     }
+    const isBlocked = policy.fs !== null && (await areSchedulesBlocked(cluster, policy.fs, signal));
     if (schedule === null) {
       const root = target.kind === "share" ? subvolumeDirectory(target) : "/";
-      if (policy.fs !== null) await removeSchedule(cephOf(node), { fs: policy.fs, root }, signal);
+      if (policy.fs !== null && !isBlocked)
+        await removeSchedule(cephOf(node), { fs: policy.fs, root }, signal);
       return;
     }
     const source = await resolveSource(cluster, target, signal);
@@ -151,10 +172,12 @@ export class Scheduler {
         canPrune && this.#isLeader() && isUnchanged() && pruningHolds(cluster, target).length === 0;
       await runSlot(store, schedule, { now, mayPrune, signal });
     };
-    if (source.kind === "image") return slot(true);
+    if (source.kind === "image") await this.#refuseFullPool(source, schedule, signal);
+    if (source.kind === "image" || isBlocked) return slot(true);
     try {
       // An active schedule prunes even if it has no retention.
-      const desired = holds.length > 0 ? null : await scheduleFor(cephOf(node), schedule.keep, signal);
+      const isSuspended = holds.length > 0 || schedule.slowedTo;
+      const desired = isSuspended ? null : await scheduleFor(cephOf(node), schedule.keep, signal);
       await applySchedule(cephOf(node), source, desired, signal);
     } catch (error) {
       // The files are still protected while the manager's module is broken.
@@ -162,6 +185,17 @@ export class Scheduler {
       throw error;
     }
     await slot(true);
+  }
+
+  /** RBD would wait for free space before it takes a snapshot, and delay all other policies meanwhile. */
+  async #refuseFullPool(image: Source, schedule: Schedule, signal: AbortSignal): Promise<void> {
+    const cluster = this.#cluster;
+    if (fullPools(cluster).length === 0) return;
+    const full = (await dataPoolsOf(cluster, image, signal)).find(({ isFull }) => isFull);
+    if (full === undefined) return;
+    const names = await snapshotStore(cluster.deps.cephNode, image).names(signal);
+    if (dueSnapshot(schedule, names, cluster.deps.now()) !== null)
+      throw new Error(`the pool ${full.name} is full`);
   }
 
   /** Why a source that is being restored must not get another scheduled snapshot; null if it may. */

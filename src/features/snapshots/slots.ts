@@ -8,6 +8,7 @@ import {
   scheduledTime,
 } from "./retention.ts";
 import type { SnapshotStore } from "./store.ts";
+import type { SlowerInterval } from "./stored-outage.ts";
 
 /** A policy as the leader runs it. */
 export interface Schedule {
@@ -15,15 +16,21 @@ export interface Schedule {
   readonly notBefore: number;
   /** True for CephFS, where Ceph takes the snapshots, and the leader only makes up for a slot that Ceph has missed. */
   readonly isRunByCeph: boolean;
+  /** Replaces the policy's own interval during an outage. */
+  readonly slowedTo?: SlowerInterval | null;
+}
+
+function intervalMsOf({ keep, slowedTo }: Schedule): number {
+  return intervals[slowedTo ?? intervalOf(keep)].ms;
 }
 
 /** The time that Ceph has for a slot before the leader steps in. */
 const cephGraceMs = 40_000;
 
 /** The start of the newest slot that must have a snapshot by now. */
-export function dueSlot({ keep, isRunByCeph }: Schedule, now: number): number {
-  const { ms } = intervals[intervalOf(keep)];
-  return Math.floor((now - (isRunByCeph ? cephGraceMs : 0)) / ms) * ms;
+export function dueSlot(schedule: Schedule, now: number): number {
+  const ms = intervalMsOf(schedule);
+  return Math.floor((now - (schedule.isRunByCeph ? cephGraceMs : 0)) / ms) * ms;
 }
 
 /**

@@ -13,15 +13,24 @@ function table(header: readonly string[], rows: readonly (readonly string[])[], 
   );
 }
 
-export function policyText({ target, every, keep, problem }: PolicyRow): string {
-  const text = line(`The policy of ${target} takes a snapshot every ${every} and keeps ${keep}.`);
+export function policyText({ target, every, keep, problem, slowed_to: slowed }: PolicyRow): string {
+  const text =
+    line(`The policy of ${target} takes a snapshot every ${every} and keeps ${keep}.`) +
+    (slowed === undefined
+      ? ""
+      : line(`While copies of the data are missing, it takes a snapshot only every ${slowed}.`));
   return problem === null ? text : text + line(`The schedule has stopped: ${problem}`);
 }
 
 export function policyTable(policies: readonly PolicyRow[]): Table {
   return {
     header: ["TARGET", "EVERY", "KEEP", "PROBLEM"],
-    rows: policies.map(({ target, every, keep, problem }) => [target, every, keep, problem ?? ""]),
+    rows: policies.map(({ target, every, keep, problem, slowed_to: slowed }) => [
+      target,
+      every,
+      keep,
+      problem ?? (slowed === undefined ? "" : `only every ${slowed}, while copies are missing`),
+    ]),
   };
 }
 

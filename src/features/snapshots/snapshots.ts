@@ -79,13 +79,13 @@ async function showAsPreviousVersion(
   await updatePreviousVersions(cluster.deps.cephNode.deps.paths, shares, signal).catch(() => undefined);
 }
 
-/** Throws NOT_FOUND, SNAPSHOT_IN_USE, DATA_LOSS_UNCONFIRMED. */
+/** Returns the source of the removed snapshot. Throws NOT_FOUND, SNAPSHOT_IN_USE, DATA_LOSS_UNCONFIRMED. */
 export async function removeSnapshot(
   cluster: ReachesSources & Pick<WritesDocument, "document"> & KnowsHolds & HasClocks,
   target: Target,
   { name, confirmed, force }: { readonly name: string; readonly confirmed: boolean; readonly force: boolean },
   signal: AbortSignal,
-): Promise<void> {
+): Promise<Source> {
   const node = cluster.deps.cephNode;
   // This ends the incident of an incomplete restore, even if its target or its snapshot no longer exists.
   if (confirmed) dropStoppedHolds(cluster, target, ({ snapshots }) => snapshots.at(-1) === name);
@@ -116,6 +116,7 @@ export async function removeSnapshot(
   if (isNewest) skipCurrentSlot(cluster, source.target);
 
   await snapshotStore(node, source).remove(name, signal);
+  return source;
 }
 
 export const describedEntry = z.object({

@@ -2,9 +2,11 @@ import { createHash } from "node:crypto";
 import { z } from "zod";
 import type { DesiredServices } from "../../control/services/daemon-kind.ts";
 import { fileSystemName } from "../shares/names.ts";
-import { findShare, shareId } from "../shares/stored-shares.ts";
+import { findShare, type Share, shareId } from "../shares/stored-shares.ts";
 import type { PolicyRow } from "./contract.ts";
+import { defaultKeep, timeMachineKeep } from "./default-keep.ts";
 import { intervalOf, keepText, parseKeep } from "./retention.ts";
+import { slowedTo } from "./stored-outage.ts";
 import { parseTarget, snapshotTarget, type Target, targetText } from "./target.ts";
 
 const policySchema = z.object({
@@ -78,5 +80,16 @@ export function policyRow(services: DesiredServices, policy: Policy | undefined)
   const keep = policy === undefined ? null : keepInEffect(services, policy);
   if (policy === undefined || keep === null) return null;
   const problem = findProblem(services, parseTarget(policy.target))?.reason ?? null;
-  return { target: policy.target, keep, every: intervalOf(parseKeep(keep)), problem };
+  const slowed = slowedTo(services, policy, parseKeep(keep));
+  const row = { target: policy.target, keep, every: intervalOf(parseKeep(keep)), problem };
+  return slowed === null ? row : { ...row, slowed_to: slowed };
+}
+
+/** The policy to offer for a Time Machine share that still has the default one. Any other policy is the owner's choice. */
+export function suggestedKeep(
+  services: DesiredServices,
+  { name, timeMachine }: Pick<Share, "name" | "timeMachine">,
+): string | undefined {
+  const isDefault = findPolicy(services, { kind: "share", name })?.keep === defaultKeep;
+  return timeMachine && isDefault ? timeMachineKeep : undefined;
 }

@@ -8,6 +8,8 @@ import { readStalledAutoscaler } from "../../../../src/features/capacity/autosca
 import { planGain } from "../../../../src/features/capacity/gain.ts";
 import { predictOverflow } from "../../../../src/features/capacity/overflow.ts";
 import type { Reading } from "../../../../src/features/capacity/reading.ts";
+import { actionOf } from "../../../../src/features/incidents/words.ts";
+import { adviceOf } from "../../../../src/features/ui/page/model/remedies.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import { gib, model, settled, snapshotOf, type TestCluster } from "../../../support/placement.ts";
 
@@ -278,6 +280,30 @@ describe("a full OSD", () => {
         remedy: expect.stringContaining(advice),
       },
     ]);
+  });
+
+  it("comes with the space that snapshots hold, and with a button if deleting them would free it", async () => {
+    const snapshot = await snapshotOf({ hosts: equal, pools: [{ name: "data", storedGib: 96 }] });
+    const adviceWith = (fraction: number, downOsds: number[]) => {
+      const snapshotFractions = new Map(snapshot.pools.map(({ id }) => [id, fraction]));
+      const { findings } = assess(
+        { ...readingOf(snapshot), snapshotFractions },
+        { ...live, downOsds },
+        () => null,
+      );
+      const { text, remedies } = adviceOf({
+        code: "OSD_FULL",
+        action: actionOf(findings[0]?.remedy ?? ""),
+        nodes: [],
+      });
+      return [/Snapshots .*/.exec(text)?.[0], remedies.some(({ kind }) => kind === "purgeSnapshots")];
+    };
+    expect(adviceWith(0, [])).toEqual([undefined, false]);
+    expect(adviceWith(0.25, [])).toEqual([
+      expect.stringMatching(/^Snapshots hold about 24\S* GiB .*choose “Delete snapshots”/),
+      true,
+    ]);
+    expect(adviceWith(0.25, [1])).toEqual([expect.stringContaining("until the missing copies"), false]);
   });
 
   it("is blamed on the neighbour that was taken out", async () => {

@@ -1,106 +1,13 @@
 // The leader's side of a share's policy, against a model of the manager's modules.
 import { describe, expect, it } from "vitest";
-import { refusedError } from "../../../../src/ceph/command/words.ts";
-import { share, shareKey } from "../../../../src/features/shares/stored-shares.ts";
+import { snapshotRecommendations } from "../../../../src/features/advise/snapshot-advice.ts";
+import { shareKey } from "../../../../src/features/shares/stored-shares.ts";
 import { scheduleConditions } from "../../../../src/features/snapshots/conditions.ts";
 import { holdKey } from "../../../../src/features/snapshots/holds.ts";
 import { setDefaultPolicy, setPolicy } from "../../../../src/features/snapshots/policies.ts";
 import { scheduledName } from "../../../../src/features/snapshots/retention.ts";
-import { Scheduler } from "../../../../src/features/snapshots/scheduler.ts";
 import { policyKey } from "../../../../src/features/snapshots/stored-policies.ts";
-import type { Json } from "../../../../src/ids/json.ts";
-import { partialMember } from "../../../support/partial-member.ts";
-
-const signal = new AbortController().signal;
-const target = { kind: "share", name: "photos" } as const;
-const leader = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";
-const photos = share.parse({
-  name: "photos",
-  fs: "shares",
-  smb: true,
-  nfs: false,
-  writer: "smb",
-  allUsers: true,
-  users: [],
-  readOnlyUsers: [],
-  clients: [],
-  quotaBytes: null,
-  timeMachine: false,
-  path: "/volumes/microceph-shares/photos/1234",
-  createdAt: "2026-03-04T10:00:00.000Z",
-});
-
-type Schedule = { schedule: string; start: string; active: boolean; retention: Record<string, number> };
-
-function cluster() {
-  const state = {
-    now: Date.parse("2026-03-04T10:30:00Z"),
-    holder: leader,
-    services: { [shareKey("photos")]: photos } as Record<string, Json>,
-    snapshots: [] as string[],
-    schedules: [] as Schedule[],
-    /** Every retention that Ceph had at some moment. */
-    retentions: [] as object[],
-    isModuleBroken: false,
-    managers: ["20.2.0"],
-  };
-  const changeSchedule = ([verb, ...args]: readonly string[]): Json => {
-    const [first] = state.schedules;
-    if (verb === "add")
-      state.schedules.push({ schedule: args[1] ?? "", start: args[2] ?? "", active: true, retention: {} });
-    if (verb === "remove") state.schedules = [];
-    if (verb?.endsWith("activate") && first) first.active = verb === "activate";
-    if (verb === "retention" && first) {
-      for (const [, count, letter = ""] of (args[2] ?? "").matchAll(/(\d+)(\D)/g)) {
-        if (args[0] === "add") first.retention[letter] = Number(count);
-        else delete first.retention[letter];
-      }
-      state.retentions.push({ ...first.retention });
-    }
-    return structuredClone(state.schedules);
-  };
-  const run = async (words: readonly string[]): Promise<Json> => {
-    const [, group, , verb, , , name = ""] = words;
-    if (words[0] === "versions")
-      return { mgr: Object.fromEntries(state.managers.map((one) => [`ceph version ${one} (0a1b)`, 1])) };
-    if (group === "module" && state.isModuleBroken)
-      throw refusedError(words, { errno: "ENOENT", message: "cannot load" });
-    if (group === "module") return { enabled_modules: ["snap_schedule"] };
-    if (group === "snap-schedule") return changeSchedule(words.slice(2));
-    if (verb === "create") state.snapshots.push(name);
-    if (verb === "rm") state.snapshots = state.snapshots.filter((one) => one !== name);
-    return state.snapshots.map((one) => ({ name: one }));
-  };
-  const member = partialMember({
-    self: leader,
-    isMember: () => true,
-    quorum: { report: () => ({ ok: true, holder: state.holder }) },
-    cephView: { answers: true },
-    document: {
-      view: () => ({ services: state.services }),
-      setService: (key, value) => {
-        if (value === null) delete state.services[key];
-        else state.services[key] = value;
-      },
-    },
-    deps: {
-      now: () => state.now,
-      steadyNow: () => state.now,
-      log: { warn: () => undefined },
-      cephNode: { commands: { run } },
-    },
-  });
-  const scheduler = new Scheduler(member);
-  const advance = (minutes: number): Promise<void> => {
-    state.now += minutes * 60_000;
-    return scheduler.run(signal);
-  };
-  const keep = async (text: string): Promise<void> => {
-    await setPolicy(member, target, { keep: text, confirmed: false }, signal);
-    await advance(0);
-  };
-  return { state, member, ceph: { run }, advance, keep };
-}
+import { cluster, leader, photos, type Schedule, signal, target } from "../../../support/snapshot-cluster.ts";
 
 describe("the schedule of a share", () => {
   it("is applied only by the leader", async () => {
@@ -215,6 +122,18 @@ describe("the schedule of a share", () => {
     expect(state.snapshots).toHaveLength(24);
   });
 
+  it("continues in a full cluster without the manager's module, which gets the policy afterwards", async () => {
+    const { state, keep, advance } = cluster();
+    state.isFull = true;
+    await keep("24h");
+    await advance(60);
+    await advance(10);
+    expect([state.snapshots.length, scheduleConditions(state.services, undefined)]).toEqual([2, []]);
+    state.isFull = false;
+    await advance(0);
+    expect(state.schedules).toMatchObject([{ active: true, retention: { h: 24 } }]);
+  });
+
   it("is reported after five minutes of failure, and the files still get their snapshots", async () => {
     const { state, keep, advance } = cluster();
     const conditions = (): string[] => scheduleConditions(state.services, undefined).map(({ text }) => text);
@@ -253,6 +172,30 @@ describe("the default policy", () => {
     const created = cluster();
     expect(await schedulesAfterCreation(created)).toMatchObject([{ retention: { h: 24, d: 7, w: 4 } }]);
     expect(created.state.snapshots).toEqual([]);
+  });
+
+  it("keeps three days of a new Time Machine share", async () => {
+    const { state, member, ceph, advance } = cluster();
+    const mac = { ...photos, timeMachine: true };
+    delete state.services[shareKey("photos")];
+    await setDefaultPolicy(member, ceph, mac, signal);
+    state.services[shareKey("photos")] = mac;
+    await advance(0);
+    expect(state.schedules).toMatchObject([{ schedule: "1d", retention: { d: 3 } }]);
+  });
+
+  it("is only offered for change when a share becomes a Time Machine share", async () => {
+    const { state, keep, advance } = cluster();
+    await keep("24h,7d,4w");
+    expect(snapshotRecommendations(state.services)).toEqual([]);
+    state.services[shareKey("photos")] = { ...photos, timeMachine: true };
+    await advance(60);
+    expect(state.schedules).toMatchObject([{ retention: { h: 24, d: 7, w: 4 } }]);
+    expect(snapshotRecommendations(state.services)).toMatchObject([
+      { commands: ["microceph snapshot policy set photos --keep 3d"] },
+    ]);
+    await keep("14d,24h");
+    expect(snapshotRecommendations(state.services)).toEqual([]);
   });
 
   it("does not replace the policy of kept files", async () => {

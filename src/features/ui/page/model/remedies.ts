@@ -16,6 +16,7 @@ const commands = {
   upgrade: [/^microceph cluster upgrade run$/, "Upgrade Ceph"],
   useReserve: [/^microceph capacity raise-full-ratio$/, "Allow deleting"],
   restoreReserve: [/^microceph capacity restore-full-ratio$/, "Restore the reserve"],
+  purgeSnapshots: [/^microceph snapshot purge$/, "Delete snapshots"],
   acknowledgeCrashes: [/\bceph crash archive-all$/, "Acknowledge"],
   repairCopies: [/\bceph pg repair /, "Repair copies"],
   backups: [/^microceph backup (?:run|verify) /, "Go to backups"],

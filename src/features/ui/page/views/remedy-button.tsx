@@ -15,6 +15,7 @@ import { AddDisk } from "./disk-add.tsx";
 import { RemoveDisk, ReplaceDisk, runDisk } from "./disk-changes.tsx";
 import { Explanation } from "./explanation.tsx";
 import { endMaintenance, RemoveNode } from "./node-changes.tsx";
+import { PurgeSnapshots } from "./snapshots-purge.tsx";
 import { Upgrade } from "./system.tsx";
 
 export function RemedyButton({ remedy }: { readonly remedy: Remedy }): VNode {
@@ -55,6 +56,8 @@ export function RemedyButton({ remedy }: { readonly remedy: Remedy }): VNode {
       return opens(<UseReserve />);
     case "restoreReserve":
       return sends(() => call("restoreFullRatio", {}), "Restored the reserve.");
+    case "purgeSnapshots":
+      return opens(<PurgeSnapshots />);
     case "acknowledgeCrashes":
       return sends(() => call("archiveCrashes", {}), "Acknowledged the crash reports.");
     case "repairCopies":

@@ -1,6 +1,7 @@
 import { CalendarClock, CalendarOff, Camera, FolderOpen, History, Trash2 } from "lucide";
 import type { VNode } from "preact";
 import type { PolicyRow, SnapshotRow } from "../../../snapshots/contract.ts";
+import { waitsForCopiesText } from "../../../snapshots/purge-text.ts";
 import { confirmationOf } from "../../page-calls.ts";
 import { refusalSentence } from "../../sentences.ts";
 import { call, callConfirmed, Refusal } from "../api.ts";
@@ -89,6 +90,13 @@ function PolicyState({ policy }: { readonly policy: PolicyRow | null }): VNode {
     <div>
       {policy.problem !== null && <Badge tone="error">Not working</Badge>} Every {policy.every}; keeps{" "}
       {keepText(policy.keep)}
+      {policy.slowed_to !== undefined && (
+        <div>
+          <small>
+            While copies of the data are missing, a snapshot is taken only every {policy.slowed_to}.
+          </small>
+        </div>
+      )}
       {policy.problem !== null && (
         <div>
           <small>
@@ -271,7 +279,9 @@ function DeleteSnapshot({
       submit="Delete snapshot"
       phrase={confirmationOf("removeSnapshot", request)}
       onConfirm={(typed) =>
-        callConfirmed("removeSnapshot", request, typed).then(() => "Deleted the snapshot.")
+        callConfirmed("removeSnapshot", request, typed).then(({ waits_for_copies: waits }) =>
+          waits ? `Deleted the snapshot. ${waitsForCopiesText}` : "Deleted the snapshot.",
+        )
       }
     >
       <p>

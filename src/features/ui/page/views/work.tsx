@@ -22,6 +22,7 @@ const jobTitles: Readonly<Record<string, string>> = {
   "share.set": "Changing a share",
   "share.remove": "Removing a share",
   "s3.bucket.remove": "Deleting a bucket",
+  "snapshot.purge": "Deleting snapshots",
   "snapshot.restore": "Restoring from a snapshot",
   "backup.run": "Backing up",
   "backup.verify": "Checking a backup",

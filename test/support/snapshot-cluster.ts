@@ -1,0 +1,138 @@
+import { refusedError } from "../../src/ceph/command/words.ts";
+import { share, shareKey } from "../../src/features/shares/stored-shares.ts";
+import { setPolicy } from "../../src/features/snapshots/policies.ts";
+import { Scheduler } from "../../src/features/snapshots/scheduler.ts";
+import type { Json } from "../../src/ids/json.ts";
+import { commandsOf } from "../../src/node/runtime-of.ts";
+import { partialMember } from "./partial-member.ts";
+
+export const signal = new AbortController().signal;
+export const target = { kind: "share", name: "photos" } as const;
+export const leader = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";
+export const photos = share.parse({
+  name: "photos",
+  fs: "shares",
+  smb: true,
+  nfs: false,
+  writer: "smb",
+  allUsers: true,
+  users: [],
+  readOnlyUsers: [],
+  clients: [],
+  quotaBytes: null,
+  timeMachine: false,
+  path: "/volumes/microceph-shares/photos/1234",
+  createdAt: "2026-03-04T10:00:00.000Z",
+});
+
+export type Schedule = {
+  schedule: string;
+  start: string;
+  active: boolean;
+  retention: Record<string, number>;
+};
+
+/** A leader with one share, and a model of the manager's modules. */
+export function cluster() {
+  const state = {
+    now: Date.parse("2026-03-04T10:30:00Z"),
+    holder: leader,
+    services: { [shareKey("photos")]: photos } as Record<string, Json>,
+    snapshots: [] as string[],
+    schedules: [] as Schedule[],
+    /** Every retention that Ceph had at some moment. */
+    retentions: [] as object[],
+    isModuleBroken: false,
+    managers: ["20.2.0"],
+    isFull: false,
+    groupState: "active+clean",
+    /** The pool whose placement group has `groupState`. The share's data is in pool 2. */
+    affectedPool: 2,
+    fill: 0.3,
+    /** The fraction of the data pool that only snapshots hold. */
+    clones: 1,
+  };
+  const changeSchedule = ([verb, ...args]: readonly string[]): Json => {
+    const [first] = state.schedules;
+    if (verb === "add")
+      state.schedules.push({ schedule: args[1] ?? "", start: args[2] ?? "", active: true, retention: {} });
+    if (verb === "remove") state.schedules = [];
+    if (verb?.endsWith("activate") && first) first.active = verb === "activate";
+    if (verb === "retention" && first) {
+      for (const [, count, letter = ""] of (args[2] ?? "").matchAll(/(\d+)(\D)/g)) {
+        if (args[0] === "add") first.retention[letter] = Number(count);
+        else delete first.retention[letter];
+      }
+      state.retentions.push({ ...first.retention });
+    }
+    return structuredClone(state.schedules);
+  };
+  const run = async (words: readonly string[]): Promise<Json> => {
+    const [, group, , verb, , , name = ""] = words;
+    if (words[0] === "versions")
+      return { mgr: Object.fromEntries(state.managers.map((one) => [`ceph version ${one} (0a1b)`, 1])) };
+    if (group === "module" && state.isModuleBroken)
+      throw refusedError(words, { errno: "ENOENT", message: "cannot load" });
+    if (group === "module") return { enabled_modules: ["snap_schedule"] };
+    if (group === "snap-schedule" && state.isFull) throw new Error("the module waits for free space");
+    if (words[0] === "pg") {
+      const sum = { num_objects: 9, num_object_clones: state.clones, num_whiteouts: 0 };
+      return { pool_stats: [{ poolid: 2, stat_sum: sum }] };
+    }
+    if (group === "dump") {
+      const mdsmap = { fs_name: "shares", metadata_pool: 1, data_pools: [2], info: {} };
+      return { standbys: [], filesystems: [{ id: 1, mdsmap }] };
+    }
+    if (group === "snap-schedule") return changeSchedule(words.slice(2));
+    if (verb === "create") state.snapshots.push(name);
+    if (verb === "rm") state.snapshots = state.snapshots.filter((one) => one !== name);
+    return state.snapshots.map((one) => ({ name: one }));
+  };
+  const member = partialMember({
+    self: leader,
+    isMember: () => true,
+    quorum: { report: () => ({ ok: true, holder: state.holder }) },
+    cephView: {
+      answers: true,
+      get maps() {
+        return { pools: [1, 2].map((id) => ({ id, name: `pool${id}`, isFull: state.isFull || undefined })) };
+      },
+      get groupStates() {
+        return [state.groupState];
+      },
+    },
+    document: {
+      view: () => ({ services: state.services }),
+      setService: (key, value) => {
+        if (value === null) delete state.services[key];
+        else state.services[key] = value;
+      },
+    },
+    deps: {
+      now: () => state.now,
+      steadyNow: () => state.now,
+      log: { warn: () => undefined },
+      cephNode: {
+        commands: {
+          run,
+          placementGroups: async () => [{ pool: state.affectedPool, state: state.groupState }],
+          mgrStat: async () => ({ available: true }),
+          osdDf: async () => [{ id: 1, sizeKiB: 100, availableKiB: 100 - 100 * state.fill }],
+          osdDump: async () => ({ fullRatio: 0.95 }),
+          osdTree: async () => ({ osds: [{ id: 1, up: true }] }),
+        },
+      },
+    },
+  });
+  const scheduler = new Scheduler(member);
+  const advance = async (minutes: number): Promise<void> => {
+    state.now += minutes * 60_000;
+    await scheduler.watchOutages(commandsOf(member), signal);
+    return scheduler.run(signal);
+  };
+  const keep = async (text: string): Promise<void> => {
+    await setPolicy(member, target, { keep: text, confirmed: false }, signal);
+    await advance(0);
+  };
+  return { state, member, ceph: { run }, advance, keep };
+}
