@@ -15,6 +15,14 @@ labSuite("the SMB gateway", () => {
   const work = `${nodeStateDir}/data/smb/samba`;
   const gatewayPid = async (): Promise<string> => (await sh(`cat ${work}/pid/smbd.pid`)).trim();
 
+  const output = `${nodeStateDir}/supervisors/smb.n1/log`;
+
+  async function rotateOutput(): Promise<void> {
+    await sh(`head -c 17M /dev/zero >>${output}`);
+    const isRotated = async (): Promise<boolean> => Number(await sh(`stat -c %s ${output}`)) < 2 ** 20;
+    await lab.waitFor("the log to be rotated", isRotated, { ...minutes(1), everyMs: 1_000 });
+  }
+
   beforeAll(async () => {
     lab = await Lab.up("smb", { nodes: 1 });
     cluster = new LabCluster(lab);
@@ -47,6 +55,26 @@ labSuite("the SMB gateway", () => {
         return log.match(failure)?.length === answered + 2;
       },
       minutes(1),
+    );
+  });
+
+  it("is restarted when its logger has died, but not in the middle of a write", async () => {
+    await smb.write("alice", "photos", "open", "text");
+    const client = await smb.connect("alice", "photos");
+    await client("open open");
+    expect(await sh("ss -Htno state established 'sport = :445'")).toMatch(/timer:\(keepalive,[45]min/);
+    const pid = await gatewayPid();
+    await sh("pkill -KILL -x smb-sign-in-log");
+    // The rotation of this log shows that the member's reconcilers have run since.
+    await rotateOutput();
+    expect(await gatewayPid()).toBe(pid);
+    await sh("pkill smbclient");
+    await lab.waitFor(
+      "a new gateway with a logger to serve",
+      async () =>
+        (await lab.exec("n1", ["pgrep", "-x", "smb-sign-in-log"])).exitCode === 0 &&
+        !(await smb.try("alice", "photos", "ls")).includes("NT_STATUS_"),
+      { ...minutes(2), everyMs: 1_000 },
     );
   });
 
@@ -112,12 +140,9 @@ labSuite("the SMB gateway", () => {
   });
 
   it("has its output rotated while it runs", async () => {
-    const log = `${nodeStateDir}/supervisors/smb.n1/log`;
     const pid = await gatewayPid();
-    await sh(`head -c 17M /dev/zero >>${log}`);
-    const isRotated = async (): Promise<boolean> => Number(await sh(`stat -c %s ${log}`)) < 2 ** 20;
-    await lab.waitFor("the log to be rotated", isRotated, { ...minutes(1), everyMs: 1_000 });
-    expect(Number(await sh(`zcat ${log}.old.gz | wc -c`))).toBeGreaterThan(17 * 2 ** 20 - 1);
+    await rotateOutput();
+    expect(Number(await sh(`zcat ${output}.old.gz | wc -c`))).toBeGreaterThan(17 * 2 ** 20 - 1);
     expect(await gatewayPid()).toBe(pid);
   });
 });

@@ -22,6 +22,7 @@ import { probeSmb } from "./probe.ts";
 import {
   checkSamba,
   configureSamba,
+  lacksSignInLogger,
   readStored,
   reloadSamba,
   removeSamba,
@@ -41,6 +42,8 @@ const startTimeoutMs = 60_000;
 const pollIntervalMs = 250;
 /** How long a refused connection is reported, so that a busy gateway does not raise one incident after another. */
 const reportLimitMs = 600_000;
+/** How long a necessary restart waits for a moment without writers. A virtual machine never closes its image. */
+const idleTimeoutMs = 600_000;
 
 /** This node's SMB gateway. */
 export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
@@ -50,6 +53,7 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
   #updateError: string | undefined;
   /** True while the gateway runs as an earlier version started it. */
   #isOutdated = false;
+  #unsafeSince: number | null = null;
   #appliedLimit: number | null = null;
   /** The last time that a probe found every connection in use. */
   #full: { readonly limit: number; readonly at: number } | null = null;
@@ -195,11 +199,17 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
   }
 
   /**
-   * Restarts a gateway that an earlier version started, because such a gateway can lose data (see smbd_launcher.py).
-   * The restart waits until no client has a file open for writing, so that it interrupts no transfer to a share.
+   * Restarts a gateway that an earlier version started, which can lose data (see smbd_launcher.py), or that has lost its
+   * logger. For a while, the restart waits until no file is open for writing, so that it interrupts no transfer.
    */
-  async restartIfOutdated(signal: AbortSignal): Promise<void> {
-    if (this.#isOutdated && writtenFilesIn(await this.locks()).length === 0) await this.restart({ signal });
+  async restartIfUnsafe(signal: AbortSignal): Promise<void> {
+    if (!this.#isOutdated && !(await lacksSignInLogger(this.#node))) {
+      this.#unsafeSince = null;
+      return;
+    }
+    this.#unsafeSince ??= performance.now();
+    const isOverdue = performance.now() - this.#unsafeSince > idleTimeoutMs;
+    if (isOverdue || writtenFilesIn(await this.locks()).length === 0) await this.restart({ signal });
   }
 
   /** Throws NOT_FOUND, DEADLINE_EXCEEDED. */

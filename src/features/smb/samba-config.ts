@@ -85,6 +85,8 @@ function globalParameters({ serverName, port }: SmbSettings, host: SambaHost): P
     "log level": `0 auth_audit:2@${host.signInPipe}`,
     // In KiB. Samba rotates its log itself, also while microcephd is stopped.
     "max log size": 8192,
+    // With Linux's defaults, the connection of a laptop that went to sleep would count for more than two hours.
+    "socket options": "TCP_NODELAY TCP_KEEPIDLE=300 TCP_KEEPINTVL=30 TCP_KEEPCNT=10",
     "max smbd processes": host.maxConnections + helperProcesses,
     "enable core files": "no",
     // macOS would otherwise change the Unix modes of files, and lock other users out.

@@ -9,6 +9,7 @@ import { type DaemonDeps, daemonEnvironment, unitName } from "../../ceph/daemons
 import { orDiskFull } from "../../ceph/daemons/disk-full.ts";
 import { readKept } from "../../ceph/daemons/kept-settings.ts";
 import { removeKeyedDaemon } from "../../ceph/daemons/keyed-daemon.ts";
+import { childrenOf } from "../../ceph/runner/processes.ts";
 import type { UnitSpec } from "../../ceph/runner/runner.ts";
 import { UnitFolder } from "../../ceph/runner/unit-folder.ts";
 import type { Package } from "../../control/services/service-kind.ts";
@@ -179,6 +180,17 @@ export async function sambaPid({
   handle,
 }: Pick<SambaNode, "runner" | "handle">): Promise<number | null> {
   return (await runner.status(unitName("smb", handle)))?.pid ?? null;
+}
+
+/** Whether the process that reads the failed sign-ins has died. Every further failure would then hold a connection for ever. */
+export async function lacksSignInLogger(node: SambaNode): Promise<boolean> {
+  const pid = await sambaPid(node);
+  const children = pid === null ? [] : await childrenOf(pid);
+  const names = await Promise.all(
+    children.map((child) => readFile(`/proc/${child.pid}/comm`, "utf8").catch(() => "")),
+  );
+  // The logger starts before Samba's own helpers.
+  return names.includes("smbd-notifyd\n") && !names.includes("smb-sign-in-log\n");
 }
 
 /** The number of connections to the gateway; 0 if it does not answer. */

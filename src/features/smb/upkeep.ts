@@ -7,7 +7,7 @@ import { desiredOf } from "./served.ts";
 
 export const smbUpkeep: Upkeep = (member) => [
   applyShares(member),
-  restartOutdatedGateway(member),
+  restartUnsafeGateway(member),
   followSnapshots(member),
 ];
 
@@ -36,13 +36,13 @@ function followSnapshots({
   };
 }
 
-function restartOutdatedGateway({ deps }: Pick<MemberContext, "deps">): UpkeepTask {
+function restartUnsafeGateway({ deps }: Pick<MemberContext, "deps">): UpkeepTask {
   const gateway = deps.cephNode.daemons.of(smbKind);
   return {
     follows: [],
-    trouble: "could not restart the SMB gateway that an earlier version started",
+    trouble: "could not restart the SMB gateway",
     run: async (signal) => {
-      if (gateway.isHere && deps.cephNode.commands !== null) await gateway.restartIfOutdated(signal);
+      if (gateway.isHere && deps.cephNode.commands !== null) await gateway.restartIfUnsafe(signal);
     },
   };
 }
