@@ -15,18 +15,15 @@ export const smbUpkeep: Upkeep = (member) => [
 const snapshotPollIntervalMs = 60_000;
 
 /** Keeps the Previous Versions of all SMB shares up to date, if this node has the gateway. */
-function followSnapshots({
-  deps,
-  document,
-  cephView,
-}: Pick<MemberContext, "deps" | "document" | "cephView">): UpkeepTask {
+function followSnapshots(member: Pick<MemberContext, "deps" | "document" | "cephView">): UpkeepTask {
+  const { deps, document } = member;
   const gateway = deps.cephNode.daemons.of(smbKind);
   let last = { paths: "", at: Number.NEGATIVE_INFINITY };
   return {
     follows: [],
     trouble: "could not update the Previous Versions of the shares",
     run: async (signal) => {
-      if (!gateway.isHere || !cephView.answers) return;
+      if (!gateway.isHere || !member.cephView.answers) return;
       const { shares } = desiredOf(document.view().services);
       const now = { paths: shares.map(({ path }) => path).join(), at: deps.steadyNow() };
       if (now.paths === last.paths && now.at - last.at < snapshotPollIntervalMs) return;
