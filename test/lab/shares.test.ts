@@ -1,22 +1,40 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { BackupHost } from "./support/backup-data.ts";
 import { LabCluster } from "./support/cluster.ts";
+import {
+  DifferentialTrial,
+  nfsAccess,
+  readTree,
+  type ShareAccess,
+  shareSeeds,
+  smbAccess,
+  type Tree,
+  untilServed,
+} from "./support/differential/trial.ts";
 import { Lab } from "./support/lab.ts";
 import { labSuite, rootTest } from "./support/lab-suite.ts";
 import { shownLines, typeLines } from "./support/manual.ts";
 import { addUser, passwordOf, SmbClient } from "./support/smb-client.ts";
 import { WebPage } from "./support/web-page.ts";
 
+const [seed = 2] = shareSeeds(2);
+
 labSuite("shares on one host", () => {
   let lab: Lab;
   let smb: SmbClient;
+  let server: string;
+  let photos: ShareAccess;
+  /** What the random operations have left in the directory `random` of the share `photos`. */
+  let randomFiles: Tree;
 
   beforeAll(async () => {
     lab = await Lab.up("share", { nodes: 1 });
     const cluster = new LabCluster(lab);
     await cluster.run("n1", "cluster", "bootstrap");
     await cluster.run("n1", "disk", "add", "loop,1G,3");
-    smb = new SmbClient(lab, "n1", (await lab.node("n1")).ip);
+    server = (await lab.node("n1")).ip;
+    smb = new SmbClient(lab, "n1", server);
+    photos = smbAccess(lab, "n1", server, "photos", "alice");
   });
   afterAll(() => lab?.down());
 
@@ -36,8 +54,9 @@ labSuite("shares on one host", () => {
   });
 
   it("copies a file on the server, however many other files are open", async () => {
+    await smb.write("alice", "photos", "held", "open");
     const counts = [0, 1, 3, 5, 9];
-    const copy = (open: number): string => `${"open note; ".repeat(open)}scopy note copy${open}`;
+    const copy = (open: number): string => `${"open held; ".repeat(open)}scopy note copy${open}`;
     for (const open of counts) await smb.run("alice", "photos", copy(open));
     for (const open of counts)
       expect(await smb.read("bob", "photos", `copy${open}`), `${open} open files`).toBe("from alice");
@@ -48,6 +67,11 @@ labSuite("shares on one host", () => {
     const names = ["._photo.jpg", "code/.__init__.py.Ab12Cd", "code/app", "code/app:AFP_Resource"];
     for (const name of names) await smb.write("alice", "photos", name, `data of ${name}`);
     for (const name of names) expect(await smb.read("bob", "photos", name)).toBe(`data of ${name}`);
+  });
+
+  it(`behaves like a local directory by SMB (SHARE_SEED=${seed})`, async () => {
+    using trial = new DifferentialTrial(photos, seed, "random");
+    randomFiles = await trial.compare(120);
   });
 
   // Gate: users
@@ -82,6 +106,11 @@ labSuite("shares on one host", () => {
       expect(await smb.previousVersions("bob", "photos", file, "note")).toEqual([file]);
   });
 
+  it("restores the results of the random operations from a snapshot", async () => {
+    await new LabCluster(lab).run("n1", "snapshot", "restore", "photos", "first", "random", "--to", "copy");
+    expect(await readTree(photos, "copy")).toEqual(randomFiles);
+  });
+
   // Gate: data-backup
   rootTest("backs up a share and restores a file as the manual shows", "mounts", async () => {
     const host = new BackupHost(lab, "n1");
@@ -96,6 +125,8 @@ labSuite("shares on one host", () => {
     await smb.run("alice", "photos", "del holiday/beach.jpg");
     const directory = /restored-[\d-]+/.exec(await type("Change the plan", "Restore"))?.[0];
     expect(await smb.read("bob", "photos", `${directory}/holiday/beach.jpg`)).toBe("sand");
+    const output = await host.sh("microceph backup restore photos --path random");
+    expect(await readTree(photos, `${/restored-[\d-]+/.exec(output)?.[0]}/random`)).toEqual(randomFiles);
     await type("Get files out with restic alone");
     expect(await host.sh("cat /mnt/photos/holiday/beach.jpg; microceph backup target remove usb")).toMatch(
       /^sand/,
@@ -111,6 +142,16 @@ labSuite("shares on one host", () => {
     };
     expect(await typeLines(lab, lines, prompt)).toEqual([]);
     expect(await smb.try("alice", "photos", "ls", "a new password")).toContain("NT_STATUS_BAD_NETWORK_NAME");
+  });
+
+  it(`behaves like a local directory by NFS (SHARE_SEED=${seed})`, async () => {
+    const cluster = new LabCluster(lab);
+    await cluster.run("n1", "enable", "nfs", "--cluster-id", "shares", "--v4-min-version", "0");
+    await cluster.run("n1", "share", "create", "builds", "--nfs", "--client", server);
+    const builds = nfsAccess(lab, "n1", server, "builds");
+    await untilServed(lab, builds);
+    using trial = new DifferentialTrial(builds, seed);
+    await trial.compare(120);
   });
 
   // Gate: ui
