@@ -113,7 +113,7 @@ class SmbClient:
         return {name: size for name, size in sizes.items() if not (name.startswith("._") and name[2:] in sizes)}
 
     def streams(self, path: str) -> dict[str, int]:
-        handle = self._create(path, security.SEC_FILE_READ_ATTRIBUTE)
+        handle = self.open(path, writable=False)
         try:
             reply = self._call("qfileinfo", handle, libsmb.FSCC_FILE_STREAM_INFORMATION)
         finally:
