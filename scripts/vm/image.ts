@@ -32,7 +32,13 @@ export const shareClientRecipe: ImageRecipe = {
   packages: ["cifs-utils", "nfs-common", "avahi-daemon", "avahi-utils", "libnss-mdns"],
 };
 
-/** The same client with the kernel of Debian's backports, which is Linux 7.0 or later. */
+/** A stock client of SMB and NFS shares with programs that people run on their files. */
+export const workstationRecipe: ImageRecipe = {
+  name: "workstation",
+  packages: ["cifs-utils", "nfs-common", "rsync", "git", "sqlite3", "python3"],
+};
+
+/** The client `shareClientRecipe` with the kernel of Debian's backports, which is Linux 7.0 or later. */
 export const recentShareClientRecipe: ImageRecipe = {
   ...shareClientRecipe,
   name: "recent-share-client",
