@@ -80,8 +80,9 @@ export async function provideStorage(
   const isNewFileSystem = fs !== null && !names.includes(fs);
   // A recorded client must get its script even while the file system is down.
   const mayBeDown = record !== undefined && !dependsOnShares(request, record);
+  const owner = record?.confined ? record.name : undefined;
   // The files come first, because a folder can still be refused.
-  const files = await provideFiles(cluster, storage, { isNewFileSystem, mayBeDown }, call);
+  const files = await provideFiles(cluster, storage, { isNewFileSystem, mayBeDown, owner }, call);
   let blocks: Grants["blocks"] = null;
   if (pool !== null) {
     if (!existingPool?.applications.includes("rbd")) {
@@ -112,7 +113,11 @@ export async function provideStorage(
 async function provideFiles(
   cluster: Member,
   { fs, folder, confined }: PlannedStorage,
-  { isNewFileSystem, mayBeDown }: { readonly isNewFileSystem: boolean; readonly mayBeDown: boolean },
+  {
+    isNewFileSystem,
+    mayBeDown,
+    owner,
+  }: { readonly isNewFileSystem: boolean; readonly mayBeDown: boolean; readonly owner: string | undefined },
   call: Call,
 ): Promise<Grants["files"]> {
   if (fs === null) return null;
@@ -128,7 +133,7 @@ async function provideFiles(
   );
   if (folder !== null && active.length > 0) {
     await createFolder(ceph, { name: fs, folder }, call.signal);
-    if (confined) await isolateFolder(cluster.deps.cephNode.deps.paths, { fs, folder }, call.signal);
+    if (confined) await isolateFolder(cluster.deps.cephNode.deps.paths, { fs, folder }, owner, call.signal);
   }
   const metadataPool = (await ceph.pools(call)).find(({ id }) => id === metadata)?.name;
   if (metadataPool === undefined) throw new MicrocephError("NOT_FOUND", `the file system ${fs} was removed`);

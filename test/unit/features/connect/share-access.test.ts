@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { unconfinableFolder } from "../../../../src/features/connect/folder-namespace.ts";
 import { shareAccessConditions } from "../../../../src/features/connect/share-access.ts";
 import { actionOf, problemAndRemedy } from "../../../../src/features/incidents/words.ts";
 
@@ -13,6 +14,11 @@ it.each([
 ])("reports a key with %j as %j", (fields, severities) => {
   const conditions = shareAccessConditions([{ ...laptop, ...fields }], shares);
   expect(conditions.map(({ severity }) => severity)).toEqual(severities);
+});
+
+it("tells a confined client whose folder was restored to disconnect first, because its storage cannot change", () => {
+  const { hint } = unconfinableFolder({ fs: "shares", folder: "files" }, "laptop");
+  expect(hint).toMatch(/connect remove laptop.*--fs shares --folder files/);
 });
 
 it("offers the command that narrows the key as the incident's action", () => {

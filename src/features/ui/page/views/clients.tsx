@@ -3,7 +3,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { ClientKind, ClientRow, Connection } from "../../../connect/contract.ts";
 import { confirmationOf } from "../../page-calls.ts";
-import { call, callConfirmed } from "../api.ts";
+import { call, callConfirmed, Refusal } from "../api.ts";
 import { type Report, useAnswer } from "../hooks.ts";
 import { DialogButton, Menu } from "../kit/button.tsx";
 import { Copy } from "../kit/copy.tsx";
@@ -169,8 +169,16 @@ function Connect(): VNode {
     const hasOwnFolder = kind === "linux" && hasFiles && fields.text("folder") === "";
     // An existing client would lose access to its files.
     const isNew = !(await call("connectedClients", {})).some((client) => client.name === name);
-    const narrow = isNew && (namesShares || hasOwnFolder) && { narrow: true };
-    return <Setup connection={await call("connectClient", { kind, name, ...linux, ...fs, ...narrow })} />;
+    const request = { kind, name, ...linux, ...fs };
+    const narrow = isNew && (namesShares || hasOwnFolder);
+    const connection = await call("connectClient", { ...request, ...(narrow && { narrow }) }).catch(
+      (error: unknown) => {
+        // The folder has files from an earlier connection. The daemon refuses again if the key would reach a share.
+        if (!narrow || namesShares || Refusal.of(error).code !== "SHARE_EXPOSED") throw error;
+        return call("connectClient", request);
+      },
+    );
+    return <Setup connection={connection} />;
   };
   return (
     <FormDialog title="Connect a client" submit="Create setup" onSubmit={connect}>

@@ -15,6 +15,7 @@ import {
   offers,
   type ShareForm,
   shareFormProblem,
+  withCommonList,
 } from "../model/share-request.ts";
 import { enteredQuota, QuotaField } from "./quota.tsx";
 import { ConnectShare } from "./share-dialogs.tsx";
@@ -48,9 +49,15 @@ export function ShareDialog({ share }: Props): VNode {
     if (fields.text("user") !== "")
       await call("addUser", { name: fields.text("user"), password: enteredPassword(fields) });
     const vip = fields.text("vip");
-    const job = await (share === undefined
-      ? call("createShare", { ...createRequest(fields.text("name"), form), ...(vip !== "" && { vip }) })
-      : call("setShare", changeRequest(share, form)));
+    const create = { ...createRequest(fields.text("name"), form), ...(vip !== "" && { vip }) };
+    const change = share && changeRequest(share, form);
+    const job = await (change ? call("setShare", change) : call("createShare", create)).catch(
+      (error: unknown) => {
+        const common = withCommonList(change ?? create, form);
+        if (common === null || Refusal.of(error).code !== "MEMBERS_NOT_UPGRADED") throw error;
+        return call(change ? "setShare" : "createShare", common);
+      },
+    );
     const { name, applied } = (await finish(job, report)).result as unknown as ShareChange;
     if (!applied) toast(`The settings of ${name} are saved, but are not in effect yet.`, "warning");
     if (share !== undefined) return `Saved ${name}.`;

@@ -4,6 +4,7 @@ import {
   changeRequest,
   type ShareForm,
   shareFormProblem,
+  withCommonList,
 } from "../../../../../src/features/ui/page/model/share-request.ts";
 
 const endpoint = {
@@ -55,6 +56,16 @@ it.each<[string, Partial<ShareForm>, object]>([
   ["the list for SMB", { smbClients: ["192.0.2.0/24"] }, { smb_clients: ["192.0.2.0/24"] }],
 ])("sends only what has changed: %s", (_, change, request) => {
   expect(changeRequest(share, { ...unchanged, ...change })).toEqual({ ...noChange, ...request });
+});
+
+it("has one list for members of an earlier version only if the share has one protocol", () => {
+  const smbOnly = { ...unchanged, smbClients: ["192.0.2.0/24"] };
+  expect(withCommonList(changeRequest(share, smbOnly), smbOnly)).toEqual({
+    ...noChange,
+    clients: ["192.0.2.0/24"],
+  });
+  const both = { ...smbOnly, nfs: true, nfsClients: ["192.0.2.7"] };
+  expect(withCommonList(changeRequest(share, both), both)).toBeNull();
 });
 
 it.each<Partial<ShareForm>>([{ writers: [], readers: [] }, { nfs: true }])(
