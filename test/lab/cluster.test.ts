@@ -1,7 +1,7 @@
 // Three fresh hosts become one Ceph cluster by themselves and serve; what is killed comes back. Real Ceph.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { isRootless } from "../../scripts/lab/machine.ts";
-import { LabCluster, minutes } from "./support/cluster.ts";
+import { defaultRuleOf, LabCluster, minutes } from "./support/cluster.ts";
 import { EventReader } from "./support/event-reader.ts";
 import { Lab } from "./support/lab.ts";
 import { labSuite } from "./support/lab-suite.ts";
@@ -169,10 +169,11 @@ labSuite("three fresh hosts, no command", () => {
 
   // Gate: failure-domain
   it("spread copies over hosts once three have disks, and leave the user's rule and pool alone", async () => {
-    await lab.waitFor(
+    await cluster.waitForCeph(
+      "n1",
       "a default rule of our own over OSDs",
-      async (note) => {
-        const rule = await cluster.defaultRule("n1");
+      async (query, note) => {
+        const rule = await defaultRuleOf(query);
         note(rule);
         return rule.name === "microceph_auto_osd" && rule.domain === "osd";
       },
@@ -196,16 +197,17 @@ labSuite("three fresh hosts, no command", () => {
     const [device = ""] = isRootless() ? ["loop,1G,1"] : await lab.disk("n3", "1G");
     expect(await cluster.run("n3", "disk", "add", device)).toMatch(/Success/);
 
-    await lab.waitFor(
+    await cluster.waitForCeph(
+      "n1",
       "the default rule to spread over hosts and our pool to follow",
-      async (note) => {
-        const rule = await cluster.defaultRule("n1");
-        const pool = (await cluster.ceph("n1", "osd", "pool", "get", "ours", "crush_rule")).trim();
+      async (query, note) => {
+        const rule = await defaultRuleOf(query);
+        const pool = await query<{ crush_rule: string }>("osd", "pool", "get", "ours", "crush_rule");
         note({ rule, pool });
         return (
           rule.name === "microceph_auto_host" &&
           rule.domain === "host" &&
-          pool === "crush_rule: microceph_auto_host"
+          pool.crush_rule === "microceph_auto_host"
         );
       },
       minutes(3),
@@ -222,9 +224,10 @@ labSuite("three fresh hosts, no command", () => {
   });
 
   it("become healthy; an object written on one is read on another", async () => {
-    await lab.waitFor(
+    await cluster.waitForCeph(
+      "n1",
       "three copies of new pools",
-      async () => (await cluster.ceph("n1", "config", "get", "mon", "osd_pool_default_size")).trim() === "3",
+      async (query) => String(await query("config", "get", "mon", "osd_pool_default_size")) === "3",
       minutes(2),
     );
     await cluster.ceph("n1", "osd", "pool", "set", "ours", "size", "3");

@@ -3,7 +3,8 @@ import type { ExecOptions } from "../../../scripts/lab/node-exec.ts";
 import type { RunResult } from "../../../scripts/lab/run.ts";
 import type { MeshStatus } from "../../../src/api/contract/mesh-status.ts";
 import type { JournalEntry } from "../../../src/features/status/contract.ts";
-import type { Lab } from "./lab.ts";
+import { CephConnection, type CephQuery } from "./ceph-connection.ts";
+import type { Lab, Note, WaitOptions } from "./lab.ts";
 
 /** Generous: the machine is shared and slow. No test asserts how long anything took. */
 export const minutes = (count: number): { deadlineMs: number } => ({ deadlineMs: count * 60_000 });
@@ -38,6 +39,17 @@ export class LabCluster {
 
   async cephJson<T>(node: string, ...args: string[]): Promise<T> {
     return JSON.parse(await this.ceph(node, ...args, "--format", "json")) as T;
+  }
+
+  /** Like `Lab.waitFor`, for a condition in Ceph. All polls share one connection from this node. */
+  async waitForCeph<T>(
+    node: string,
+    description: string,
+    check: (query: CephQuery, note: Note) => Promise<T | undefined | false>,
+    wait: WaitOptions,
+  ): Promise<T> {
+    await using connection = new CephConnection(this.lab.hosts.node(node).holder);
+    return await this.lab.waitFor(description, (note) => check(connection.query, note), wait);
   }
 
   rados(node: string, args: readonly string[], options: ExecOptions = minutes(2)): Promise<string> {
@@ -140,24 +152,23 @@ export class LabCluster {
   }
 
   /** HEALTH_OK, as Ceph says by itself, with every placement group active and clean. */
-  healthy(node: string, wait = minutes(5)): Promise<void> {
-    return this.lab
-      .waitFor(
-        `HEALTH_OK and all placement groups active+clean, seen from ${node}`,
-        async (note) => {
-          const report = await this.cephJson<CephReport>(node, "status");
-          const groups = report.pgmap.pgs_by_state.map((one) => `${one.count} ${one.state_name}`);
-          note({ health: report.health, groups });
-          return (
-            report.health.status === "HEALTH_OK" &&
-            // A new cluster says so before its first manager runs, when it knows of no placement group.
-            report.mgrmap.available &&
-            report.pgmap.pgs_by_state.every((one) => one.state_name === "active+clean")
-          );
-        },
-        { ...wait, everyMs: 1000 },
-      )
-      .then(() => undefined);
+  async healthy(node: string, wait = minutes(5)): Promise<void> {
+    await this.waitForCeph(
+      node,
+      `HEALTH_OK and all placement groups active+clean, seen from ${node}`,
+      async (query, note) => {
+        const report = await query<CephReport>("status");
+        const groups = report.pgmap.pgs_by_state.map((one) => `${one.count} ${one.state_name}`);
+        note({ health: report.health, groups });
+        return (
+          report.health.status === "HEALTH_OK" &&
+          // A new cluster says so before its first manager runs, when it knows of no placement group.
+          report.mgrmap.available &&
+          report.pgmap.pgs_by_state.every((one) => one.state_name === "active+clean")
+        );
+      },
+      { ...wait, everyMs: 500 },
+    );
   }
 
   /** The node was handed its tombstone, and none of Ceph's daemons runs there any more. */
@@ -252,13 +263,24 @@ export class LabCluster {
   }
 
   /** Default rule of new pools, by name and failure domain. */
-  async defaultRule(node: string): Promise<{ name: string; domain: string }> {
-    const wanted = (await this.ceph(node, "config", "get", "mon", "osd_pool_default_crush_rule")).trim();
-    const rules = await this.cephJson<CrushRule[]>(node, "osd", "crush", "rule", "dump");
-    const rule = rules.find((one) => String(one.rule_id) === wanted);
-    const domain = rule?.steps.find((step) => step.op.startsWith("choose"))?.type;
-    return { name: rule?.rule_name ?? `none (${wanted})`, domain: domain ?? "none" };
+  async defaultRule(node: string): Promise<DefaultRule> {
+    await using connection = new CephConnection(this.lab.hosts.node(node).holder);
+    return await defaultRuleOf(connection.query);
   }
+}
+
+interface DefaultRule {
+  readonly name: string;
+  readonly domain: string;
+}
+
+/** The name and the failure domain of the rule that new pools get. */
+export async function defaultRuleOf(query: CephQuery): Promise<DefaultRule> {
+  const wanted = String(await query("config", "get", "mon", "osd_pool_default_crush_rule"));
+  const rules = await query<CrushRule[]>("osd", "crush", "rule", "dump");
+  const rule = rules.find((one) => String(one.rule_id) === wanted);
+  const domain = rule?.steps.find((step) => step.op.startsWith("choose"))?.type;
+  return { name: rule?.rule_name ?? `none (${wanted})`, domain: domain ?? "none" };
 }
 
 interface CephReport {

@@ -146,10 +146,11 @@ export const crashOperations: Readonly<Record<string, CrashOperation>> = {
       }
     },
     end: async ({ lab, cluster }) => {
-      await lab.waitFor(
+      await cluster.waitForCeph(
+        "n1",
         "one OSD that is up",
-        async (note) => {
-          const osds = await cluster.cephJson<{ num_osds: number; num_up_osds: number }>("n1", "osd", "stat");
+        async (query, note) => {
+          const osds = await query<{ num_osds: number; num_up_osds: number }>("osd", "stat");
           note(osds);
           return osds.num_osds === 1 && osds.num_up_osds === 1;
         },

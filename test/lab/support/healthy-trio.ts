@@ -1,5 +1,5 @@
 import type { UpOptions } from "../../../scripts/lab/lab-hosts.ts";
-import { LabCluster, minutes } from "./cluster.ts";
+import { defaultRuleOf, LabCluster, minutes } from "./cluster.ts";
 import { Lab } from "./lab.ts";
 
 export const trio = ["n1", "n2", "n3"];
@@ -20,14 +20,14 @@ export async function makeHealthy(
   cluster: LabCluster,
   disksOf?: (node: string) => Promise<readonly string[]>,
 ): Promise<void> {
-  const { lab } = cluster;
   await cluster.formedWithDisks(trio, disksOf);
   await cluster.settled("n1");
-  await lab.waitFor(
+  await cluster.waitForCeph(
+    "n1",
     "copies on three hosts",
-    async (note) => {
-      const rule = await cluster.defaultRule("n1");
-      const size = (await cluster.ceph("n1", "config", "get", "mon", "osd_pool_default_size")).trim();
+    async (query, note) => {
+      const rule = await defaultRuleOf(query);
+      const size = String(await query("config", "get", "mon", "osd_pool_default_size"));
       note({ rule, size });
       return rule.name === "microceph_auto_host" && size === "3";
     },

@@ -8,12 +8,13 @@ export async function settledAt(
   seenBy: string,
 ): Promise<void> {
   const hosts = [...expected.keys()];
-  await lab.waitFor(
+  await cluster.waitForCeph(
+    seenBy,
     `monitors and OSDs at ${[...expected.values()].join(", ")}, seen from ${seenBy}`,
-    async (note) => {
-      const { quorum_names, monmap } = await cluster.cephJson<QuorumStatus>(seenBy, "quorum_status");
+    async (query, note) => {
+      const { quorum_names, monmap } = await query<QuorumStatus>("quorum_status");
       const monitors = new Map(monmap.mons.map(({ name, addr }) => [name, addr.split(":")[0]]));
-      const { osds } = await cluster.cephJson<OsdDump>(seenBy, "osd", "dump");
+      const { osds } = await query<OsdDump>("osd", "dump");
       const served = osds.map(({ up, public_addr }) => `${up} ${public_addr.split(":")[0]}`).sort();
       const configs = await Promise.all(
         hosts.map((node) => lab.run(node, ["grep", "mon host", "/var/lib/microceph/conf/ceph.conf"])),

@@ -22,11 +22,12 @@ export class SharedCluster {
     this.#cluster = (await healthyTrio("shared")).cluster;
     // The autoscaler would split the pool in the middle of some test, and no OSD may stop while placement groups peer.
     await this.cluster.ceph("n1", "osd", "pool", "set", "data", "pg_autoscale_mode", "off");
-    await this.lab.waitFor(
+    await this.cluster.waitForCeph(
+      "n1",
       "a split that has already begun to end",
-      async () => {
+      async (query) => {
         type Pool = { pg_placement_num: number; pg_num_target: number };
-        const pools = await this.cluster.cephJson<Pool[]>("n1", "osd", "pool", "ls", "detail");
+        const pools = await query<Pool[]>("osd", "pool", "ls", "detail");
         return pools.every((pool) => pool.pg_placement_num === pool.pg_num_target);
       },
       { ...minutes(3), everyMs: 1000 },

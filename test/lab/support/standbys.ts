@@ -7,10 +7,11 @@ interface Report {
 
 /** Waits until Ceph knows three managers and three metadata servers. A new cluster is healthy before it has them. */
 export function withAllStandbys(cluster: LabCluster, node: string): Promise<boolean> {
-  return cluster.lab.waitFor(
+  return cluster.waitForCeph(
+    node,
     "three managers and three metadata servers",
-    async (note) => {
-      const { fsmap, mgrmap } = await cluster.cephJson<Report>(node, "status");
+    async (query, note) => {
+      const { fsmap, mgrmap } = await query<Report>("status");
       note({ fsmap, mgrmap });
       return (fsmap["up:standby"] ?? 0) + (fsmap.up ?? 0) === 3 && mgrmap.num_standbys === 2;
     },

@@ -1,5 +1,5 @@
 import { type BackgroundWriter, CheckedData, type MonitorCommand, monitorCommands } from "./checked-data.ts";
-import { LabCluster, minutes } from "./cluster.ts";
+import { defaultRuleOf, LabCluster, minutes } from "./cluster.ts";
 import { Lab } from "./lab.ts";
 
 export interface UsedDisk {
@@ -133,13 +133,14 @@ export class UsedCluster {
       }
     }
     await this.cluster.seated(this.#client, 3);
-    await this.lab.waitFor(
+    await this.cluster.waitForCeph(
+      this.#client,
       "the host rule and the manager's pool",
-      async (note) => {
-        const [existing] = await this.commands({ prefix: "osd pool ls" });
-        const rule = await this.cluster.defaultRule(this.#client);
+      async (query, note) => {
+        const existing = await query<string[]>("osd", "pool", "ls");
+        const rule = await defaultRuleOf(query);
         note({ existing, rule });
-        return rule.name === "microceph_auto_host" && (existing as string[]).includes(".mgr");
+        return rule.name === "microceph_auto_host" && existing.includes(".mgr");
       },
       { ...minutes(3), everyMs: 1000 },
     );
