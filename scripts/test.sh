@@ -32,9 +32,10 @@ if [ -n "$lint" ]; then sh "$here/lint/tree.sh" >/dev/null || true; fi
 wait $tree || stop "There are no programs of Ceph to test with"
 if [ -n "$with" ]; then
   # If these builds are missing, the upgrade tests fail, and the other tests still run.
-  sh "$here/lab/released.sh" || true
-  # Older releases of Ceph are needed late in the run, so their trees are built in the background.
-  if [ "$(id -u)" = 0 ]; then nice -n 10 sh "$here/lab/tree.sh" 18 16 >/dev/null & fi
+  case " $* " in
+    *"--project long "* | *"--project=long "*) sh "$here/lab/released.sh" || true ;;
+    *) sh "$here/lab/released.sh" --latest || true ;;
+  esac
 fi
 if [ "$(id -u)" != 0 ]; then
   # Without a machine of one's own the lab's tests are skipped and say why.

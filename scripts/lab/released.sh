@@ -1,13 +1,20 @@
 #!/bin/sh
 # Builds every released version of the product from this repository's history, with the installed npm packages. The
 # upgrade tests start from these builds, which are in dist/released/COMMIT.
+#   released.sh [--latest]   with --latest, builds only the latest release
 # Exit codes: 0 all are built, 1 a build failed, 3 the history is missing.
 set -eu
 root=$(cd "$(dirname "$0")/../.." && pwd)
 
 # test/lab/support/released.ts has the same list.
-for commit in b3edead5a23e17f42c4c3bf42128a3cee15a6e9a d72783f752b88eeae5936cf7a8ebae6d2bc3e242 \
-  9f8c85468c185e27a78b4c1239b923f0d2bfbc45; do
+older='b3edead5a23e17f42c4c3bf42128a3cee15a6e9a d72783f752b88eeae5936cf7a8ebae6d2bc3e242'
+latest=9f8c85468c185e27a78b4c1239b923f0d2bfbc45
+if [ "${1:-}" = --latest ]; then older=; fi
+
+# Test runs that start together would otherwise delete each other's builds.
+exec 9<"$0"
+flock 9
+for commit in $older $latest; do
   directory=$root/dist/released/$(printf %.7s "$commit")
   if [ -f "$directory/dist/.built" ]; then continue; fi
   if ! git -C "$root" cat-file -e "$commit^{commit}" 2>/dev/null; then

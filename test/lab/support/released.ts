@@ -6,6 +6,9 @@ import { checkout } from "../../../scripts/lab/layout.ts";
 export const releasedCommits = ["b3edead", "d72783f", "9f8c854"] as const;
 export type ReleasedCommit = (typeof releasedCommits)[number];
 
+/** The only release that `npm test` builds. Tests of the other releases belong in test/long. */
+export const latestRelease: ReleasedCommit = "9f8c854";
+
 /** Returns the path of a released binary. Throws if it is not built, so that an upgrade test cannot be left out. */
 export function releasedBinary(commit: ReleasedCommit, name: "microceph" | "microcephd"): string {
   const directory = join(checkout, "dist/released", commit);

@@ -8,10 +8,10 @@ import { isRootless } from "../../scripts/lab/machine.ts";
 import { labConfig } from "../../scripts/lab/node-daemon.ts";
 import { run } from "../../scripts/lab/run.ts";
 import type { UpgradePlan } from "../../src/features/upgrade/contract.ts";
-import { LabCluster, minutes } from "./support/cluster.ts";
-import { Lab } from "./support/lab.ts";
-import { labSuite, rootTest } from "./support/lab-suite.ts";
-import { packagedDaemon } from "./support/packaged-daemon.ts";
+import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { labSuite, rootTest } from "../lab/support/lab-suite.ts";
+import { packagedDaemon } from "../lab/support/packaged-daemon.ts";
 
 labSuite("the bundled Ceph runtime", () => {
   let lab: Lab;

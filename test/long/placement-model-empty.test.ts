@@ -1,9 +1,9 @@
 // Random changes of a real cluster's maps, compared with the placement model. Other changes: PLACEMENT_SEED=N.
 import { afterAll } from "vitest";
+import { labSuite, rootTest } from "../lab/support/lab-suite.ts";
+import { PlacementTrial, placementSeed } from "../lab/support/placement-trial.ts";
+import { UsedCluster } from "../lab/support/used-cluster.ts";
 import { Random } from "../support/virtual-time.ts";
-import { labSuite, rootTest } from "./support/lab-suite.ts";
-import { PlacementTrial, placementSeed } from "./support/placement-trial.ts";
-import { UsedCluster } from "./support/used-cluster.ts";
 
 labSuite(`the placement model (PLACEMENT_SEED=${placementSeed})`, () => {
   let used: UsedCluster | undefined;

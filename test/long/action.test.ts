@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { labSuite } from "./support/lab-suite.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
 
 const root = join(import.meta.dirname, "../..");
 const run = promisify(execFile);
