@@ -171,6 +171,20 @@ export function replaceCounts(all: Counts, first: Counts, second: Counts): Count
   });
 }
 
+export interface FileDuration {
+  readonly file: string;
+  readonly seconds: number;
+}
+
+/** Lists the slowest files, one in each line, from what the reporter `test-durations.ts` wrote. */
+export function durationLines(text: string, limit: number): string[] {
+  const durations = text === "" ? [] : (JSON.parse(text) as FileDuration[]);
+  return durations
+    .sort((a, b) => b.seconds - a.seconds)
+    .slice(0, limit)
+    .map(({ file, seconds }) => `${seconds.toFixed(0).padStart(6)} s  ${file}`);
+}
+
 /** The last line of a test run; the form is fixed. */
 export function summaryLine(counts: Counts): string {
   return `${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped`;

@@ -10,6 +10,7 @@ import {
   type Counts,
   countFiles,
   countReport,
+  durationLines,
   failedFiles,
   failures,
   flakyTests,
@@ -80,14 +81,16 @@ async function vitest(
 ): Promise<Run> {
   const file = join(folder, `${project}.json`);
   const strayFile = join(folder, `${project}.stray.json`);
-  for (const former of [file, strayFile]) rmSync(former, { force: true });
+  const durationsFile = join(folder, `${project}.durations.json`);
+  for (const former of [file, strayFile, durationsFile]) rmSync(former, { force: true });
   const options = [
     ...["run", "--project", project, "--passWithNoTests"],
     ...["--reporter=default", "--reporter=json", `--outputFile.json=${file}`],
     `--reporter=${join(import.meta.dirname, "stray-errors.ts")}`,
+    `--reporter=${join(import.meta.dirname, "test-durations.ts")}`,
     ...args,
   ];
-  const environment = { MICROCEPH_STRAY_ERRORS: strayFile };
+  const environment = { MICROCEPH_STRAY_ERRORS: strayFile, MICROCEPH_DURATIONS: durationsFile };
   const code = await runTool("vitest/vitest.mjs", options, { ...around, environment });
   // Without a report the run itself failed.
   const text = readIfThere(file);
@@ -95,8 +98,17 @@ async function vitest(
   for (const { test, said } of failures(text, stray))
     told.push(`FAILED ${test}\n${said.replace(/^/gm, "    ")}`);
   for (const [reason, count] of skipReasons(text)) console.log(`${count} skipped: ${reason}`);
+  const listed = onCeph.includes(project) ? Number.POSITIVE_INFINITY : slowestListed;
+  const slowest = durationLines(readIfThere(durationsFile), listed);
+  if (slowest.length > 0) durations.push(`Slowest files of ${project}:`, ...slowest);
   return { counts: countReport(text, code, stray), text, stray };
 }
+
+const onCeph = ["lab", "long", "vm"];
+
+/** The summary lists the duration of every file on real Ceph, and of this many files of each other project. */
+const slowestListed = 5;
+const durations: string[] = [];
 
 /** More files than these are not bad luck. */
 const filesRunAgain = 2;
@@ -189,7 +201,7 @@ let labSkipped = 0;
 const lines: string[] = [];
 function note(project: string, [counts, seconds]: readonly [Counts, number]): void {
   sum = addCounts(sum, counts);
-  if (["lab", "long", "vm"].includes(project)) labSkipped += counts.skipped;
+  if (onCeph.includes(project)) labSkipped += counts.skipped;
   lines.push(`${project.padEnd(6)} ${summaryLine(counts)} (${seconds.toFixed(1)} s)`);
 }
 
@@ -205,6 +217,7 @@ for (const project of projects) {
 }
 rmSync(folder, { recursive: true, force: true });
 
+if (durations.length > 0) console.log(`\n${durations.join("\n")}`);
 if (told.length > 0) console.log(`\n${told.join("\n")}`);
 console.log(`\n${[...lines, ...remarks].join("\n")}`);
 const incomplete = labSkipped > 0 && process.env.CI === "true" && rest.length === 0;

@@ -3,6 +3,7 @@ import {
   addCounts,
   countFiles,
   countReport,
+  durationLines,
   failedFiles,
   failures,
   flakyTests,
@@ -152,4 +153,12 @@ it("says of each failed test what it said, and of a file that broke why", () => 
     ["b.test.ts", "no such module", 14],
   ]);
   expect(failures("no report")).toEqual([]);
+});
+
+it("lists the slowest files first", () => {
+  const text = JSON.stringify(
+    [3, 125.6, 40].map((seconds, index) => ({ file: `${index}.test.ts`, seconds })),
+  );
+  expect(durationLines(text, 2)).toEqual(["   126 s  1.test.ts", "    40 s  2.test.ts"]);
+  expect(durationLines("", 2)).toEqual([]);
 });
