@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, rmSync } from "node:fs";
+import { appendFileSync, existsSync, mkdirSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { DebianMachine } from "../vm/debian-machine.ts";
 import { createHolder, ensureMountPoints, holderOf, killHolders, removeMountPoints } from "./holder.ts";
@@ -185,6 +185,9 @@ export class LabHosts {
   }
 
   async #open(options: UpOptions): Promise<LabRecord> {
+    // `npm run verify` takes down the labs in this list if their test is killed.
+    const list = process.env.MICROCEPH_LAB_LIST;
+    if (list) appendFileSync(list, `${this.dir}\n`);
     const number = await reserveNumber(this.root, this.name);
     const old = readLabRecord(this.dir);
     const record: LabRecord = {

@@ -15,6 +15,14 @@ if [ -z "$deb" ]; then
   deb=$(ls "$root"/dist/packages/microceph-mesh_*.deb)
 fi
 
+# With the path of a test file, only that file runs.
+case "${1:-}" in *.test.ts)
+  sh "$root/scripts/setup.sh" --quiet --with-vm || exit 1
+  MICROCEPH_TRIAL_DEB=$deb sh "$root/scripts/run.sh" "$root/node_modules/vitest/vitest.mjs" run --root "$root" --project package "$@"
+  exit
+  ;;
+esac
+
 case "$(dpkg-deb -f "$deb" Depends)" in *ceph-mon*) deb_way=distro-ceph ;; *) deb_way=deb ;; esac
 
 eventually() { # SECONDS COMMAND…

@@ -21,7 +21,12 @@ const standIn = join(checkout, "test", "lab", "support", "microcephd-stand-in");
 function tool(root: string, ...args: string[]) {
   return capture("sh", [join(checkout, "scripts", "lab.sh"), ...args], {
     deadlineMs: 120_000,
-    env: { PATH: process.env.PATH ?? "", MICROCEPH_LAB_ROOT: root, MICROCEPH_LAB_DAEMON: standIn },
+    env: {
+      PATH: process.env.PATH ?? "",
+      MICROCEPH_LAB_ROOT: root,
+      MICROCEPH_LAB_DAEMON: standIn,
+      MICROCEPH_LAB_LIST: process.env.MICROCEPH_LAB_LIST ?? "",
+    },
   });
 }
 

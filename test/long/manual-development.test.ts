@@ -17,7 +17,11 @@ labSuite("the page on development", () => {
   const shell = (line: string) =>
     capture("sh", ["-c", `cd ${checkout} && ${line}`], {
       deadlineMs: 300_000,
-      env: { PATH: process.env.PATH ?? "", MICROCEPH_LAB_ROOT: root },
+      env: {
+        PATH: process.env.PATH ?? "",
+        MICROCEPH_LAB_ROOT: root,
+        MICROCEPH_LAB_LIST: process.env.MICROCEPH_LAB_LIST ?? "",
+      },
     });
   /** The machine has npm; the hosts' tree, in which this runs, has what npm starts. */
   const started = (line: string): string =>

@@ -11,6 +11,7 @@ root=$(cd "$(dirname "$0")/../../.." && pwd)
 sh "$root/scripts/setup.sh" --quiet
 [ -n "${MICROCEPH_TRIAL_SNAP:-}" ] || sh "$root/scripts/package.sh" snap
 cd "$root"
+case "${1:-}" in */pages.sh) exec sh "$1" ;; esac
 vitest="sh scripts/run.sh node_modules/vitest/vitest.mjs run --project snap --passWithNoTests"
 # The lab needs a tree's programs; the base snap and the virtual machine need this machine's apt and QEMU.
 sh scripts/run.sh test/snap/support/built-snap.ts >/dev/null

@@ -35,11 +35,14 @@ export class Lab {
   }
 
   /**
-   * A fresh lab for one test file. Its name holds the checkout, so that two checkouts don't meet; what an
-   * earlier run left of it is removed first.
+   * A fresh lab for one test file. Its name is unique to the checkout and, under `npm run verify`, to the run of
+   * the file. What an earlier run left of a lab with that name is removed first.
    */
   static async up(purpose: string, options: UpOptions = {}): Promise<Lab> {
-    const place = createHash("sha256").update(checkout).digest("hex").slice(0, 4);
+    const place = createHash("sha256")
+      .update(checkout + (process.env.MICROCEPH_LAB_LIST ?? ""))
+      .digest("hex")
+      .slice(0, 4);
     const lab = new Lab(new LabHosts(`t-${purpose}-${place}`));
     await lab.hosts.down();
     await lab.hosts.up(options);

@@ -1,0 +1,6 @@
+#!/bin/sh
+# npm run verify [-- OPTION… FILE…]: see scripts/verify/options.ts
+set -eu
+here=$(cd "$(dirname "$0")" && pwd)
+sh "$here/setup.sh" --quiet --without-packages --without-build >&2
+exec sh "$here/run.sh" "$here/verify.ts" "$@"

@@ -1,0 +1,55 @@
+import { parseArgs } from "node:util";
+import { messageOf } from "../../src/errors/microceph-error.ts";
+import { LabError } from "../lab/lab-error.ts";
+
+export const usage = `Usage: npm run verify -- [OPTION…] [FILE…]
+
+Runs the long, virtual-machine, package and snap tests that have not passed on the current code.
+
+  FILE          run this test file even if it has passed, such as test/long/alerts.test.ts or alerts;
+                a directory, such as test/long, only limits the choice of files
+  --minutes N   start only files that are expected to end within N minutes
+  --labs N      run at most N files at once (default: the number of processors)
+  --status      print what has passed on the current code, and run nothing
+  --export      print the results in a short form, and run nothing
+  --from FILE   first add the results of an export, which may be part of a longer text
+`;
+
+export interface VerifyOptions {
+  readonly action: "run" | "status" | "export" | "help";
+  readonly names: readonly string[];
+  /** Infinity if there is no limit. */
+  readonly minutes: number;
+  readonly labs: number | undefined;
+  readonly from: string | undefined;
+}
+
+/** Parses the command line. Throws USAGE. */
+export function verifyOptions(args: readonly string[]): VerifyOptions {
+  const { values, positionals } = parse(args);
+  if (values.status && values.export) throw new LabError("USAGE", "use either --status or --export");
+  const actions = (["help", "status", "export"] as const).filter((action) => values[action]);
+  return {
+    action: actions[0] ?? "run",
+    names: positionals,
+    minutes: count("--minutes", values.minutes) ?? Number.POSITIVE_INFINITY,
+    labs: count("--labs", values.labs),
+    from: values.from,
+  };
+}
+
+function parse(args: readonly string[]) {
+  const [text, flag] = [{ type: "string" }, { type: "boolean" }] as const;
+  const options = { minutes: text, labs: text, from: text, status: flag, export: flag, help: flag };
+  try {
+    return parseArgs({ args: [...args], options, allowPositionals: true });
+  } catch (error) {
+    throw new LabError("USAGE", `${messageOf(error).split(". ")[0]}. Run: npm run verify -- --help`);
+  }
+}
+
+function count(option: string, text: string | undefined): number | undefined {
+  if (text === undefined) return undefined;
+  if (/^[1-9]\d{0,4}$/.test(text)) return Number(text);
+  throw new LabError("USAGE", `${option} takes a whole number from 1 to 99999, not "${text}"`);
+}

@@ -1,0 +1,71 @@
+// Decides which test file starts next. An overloaded machine makes Ceph miss heartbeats, which causes false failures.
+import { hasPassed, type Standing } from "./results.ts";
+import { isNamed } from "./suite.ts";
+
+/** The assumptions for a file that has never run. */
+const assumed = { seconds: 300, processors: 0.8 };
+/** The average demand of all running files stays below this part of the processors, which leaves room for peaks. */
+const processorShare = 0.8;
+/** Above this load average for each processor, no further file starts, whoever causes the load. */
+const highestLoad = 2;
+const memoryPerFile = 4 * 2 ** 30;
+
+/** Returns the files to run: failed files first, and then those that have not run for longest. */
+export function queueOf(standings: readonly Standing[], names: readonly string[]): Standing[] {
+  const failed = ({ result }: Standing): number => Number(result?.outcome === "failed");
+  const ended = ({ result }: Standing): number => (result === undefined ? 0 : Date.parse(result.endedAt));
+  return standings
+    .filter((one) => !hasPassed(one) || names.some((name) => isNamed(one.file, name)))
+    .sort(
+      (a, b) =>
+        failed(b) - failed(a) || ended(a) - ended(b) || Number(a.file.exclusive) - Number(b.file.exclusive),
+    );
+}
+
+export interface Machine {
+  readonly processors: number;
+  /** The load average of the last minute. */
+  readonly load: number;
+  readonly freeBytes: number;
+}
+
+export interface ScheduleFacts {
+  readonly queue: readonly Standing[];
+  readonly running: readonly Standing[];
+  readonly secondsLeft: number;
+  /** Whether a file has started so recently that the load average does not show its load yet. */
+  readonly isStarting: boolean;
+  /** The most files that may run at once. */
+  readonly labs: number;
+  readonly machine: Machine;
+}
+
+/** Returns the file to start now, if any. While no file runs, undefined means that no file fits into the time left. */
+export function nextFile(facts: ScheduleFacts): Standing | undefined {
+  const { queue, running, machine } = facts;
+  const next = queue.find((one) => expectedSeconds(one) <= facts.secondsLeft);
+  if (next === undefined || running.length === 0) return next;
+  const together = [...running, next];
+  const demand = together.reduce((sum, one) => sum + expectedProcessors(one), 0);
+  const fits =
+    together.length <= facts.labs &&
+    !together.some(runsAlone) &&
+    !facts.isStarting &&
+    demand <= processorShare * machine.processors &&
+    machine.load <= highestLoad * machine.processors &&
+    machine.freeBytes >= memoryPerFile;
+  return fits ? next : undefined;
+}
+
+function expectedSeconds({ result }: Standing): number {
+  return result?.seconds ?? assumed.seconds;
+}
+
+function expectedProcessors({ result }: Standing): number {
+  return result?.cpuSeconds == null ? assumed.processors : result.cpuSeconds / Math.max(1, result.seconds);
+}
+
+/** A file that has failed runs alone, so that another file's load cannot be the cause of its next failure. */
+function runsAlone({ file, result }: Standing): boolean {
+  return file.exclusive || result?.outcome === "failed" || result?.outcome === "flaky";
+}
