@@ -2,11 +2,19 @@
 # npm run demo [-- --nodes N] [-- --name LAB]: see scripts/demo.ts
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
+with=
+if [ "$(id -u)" = 0 ]; then with=--with-samba; fi
 # On a new machine both take long: side by side.
-sh "$here/lab/tree.sh" >/dev/null &
+sh "$here/lab/tree.sh" $with >/dev/null &
 tree=$!
 sh "$here/setup.sh" --quiet --without-packages
 wait "$tree"
 NODE_COMPILE_CACHE="$here/../node_modules/.cache/compile"
 export NODE_COMPILE_CACHE
-exec sh "$here/lab/in-tree.sh" sh "$here/run.sh" "$here/demo.ts" "$@"
+# Without root, demo.ts runs in a network namespace, so a second program opens the page's port on this machine.
+MICROCEPH_DEMO_RESULT=$(mktemp)
+export MICROCEPH_DEMO_RESULT
+trap 'rm -f "$MICROCEPH_DEMO_RESULT"' EXIT
+trap 'exit 130' INT TERM
+sh "$here/lab/in-tree.sh" sh "$here/run.sh" "$here/demo.ts" "$@"
+sh "$here/run.sh" "$here/demo/open-page.ts" "$MICROCEPH_DEMO_RESULT"

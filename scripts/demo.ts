@@ -1,15 +1,15 @@
-// npm run demo [-- --nodes N] [-- --name LAB]: fresh hosts on one LAN become one healthy Ceph cluster.
+// npm run demo [-- --nodes N] [-- --name LAB]: virtual hosts form a cluster, and a share survives a power cut.
+import { writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { messageOf } from "../src/errors/microceph-error.ts";
-import { DemoCluster, monitorsFor } from "./demo/cluster.ts";
-import { Steps, type Tell } from "./demo/steps.ts";
+import { Steps } from "./demo/steps.ts";
+import { runDemo } from "./demo/story.ts";
 import { LabError } from "./lab/lab-error.ts";
 import { LabHosts } from "./lab/lab-hosts.ts";
 import { isLabName } from "./lab/lab-numbers.ts";
 import { readLabRecord } from "./lab/lab-record.ts";
 import { nodeFiles } from "./lab/layout.ts";
 import { lastLines } from "./lab/node-daemon.ts";
-import { healAll } from "./lab/node-verbs.ts";
 
 interface DemoOptions {
   readonly nodes: number;
@@ -53,81 +53,6 @@ function chooseLab(options: DemoOptions): LabHosts {
   return new LabHosts(own);
 }
 
-function plural(count: number, thing: string): string {
-  return `${count} ${thing}${count === 1 ? "" : "s"}`;
-}
-
-async function demo(lab: LabHosts, count: number): Promise<void> {
-  const steps = new Steps(process.stdout, () => performance.now());
-  const alone = count === 1;
-  const known = readLabRecord(lab.dir) !== undefined;
-  await steps.step(
-    known
-      ? `The lab is there: ${plural(count, "host")}, completing what is missing`
-      : alone
-        ? "One fresh host, microcephd on it and nothing else"
-        : `${count} fresh hosts on one LAN, microcephd on each and nothing else`,
-    async (tell) => {
-      // Two hosts wait for a third one unless they are told that they are all.
-      await lab.up({ nodes: count, ...(count === 2 ? { expect: 2 } : {}) });
-      if (known) await healAll(lab);
-      for (const node of lab.record().nodes) tell(`${node.name}: ${node.address.split("/")[0]}, API answers`);
-    },
-  );
-  const cluster = new DemoCluster(
-    lab,
-    lab.record().nodes.map((node) => node.name),
-  );
-
-  if (alone) {
-    await steps.step("It founds a cluster when told to: microceph cluster bootstrap", async (tell) => {
-      if ((await cluster.mesh("n1")).cluster !== null) tell("it is a member already");
-      else await cluster.run("n1", "microceph", "cluster", "bootstrap");
-      await cluster.formed(tell);
-    });
-  } else {
-    await steps.step(
-      "They find each other by mDNS and found a cluster: no command, no token",
-      async (tell) => {
-        const { name, id } = await cluster.formed(tell);
-        tell(`cluster "${name}" (${id})`);
-      },
-    );
-  }
-  await steps.step(`Ceph with ${plural(monitorsFor(count), "monitor")}`, (tell) => cluster.monitors(tell));
-
-  const each = alone ? 3 : 1;
-  await steps.step(
-    `${plural(each, "OSD")} in loop files on ${alone ? "it" : "each host"}, through the CLI`,
-    async (tell) => {
-      if ((await cluster.addOsds(each, tell)) === 0) tell("they are there already; none was added");
-    },
-  );
-  const domain = count >= 3 ? "host" : "osd";
-  await steps.step(`The default rule spreads copies over ${domain}s`, (tell) => cluster.spread(domain, tell));
-  await steps.step("Healthy", (tell) => cluster.healthy(tell));
-  const objectStep = alone
-    ? "An object, written and read back"
-    : "An object, written on one host and read on another";
-  await steps.step(objectStep, (tell: Tell) => cluster.object(tell));
-  await steps.step("Still healthy, with all data in place", (tell) => cluster.settled(tell));
-
-  steps.show("n1# microceph mesh status", await cluster.run("n1", "microceph", "mesh", "status"));
-  steps.show("n1# microceph status", await cluster.run("n1", "microceph", "status"));
-  steps.show("n1# ceph -s", await cluster.ceph("n1", "-s"));
-  const named = lab.name === "0" ? "" : ` --name ${lab.name}`;
-  steps.show(
-    `Healthy after ${steps.total()}. The lab goes on running.`,
-    [
-      `  step into a host      npm run -s lab -- shell n1${named}`,
-      `  run a command there   npm run -s lab -- exec n1${named} -- ceph -s`,
-      `  pull a cable          npm run -s lab -- cut ${cluster.nodes.at(-1)}${named}`,
-      `  all that it can do    npm run -s lab -- help`,
-      `  stop it all           npm run -s lab -- down${named}`,
-    ].join("\n"),
-  );
-}
-
 async function main(): Promise<void> {
   const options = demoArguments(process.argv.slice(2));
   if (process.getuid?.() !== 0) {
@@ -138,7 +63,9 @@ async function main(): Promise<void> {
   }
   const lab = chooseLab(options);
   try {
-    await demo(lab, options.nodes);
+    const result = await runDemo(lab, options.nodes, new Steps(process.stdout, () => performance.now()));
+    const resultFile = process.env.MICROCEPH_DEMO_RESULT;
+    if (resultFile !== undefined) writeFileSync(resultFile, JSON.stringify(result));
   } catch (error) {
     explain(lab);
     throw error;

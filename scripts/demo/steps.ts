@@ -44,11 +44,6 @@ export class Steps {
     }
   }
 
-  /** A heading and a text that belongs to no step. */
-  show(heading: string, text: string): void {
-    this.#line(`\n${this.#bold(heading)}\n${text.trimEnd()}`);
-  }
-
   /** Seconds since the first step, for people. */
   total(): string {
     return seconds(this.#now() - this.#begin);
@@ -79,6 +74,6 @@ export class Steps {
   }
 }
 
-function seconds(milliseconds: number): string {
+export function seconds(milliseconds: number): string {
   return `${(milliseconds / 1000).toFixed(1)} s`;
 }

@@ -1,7 +1,8 @@
 #!/bin/sh
 # Trees of Debian whose programs the lab's hosts run, so that the machine itself needs neither Ceph nor etcd:
-#   tree.sh [--with-clients] [20|18|16]…   make what is missing of these releases of Ceph; print the path of each
+#   tree.sh [--with-clients | --with-samba] [20|18|16]…   make what is missing of these releases of Ceph; print the path of each
 # Without a release it is the newest that Debian's archive can give. --with-clients: with what only tests use.
+# --with-samba: with Samba, which is the only part of the clients that the demo needs.
 # MICROCEPH_LAB_TREES: where they are (/var/cache/microceph-lab). Nothing is installed on the machine. Runs that make the
 # same tree wait for each other. Exit 0 ready, 1 a step failed, 2 usage, 3 something is needed first (root, apt-get), 4 Debian has no such
 # release of Ceph today.
@@ -14,6 +15,7 @@ libatomic1 cryptsetup-bin mdadm'
 clients='s3cmd awscli rclone python3-swiftclient chromium prometheus ceph-fuse rbd-mirror cephfs-mirror nfs-ganesha
 nfs-ganesha-ceph libnfs-utils ceph-mgr-dashboard samba samba-vfs-ceph smbclient libnss-wrapper samba-testsuite
 cifs-utils restic fuse3 attr openssh-client openssh-server'
+samba='samba samba-vfs-ceph smbclient libnss-wrapper'
 oldest_days=60
 
 # shellcheck source=scripts/lab/tree-tools.sh
@@ -106,8 +108,20 @@ make_tree() { # RELEASE
 add_clients() { # RELEASE
   if has "$1" clients "$(recipe "$clients")"; then return 0; fi
   [ "$(id -u)" = 0 ] || fail NEEDS_ROOT 3 "the tests need S3 clients and more; root brings them by: sh scripts/lab/tree.sh --with-clients $1"
-  tree=$trees/ceph-$1
   say "clients for the tests on Ceph $1: about a minute"
+  add_packages "$1" "clients for the tests" "$clients"
+  recipe "$clients" >"$tree/.clients"
+}
+
+add_samba() { # RELEASE
+  if [ -e "$trees/ceph-$1/.clients" ] || has "$1" samba "$(recipe "$samba")"; then return 0; fi
+  [ "$(id -u)" = 0 ] || fail NEEDS_ROOT 3 "the demo needs Samba; as root, run: sh scripts/lab/tree.sh --with-samba $1"
+  add_packages "$1" "Samba for the demo" "$samba"
+  recipe "$samba" >"$tree/.samba"
+}
+
+add_packages() { # RELEASE WHAT PACKAGES
+  tree=$trees/ceph-$1
   {
     cat /etc/resolv.conf >"$tree/etc/resolv.conf" 2>/dev/null || true
     # What testing lacks for a while is taken from unstable.
@@ -125,18 +139,19 @@ add_clients() { # RELEASE
       code=$?
       rm -f "$0/usr/sbin/policy-rc.d"
       inside clean
-      exit $code' "$tree" $clients 2>&1
+      exit $code' "$tree" $3 2>&1
     echo $? >"$trees/.code-$1"
-  } | progress "clients for the tests"
-  [ "$(cat "$trees/.code-$1")" = 0 ] || stop_with_log "cannot install the clients for the tests"
-  recipe "$clients" >"$tree/.clients"
+  } | progress "$2"
+  [ "$(cat "$trees/.code-$1")" = 0 ] || stop_with_log "cannot install $2"
 }
 
 with_clients=no
+with_samba=no
 releases=
 for argument in "$@"; do
   case "$argument" in
     --with-clients) with_clients=yes ;;
+    --with-samba) with_samba=yes ;;
     20 | 18 | 16) releases="$releases $argument" ;;
     *) fail USAGE 2 "trees are of Ceph 20, 18 or 16, not \"$argument\"" ;;
   esac
@@ -156,6 +171,7 @@ ready() { # RELEASE
     [ -e "$trees/ceph-$1/etc/$file" ] || touch "$trees/ceph-$1/etc/$file" 2>/dev/null || true
   done
   if [ $with_clients = yes ]; then add_clients "$1"; fi
+  if [ $with_samba = yes ]; then add_samba "$1"; fi
   echo "$trees/ceph-$1"
 }
 

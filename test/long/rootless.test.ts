@@ -107,6 +107,17 @@ describe.skipIf(reason !== undefined)(`a lab without root${reason ? ` (skipped: 
     expect(existsSync(join(home, ".local", "state", "microceph-lab"))).toBe(false);
   });
 
+  it("runs the demo on one host, and serves its page outside the user's namespaces", async () => {
+    const demo = asUser("sh", join(copy, "scripts", "demo.sh"), "--nodes", "1");
+    const output = await run("setpriv", demo, { env: env(), deadlineMs: 540_000 });
+    process.stderr.write(output);
+    const [, page, code] = /(https:\/\/localhost:\d+)\/#login=(\S+)/.exec(output) ?? [];
+    const login = ["-sSk", "--noproxy", "*", "--json", JSON.stringify({ code }), `${page}/login`];
+    expect(JSON.parse(await run("curl", login))).toMatchObject({ metadata: { session: expect.any(String) } });
+    await must("down");
+    await expect.poll(traces, { timeout: 30_000 }).toEqual([]);
+  });
+
   it("says in one line what it needs where the kernel refuses user namespaces", async () => {
     // The limit is one of each user namespace: in this one no further one can be made.
     const script = 'echo 0 >/proc/sys/user/max_user_namespaces && exec setpriv --ambient-caps=-all "$@"';

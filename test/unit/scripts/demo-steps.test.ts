@@ -1,5 +1,4 @@
 import { expect, it } from "vitest";
-import { monitorsFor } from "../../../scripts/demo/cluster.ts";
 import { Steps } from "../../../scripts/demo/steps.ts";
 
 it("numbers the steps and gives each its time", async () => {
@@ -23,12 +22,3 @@ it("numbers the steps and gives each its time", async () => {
   );
   expect(steps.total()).toBe("2.1 s");
 });
-
-it.each([
-  [1, 1],
-  [2, 1],
-  [3, 3],
-  [6, 3],
-  [7, 5],
-  [12, 5],
-])("%d nodes run %d monitors", (nodes, monitors) => expect(monitorsFor(nodes)).toBe(monitors));
