@@ -75,10 +75,12 @@ function idle(command: Command): void {
   for (const one of command.commands) idle(one);
 }
 
+/** Commander resets the program before each parse, so one program serves for all commands of the manual. */
+const program = await buildProgram(new TestIo());
+idle(program);
+
 /** Has the command line read a command, without running it. */
-async function readCommand(args: readonly string[]): Promise<void> {
-  const program = await buildProgram(new TestIo());
-  idle(program);
+function readCommand(args: readonly string[]): void {
   try {
     program.parse(args, { from: "user" });
   } catch (error) {
