@@ -53,12 +53,19 @@ export class Inputs {
     // A page links to other pages, but a test that reads the page does not follow the links.
     if (path.endsWith(".md")) return [];
     const code = (this.#sources.get(path) ?? "").replace(commentLine, "");
+    // A script that computes the name of a module may load any module beside it.
+    const beside =
+      code.includes("import_module(") && path.endsWith(".py")
+        ? [...this.#sources.keys()].filter((one) => one.endsWith(".py") && dirname(one) === dirname(path))
+        : [];
     // join(checkout, "scripts", "lab.sh") names scripts/lab.sh.
     const joined = code.replace(/(?<="[\w/-]+)", "/g, "/");
-    const words = new Set(`${code} ${joined}`.match(/[\w./-]*\w/g));
+    const modules = path.endsWith(".py") ? code.replace(/\b(?:from|import) (\w+)/g, " ./$1.py") : "";
+    const words = new Set(`${code} ${joined} ${modules}`.match(/[\w./-]*\w/g));
     return [...words]
       .filter((word) => /[./-]/.test(word))
       .flatMap((word) => this.#resolve(word, path))
+      .concat(beside)
       .filter((named) => !product.test(named));
   }
 
