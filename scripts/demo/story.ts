@@ -21,7 +21,8 @@ export async function runDemo(lab: LabHosts, count: number, steps: Steps): Promi
   const server = await steps.step(`Create a ${storage.kind}`, async (tell) => {
     const began = Date.now();
     await storage.create(tell);
-    await cluster.healthy(began);
+    tell("created");
+    tell(healthText(await cluster.healthy(began)));
     return storage.servingHost();
   });
   const client = cluster.nodes.find((node) => node !== server) ?? server;
