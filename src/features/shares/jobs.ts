@@ -55,14 +55,15 @@ export const createShareJob = defineJob({
     const settings = shareSettings.parse(request);
     refuseOtherShare(cluster, settings);
     await ensureFileSystem(settings.fs, work);
+    // This restarts the manager. If the manager had just mounted the file system, its dead session would block it for a minute.
+    report(11, "preparing the schedule for snapshots");
+    await prepareSchedules(cluster, ceph, settings.fs, signal);
     if (request.checksKeptFiles) await refuseOpeningKeptFiles(settings, work);
     if (request.vip !== undefined) {
       await enableVirtualIp(request.vip, work);
       // Only now is it known which members need the gateways' packages.
       await checkServable(settings, settings, work);
     }
-    report(12, "preparing the schedule for snapshots");
-    await prepareSchedules(cluster, ceph, settings.fs, signal);
     report(15, "creating the share's directory");
     const path = await ensureSubvolume(ceph, settings, signal);
     await setDefaultPolicy(cluster, ceph, settings, signal);
