@@ -14,9 +14,15 @@ import { browserOn, picture, visit } from "../lab/support/browser.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { rootSuite } from "../lab/support/lab-suite.ts";
-import { addUser, SmbClient } from "../lab/support/smb-client.ts";
+import { addUser, passwordOf, SmbClient } from "../lab/support/smb-client.ts";
 
 const tib = 2 ** 40;
+/** smbclient cannot write at an offset. */
+const writeAcrossLimit = `import json, sys, smb_client
+client = smb_client.connect(json.loads(sys.argv[1]), 0)
+handle = client.open("huge", True)
+client.write(handle, ${tib - 5}, b"beyond the limit")
+client.close(handle)`;
 const patiently = { timeout: 60_000, interval: 1500 };
 
 rootSuite("the space of shares", "mounts", () => {
@@ -199,12 +205,19 @@ rootSuite("the space of shares", "mounts", () => {
       for key in $(ceph config-key dump microceph/file-size-limit/ | grep -o 'microceph/[^"]*'); do ceph config-key rm $key; done`);
     await lab.start("n1");
     await expect.poll(fileSizeLimit, { timeout: 30_000 }).toBe(16 * tib);
-    // `reput` and `reget` continue at the end of the existing file.
-    await host.inFiles("photos", `truncate -s ${tib - 5} huge; chmod 666 huge`);
-    await host.sh(`cd /run; truncate -s ${tib - 5} sent received; printf 'beyond the limit' >>sent`);
-    await bySmb("reput /run/sent huge");
-    await bySmb("reget huge /run/received");
-    expect(await host.sh("tail -c 16 /run/received")).toBe("beyond the limit");
+    const place = JSON.stringify({
+      server: address,
+      share: "photos",
+      user: "alice",
+      password: passwordOf("alice"),
+    });
+    const modules = `PYTHONPATH=${resolve(import.meta.dirname, "../lab/support/differential")}`;
+    await lab.run(
+      "n1",
+      ["env", "LANG=C.UTF-8", modules, "python3", "-Bc", writeAcrossLimit, place],
+      minutes(1),
+    );
+    expect(await host.inFiles("photos", "tail -c 16 huge")).toBe("beyond the limit");
     expect(await host.inFiles("photos", "stat -c %s huge")).toBe(`${tib + 11}\n`);
   });
 });
