@@ -59,9 +59,9 @@ export const workloads: readonly Workload[] = [
   { name: "tar x", run: "tar -xf /srv/files.tar", check: listFiles },
   {
     name: "cp within the share",
-    // `cp` cannot recognise hard links by SMB, because listings have no link count, also on a plain Samba.
+    // The first copy drops the hard link, which `cp` cannot recognise by SMB, because listings have no link count.
     // Samba deletes `._photo.jpg` together with `photo.jpg`, which `rm` without `-f` reports.
-    run: `cp -a /srv/files first; rm first/package/hard-link; cp -a first second
+    run: `rsync -a /srv/files/ first; cp -a first second
       cp first/sparse second/video; cp first/video second/empty; cp first/photo.jpg second/sparse
       mv second third; rm -rf first`,
     check: listFiles,
