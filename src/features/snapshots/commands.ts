@@ -81,15 +81,15 @@ export const commands: CliCommand[] = [
     "Delete all snapshots to free their space; this also works while the cluster is full",
   )
     .argument(
-      "[target]",
-      `${targetHelp} (default: all shares, and all file systems and images with a policy)`,
+      "[target...]",
+      `${targetHelp}; without a target, the command only lists the snapshots that hold space`,
     )
     .option(
       confirmOption,
       "agree to lose the data that exists only in the snapshots; without it, they are only listed",
     )
-    .run(({ client, printResult }, target, { yesIReallyMeanIt: confirmed }) =>
-      printResult<PurgePlan>(client.purgeSnapshots({ target, confirmed }), (result) =>
+    .run(({ client, printResult }, targets, { yesIReallyMeanIt: confirmed }) =>
+      printResult<PurgePlan>(client.purgeSnapshots({ targets, confirmed }), (result) =>
         purgedSentences(result).map(line).join(""),
       ),
     ),

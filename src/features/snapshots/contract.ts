@@ -128,9 +128,13 @@ export const snapshotEndpoints = {
     summary:
       "Delete snapshots to free their space, also in a full cluster; the job's result: {removed, spared, waits_for_copies}",
     body: z.strictObject({
-      target: target
-        .optional()
-        .describe("default: every share, file system and image whose pool has data in snapshots"),
+      targets: z
+        .array(target)
+        .max(1000)
+        .default([])
+        .describe(
+          "without targets, nothing is deleted, and the error lists those whose pools have data in snapshots",
+        ),
       confirmed: flag("agree to lose the data that exists only in these snapshots"),
     }),
   },

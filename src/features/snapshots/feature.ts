@@ -59,16 +59,12 @@ export const feature: Feature<typeof snapshotEndpoints> = {
       const waits = await waitsForCopies(cluster, ceph, [source], signal).catch(() => true);
       return { name: removal.name, ...(waits && { waits_for_copies: true }) };
     },
-    planSnapshotPurge: (_, { ceph, cluster, signal }) => planPurge(cluster, ceph, undefined, signal),
-    purgeSnapshots: async ({ target, confirmed }, { ceph, cluster, signal, start }) => {
+    planSnapshotPurge: (_, { ceph, cluster, signal }) => planPurge(cluster, ceph, [], signal),
+    purgeSnapshots: async ({ targets, confirmed }, { ceph, cluster, signal, start }) => {
       await refuseOverfullOsd(cluster, ceph, signal);
-      const plan = await planPurge(
-        cluster,
-        ceph,
-        target === undefined ? undefined : parseTarget(target),
-        signal,
-      );
-      if (!confirmed) refuseUnconfirmedPurge(plan);
+      const plan = await planPurge(cluster, ceph, targets.map(parseTarget), signal);
+      // Without targets, the plan can have grown since the owner saw it.
+      if (!confirmed || targets.length === 0) refuseUnconfirmedPurge(plan);
       return start(purgeJob, { ...plan, confirmedAt: cluster.deps.now() });
     },
     restoreSnapshot: async (request, { daemon, cluster, signal, join }) =>

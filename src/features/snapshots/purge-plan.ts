@@ -1,6 +1,7 @@
 import type { CephCommands } from "../../ceph/command/commands.ts";
 import { tolerate } from "../../ceph/command/words.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
+import { shellWord } from "../../ids/shell-word.ts";
 import { readFills } from "../capacity/full-ratio.ts";
 import { failsafeRatio, fullestOf } from "../capacity/full-ratio-plan.ts";
 import { readSnapshotFractions } from "../capacity/snapshot-space.ts";
@@ -62,17 +63,17 @@ async function sourcesHoldingSpace(cluster: KnowsPools, ceph: Ceph, signal: Abor
   return sources;
 }
 
-/** The snapshots of one target, or of all that hold space. Throws NOT_FOUND. */
+/** The snapshots of some targets, or without targets of all that hold space. Throws NOT_FOUND. */
 export async function planPurge(
   cluster: KnowsPools & KnowsHolds,
   ceph: Ceph,
-  only: Target | undefined,
+  targets: readonly Target[],
   signal: AbortSignal,
 ): Promise<PurgePlan> {
   const sources =
-    only === undefined
+    targets.length === 0
       ? await sourcesHoldingSpace(cluster, ceph, signal)
-      : [await resolveKept(cluster, only, signal)];
+      : await Promise.all(targets.map((target) => resolveKept(cluster, target, signal)));
   const found: { target: Target; names: string[] }[] = [];
   for (const source of sources) {
     // A share whose files were deleted still has an entry for its policy.
@@ -108,13 +109,14 @@ export async function refuseOverfullOsd(
 /** Throws DATA_LOSS_UNCONFIRMED, unless the plan deletes nothing. */
 export function refuseUnconfirmedPurge(plan: PurgePlan): void {
   if (plan.removed.length === 0) return;
+  const targets = plan.removed.map(({ target }) => shellWord(target)).join(" ");
   throw new MicrocephError(
     "DATA_LOSS_UNCONFIRMED",
     `this would delete ${snapshotsByTarget(plan.removed).join("; ")}. Today's data does not change, but deleted files and earlier versions can then be restored only from a backup`,
     {
       hint: [
         ...purgeWarnings(plan),
-        "To delete the snapshots, run the command again with --yes-i-really-mean-it.",
+        `To delete the snapshots, run: microceph snapshot purge ${targets} --yes-i-really-mean-it`,
       ].join(" "),
       data: plan,
     },

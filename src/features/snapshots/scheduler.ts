@@ -172,8 +172,17 @@ export class Scheduler {
         canPrune && this.#isLeader() && isUnchanged() && pruningHolds(cluster, target).length === 0;
       await runSlot(store, schedule, { now, mayPrune, signal });
     };
-    if (source.kind === "image") await this.#refuseFullPool(source, schedule, signal);
-    if (source.kind === "image" || isBlocked) return slot(true);
+    if (source.kind === "image") {
+      await this.#refuseFullPool(source, schedule, signal);
+      return slot(true);
+    }
+    if (isBlocked) {
+      // Some snapshots may belong to an operator's own schedule, which cannot be read now.
+      if (this.#pauseReason(source, (await store.names(signal)).length) === null) return slot(false);
+      throw new Error(
+        "the snapshot limit is almost reached, and no snapshot is pruned while the cluster is full",
+      );
+    }
     try {
       // An active schedule prunes even if it has no retention.
       const isSuspended = holds.length > 0 || schedule.slowedTo;

@@ -164,7 +164,7 @@ export const pageCalls = {
   createSnapshot: change(["target"]),
   removeSnapshot: change(["target", "name", "confirmed"], { confirm: () => "delete snapshot" }),
   planSnapshotPurge: view(),
-  purgeSnapshots: change(["confirmed"], { confirm: () => "delete all snapshots" }),
+  purgeSnapshots: change(["targets", "confirmed"], { confirm: () => "delete all snapshots" }),
   // `path` is relative to the share, and cannot name a file of the host.
   restoreSnapshot: change(["target", "snapshot", "path", "in_place", "delete"], {
     confirm: ({ target, path, in_place }) =>

@@ -1,5 +1,6 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { shareKey } from "../../../../src/features/shares/stored-shares.ts";
+import { feature } from "../../../../src/features/snapshots/feature.ts";
 import { holdKey } from "../../../../src/features/snapshots/holds.ts";
 import { runPurge } from "../../../../src/features/snapshots/purge-job.ts";
 import {
@@ -15,7 +16,7 @@ async function withSnapshots() {
   const { state, member, keep, advance } = cluster();
   await keep("24h");
   state.snapshots.push("mine", "backup-1");
-  const plan = () => planPurge(member, commandsOf(member), undefined, signal);
+  const plan = () => planPurge(member, commandsOf(member), [], signal);
   const work = { cluster: member, memory: null, remember: () => undefined, report: () => undefined, signal };
   const confirm = async () => {
     const request = { ...(await plan()), confirmedAt: state.now };
@@ -30,7 +31,7 @@ async function withSnapshots() {
       failed,
     };
   };
-  return { state, advance, plan, confirm, hold };
+  return { state, member, advance, plan, confirm, hold };
 }
 
 describe("a purge", () => {
@@ -41,6 +42,23 @@ describe("a purge", () => {
       /^this would delete 2 snapshots of share:photos \(1 scheduled, mine\)\. .* only from a backup$/,
     );
     expect(state.snapshots).toHaveLength(3);
+  });
+
+  it("is confirmed only with its targets, so that it cannot delete more than was listed", async () => {
+    const { state, member } = await withSnapshots();
+    const start = vi.fn();
+    const call = { cluster: member, ceph: commandsOf(member), signal, start };
+    const purge = (targets: string[]) =>
+      feature.handlers.purgeSnapshots({ targets, confirmed: true }, call as never);
+    await expect(purge([])).rejects.toMatchObject({
+      code: "DATA_LOSS_UNCONFIRMED",
+      hint: expect.stringContaining("microceph snapshot purge share:photos --yes-i-really-mean-it"),
+    });
+    expect(start).not.toHaveBeenCalled();
+    await purge(["share:photos"]);
+    expect(start.mock.calls[0]?.[1].removed).toEqual([
+      { target: "share:photos", snapshots: state.snapshots.filter((name) => name !== "backup-1").toSorted() },
+    ]);
   });
 
   it("spares a backup's snapshot and later ones, can run twice, and is not undone by the schedule", async () => {

@@ -134,6 +134,15 @@ describe("the schedule of a share", () => {
     expect(state.schedules).toMatchObject([{ active: true, retention: { h: 24 } }]);
   });
 
+  it("prunes nothing in a full cluster, where it cannot see an operator's schedule, and leaves room for backups", async () => {
+    const { state, keep, advance } = cluster();
+    state.isFull = true;
+    await keep("2h");
+    for (let hour = 0; hour < 100; hour += 1) await advance(60);
+    expect(state.snapshots).toHaveLength(90);
+    expect(scheduleConditions(state.services, undefined)).toMatchObject([{ code: "SNAPSHOTS_STOPPED" }]);
+  });
+
   it("is reported after five minutes of failure, and the files still get their snapshots", async () => {
     const { state, keep, advance } = cluster();
     const conditions = (): string[] => scheduleConditions(state.services, undefined).map(({ text }) => text);

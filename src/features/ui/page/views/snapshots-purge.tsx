@@ -9,8 +9,9 @@ import { ConfirmDialog } from "../kit/form-dialog.tsx";
 import { Lines, Notice } from "../kit/layout.tsx";
 
 export function PurgeSnapshots(): VNode {
-  const answer = useAnswer(() => call("planSnapshotPurge", {}), 30);
-  const request = { confirmed: true };
+  // The list must not change while somebody reads and confirms it.
+  const answer = useAnswer(() => call("planSnapshotPurge", {}), 86_400);
+  const request = { targets: answer.value?.removed.map(({ target }) => target) ?? [], confirmed: true };
   return (
     <ConfirmDialog
       title="Delete snapshots to free space"
