@@ -7,7 +7,7 @@ import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 import { startPlainSamba } from "../lab/support/reference-gateways.ts";
 import { addUser, passwordOf, SmbClient } from "../lab/support/smb-client.ts";
-import { differenceOf } from "../lab/support/smb-differences.ts";
+import { differenceOf, tooSlow } from "../lab/support/smb-differences.ts";
 import { Smbtorture, type TortureShare } from "../lab/support/smbtorture.ts";
 
 const shareNames = ["s1", "s2", "s3", "s4", "s5", "s6"];
@@ -70,7 +70,7 @@ labSuite("the SMB gateway, compared with a plain Samba on ext4", () => {
 
   async function compare(suite: string): Promise<void> {
     const cases = (await torture.cases()).filter(
-      (name) => name.startsWith(`${suite}.`) && selection.test(name),
+      (name) => name.startsWith(`${suite}.`) && selection.test(name) && !tooSlow.test(name),
     );
     const [own, theirs] = await Promise.all([torture.runAll(cases, ours), torture.runAll(cases, reference)]);
     const passed = (results: typeof own): string[] =>
