@@ -74,8 +74,8 @@ it("keeps the checksums of a folder that is copied in, duplicated, deleted and r
   expect(await readBack("mixed")).toBe(original);
 
   const directories = ["", "/code", "/code/deep", "/code/deep/er"].map((path) => `mkdir copy${path}`);
-  const copies = files.map((file) => `open mixed/note.txt; scopy "mixed/${file}" "copy/${file}"`);
-  await smb([...directories, ...copies].join("; "));
+  const copies = files.map((file) => `open held; scopy "mixed/${file}" "copy/${file}"`);
+  await smb(["put /etc/hostname held", ...directories, ...copies].join("; "));
   expect(await readBack("copy")).toBe(original);
 
   await n1.ok("microceph snapshot create photos before");
