@@ -71,8 +71,10 @@ function changedLists(
   { clients, smb_clients: smb, nfs_clients: nfs }: Pick<SetShareRequest, `${"" | "smb_" | "nfs_"}clients`>,
   offered: Pick<ShareSettings, "smb" | "nfs">,
 ): ClientLists {
-  if (smb !== undefined && !offered.smb) throw usage("--smb-client requires a share that is offered by SMB");
-  if (nfs !== undefined && !offered.nfs) throw usage("--nfs-client requires a share that is offered by NFS");
+  if (smb !== undefined && !offered.smb)
+    throw usage("--smb-client requires a share that is offered by SMB; turn SMB on with --smb");
+  if (nfs !== undefined && !offered.nfs)
+    throw usage("--nfs-client requires a share that is offered by NFS; turn NFS on with --nfs");
   return { smb: clientList(smb ?? clients ?? before.smb), nfs: clientList(nfs ?? clients ?? before.nfs) };
 }
 
