@@ -247,6 +247,11 @@ with rados.Rados(conffile="") as ceph, ceph.open_ioctx("vms") as pool, rbd.Image
       expect
         .soft(await refusal("small good --in-place"))
         .toMatch(/30\.00 MiB.*40\.00 MiB.*--delete.*RESTORE_REFUSED/s);
+      // A restore from a backup relies on Ceph's figure for the usage, which lags some seconds behind the writes.
+      const info = "ceph fs subvolume info shares small --group_name microceph-shares";
+      await expect
+        .poll(async () => JSON.parse(await host.sh(info)).bytes_used, { timeout: 60_000, interval: 1_000 })
+        .toBe(20 * 2 ** 20);
       expect.soft(await host.refusal("microceph backup restore small --path d")).toMatch(/quota.*40\.00 MiB/);
       expect(await filesOf("small")).toBe(encrypted);
       expect(await host.sh("microceph snapshot list small")).not.toContain("before-restore");
