@@ -179,7 +179,7 @@ function chooseFiles(
   return { fs, folder: request.folder ?? commonFolder, mount, confined };
 }
 
-/** The data of a client's present folder lies among that of the shares, so the client needs another folder. */
+/** A client's present folder is in the same RADOS namespace as the shares, so the client needs another folder. */
 function narrowed(request: ConnectRequest, record: ClientRecord, existing: ExistingStorage): PlannedStorage {
   const isIncus = record.kind === "incus";
   const staysIn = isIncus && existing.withShares.includes(record.fs ?? "") ? null : record.fs;

@@ -127,7 +127,7 @@ export function swiftSettings(
     `export ST_AUTH=${endpoint}/auth/v1.0`,
     `export ST_USER=${shellWord(user)}`,
     `export ST_KEY=${secret_key}`,
-    // A gateway answers with its own port, which is not that of the virtual IP.
+    // A gateway answers with its own port, which differs from the port at the virtual IP.
     `export OS_STORAGE_URL=${endpoint}/swift/v1`,
     ...(trusted === null ? [] : [`export OS_CACERT=${trusted}`]),
     "swift list",

@@ -6,7 +6,7 @@ import { commandsOf } from "../../node/runtime-of.ts";
 import { nfsPool } from "../nfs/ganesha-config.ts";
 
 // Some clients write before they read, and Ceph blocks every write to a full pool. The options below are stored with the
-// monitors, so they also reach gateways that are already running, and those of members with an older version.
+// monitors, so they also reach gateways that are already running, and gateways on members with an older version.
 
 type Ceph = Pick<CephCommands, "configGet" | "configSet" | "configRemove">;
 

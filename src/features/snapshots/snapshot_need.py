@@ -27,7 +27,7 @@ class Tree:
     """The effect of a restore on a directory, in bytes as a quota counts them."""
 
     def __init__(self) -> None:
-        # All current files, and those of them that the snapshot lacks.
+        # All current files, and the current files that the snapshot lacks.
         self.present = 0
         self.extra = 0
         self.growth = 0
