@@ -30,18 +30,15 @@ labSuite("a member whose disk is copied", () => {
 
   async function osdRunsOn(host: string): Promise<void> {
     const ip = await ipOf(host);
-    await lab.waitFor(
+    await cluster.waitForCeph(
+      "n1",
       `osd.1 to be up at ${ip}`,
-      async (note) => {
-        const { osds } = await cluster.cephJson<{ osds: { up: number; public_addr: string }[] }>(
-          "n1",
-          "osd",
-          "dump",
-        );
+      async (query, note) => {
+        const { osds } = await query<{ osds: { up: number; public_addr: string }[] }>("osd", "dump");
         note(osds.map(({ up, public_addr }) => [up, public_addr]));
         return osds[0]?.up === 1 && osds[0].public_addr.startsWith(`${ip}:`);
       },
-      { ...minutes(2), everyMs: 2_000 },
+      { ...minutes(2), everyMs: 500 },
     );
   }
 
@@ -148,7 +145,7 @@ labSuite("a member whose disk is copied", () => {
     await lab.waitFor(
       "the other machine to count as gone",
       () => cluster.run(original, "cluster", "unblock", "--yes-i-really-mean-it"),
-      { ...minutes(1), everyMs: 5_000 },
+      { ...minutes(1), everyMs: 2_000 },
     );
     await osdRunsOn(original);
     expect(await cluster.object("n1", "data", "kept")).toBe(text);

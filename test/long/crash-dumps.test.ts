@@ -39,16 +39,17 @@ labSuite("crash dumps", () => {
 
   it("are not written when Prometheus's exporter collects its metrics", async () => {
     await cluster.run("n1", "enable", "prometheus");
-    const manager = await lab.waitFor(
+    const manager = await cluster.waitForCeph(
+      "n1",
       "the exporter's first metrics",
-      async () => {
-        const { active_name } = await cluster.cephJson<{ active_name: string }>("n1", "mgr", "stat");
+      async (query) => {
+        const { active_name } = await query<{ active_name: string }>("mgr", "stat");
         if (active_name === "") return undefined;
         const url = `http://${(await lab.node(active_name)).ip}:9283/metrics`;
         const { stdout } = await lab.exec("n1", ["curl", "-s", url]);
         return stdout.includes("ceph_health_status") ? active_name : undefined;
       },
-      { ...minutes(1.5), everyMs: 2000 },
+      { ...minutes(1.5), everyMs: 1000 },
     );
     // The dumps themselves are deleted within seconds, but the manager also logs each exception.
     const log = await lab.run(manager, ["ceph-conf", "--name", `mgr.${manager}`, "--lookup", "log_file"]);

@@ -1,11 +1,17 @@
 // Nodes that are lost for a while, are maintained, leave, or are gone for good: real etcd and Ceph, with data on it.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { DiskList } from "../../src/features/disks/disk-lists.ts";
+import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
+import type { CephQuery } from "../lab/support/ceph-connection.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 
 const four = ["n1", "n2", "n3", "n4"];
+
+async function monitorsOf(query: CephQuery): Promise<string[]> {
+  const { mons } = await query<{ mons: { name: string }[] }>("mon", "dump");
+  return mons.map(({ name }) => name).sort();
+}
 
 labSuite("members that come and go", () => {
   let lab: Lab;
@@ -18,22 +24,23 @@ labSuite("members that come and go", () => {
   let removed = "";
   /** Seats: voters by the members' own status, monitors by Ceph's map. */
   const seats = (node: string, names: readonly string[]): Promise<true> =>
-    lab.waitFor(
+    cluster.waitForCeph(
+      node,
       `voters and monitors on ${names.join(", ")}, seen from ${node}`,
-      async (note) => {
+      async (query, note) => {
         const { members, lease } = await lab.mesh(node);
         const voters = members.filter(({ voter }) => voter).map(({ name }) => name);
-        const monitors = await cluster.monitors(node);
+        const monitors = await monitorsOf(query);
         note({ voters, monitors, lease });
         return lease.quorum === "ok" && `${voters.sort()}` === `${names}` && `${monitors}` === `${names}`;
       },
-      minutes(4),
+      { ...minutes(4), everyMs: 500 },
     ) as Promise<true>;
   const text = "what must not be lost";
   const written = (node: string): Promise<string> => cluster.object(node, "data", "kept");
   const osdOf = async (node: string): Promise<number> => {
-    const disks = JSON.parse(await cluster.run("n1", "disk", "list", "--json")) as DiskList;
-    return disks.ConfiguredDisks.find(({ location }) => location === node)?.osd ?? -1;
+    const disks = (await lab.get("n1", "/1.0/disks")) as ConfiguredDisk[];
+    return disks.find(({ location }) => location === node)?.osd ?? -1;
   };
   const votersOf = async (node: string): Promise<string[]> =>
     (await lab.mesh(node)).members.filter(({ voter }) => voter).map(({ name }) => name);
@@ -144,16 +151,17 @@ labSuite("members that come and go", () => {
       minutes(3),
     );
     // The moment its OSD is up all is well, and then placement groups go back to it.
-    await lab.waitFor(
+    await cluster.waitForCeph(
+      holder,
       `${lost} to serve data again`,
-      async (note) => {
+      async (query, note) => {
         const of = ["pg", "ls-by-osd", `osd.${await osdOf(lost)}`];
-        const { pg_stats } = await cluster.cephJson<{ pg_stats: { state: string }[] }>(holder, ...of);
+        const { pg_stats } = await query<{ pg_stats: { state: string }[] }>(...of);
         const states = pg_stats.map(({ state }) => state);
         note(states);
         return states.length > 0 && states.every((state) => state === "active+clean");
       },
-      minutes(3),
+      { ...minutes(3), everyMs: 500 },
     );
     await seats(holder, rest);
     for (const name of ["grace.monitor", "grace.service"])
@@ -172,7 +180,7 @@ labSuite("members that come and go", () => {
           );
           return lists.every((list) => list.includes(`${name},`));
         },
-        minutes(1),
+        { ...minutes(1), everyMs: 1000 },
       ) as Promise<true>;
     await isCalled("attic");
     const taken = await cluster.cli("n2", "cluster", "rename", "n3", "attic");
@@ -213,13 +221,14 @@ labSuite("members that come and go", () => {
     await cluster.settled(holder);
     const { osds } = await cluster.cephJson<{ osds: { osd: number }[] }>(holder, "osd", "dump");
     expect(osds.map((one) => one.osd)).not.toContain(osd);
-    await lab.waitFor(
+    await cluster.waitForCeph(
+      holder,
       "its host bucket to be taken out of CRUSH",
-      async () => {
-        const { nodes } = await cluster.cephJson<{ nodes: { name: string }[] }>(holder, "osd", "tree");
+      async (query) => {
+        const { nodes } = await query<{ nodes: { name: string }[] }>("osd", "tree");
         return nodes.every(({ name }) => name !== leaver);
       },
-      minutes(2),
+      { ...minutes(2), everyMs: 500 },
     );
     await cluster.healthy(holder);
     expect(await written(holder)).toBe(text);
@@ -258,22 +267,23 @@ labSuite("members that come and go", () => {
       await lab.waitFor(
         `${node} to have the new key`,
         () => cluster.ceph(node, "auth", "get", "client.admin"),
-        minutes(1),
+        { ...minutes(1), everyMs: 1000 },
       );
       for (const key of (await monKeys(node)).match(/[A-Za-z0-9+/=]{40}/g) ?? [])
         expect(former).not.toContain(key);
     }
     // Two members want one seat: what two tolerate is nothing, and one says so.
-    const first = await lab.waitFor(
+    const first = await cluster.waitForCeph(
+      asked,
       "one vote and one monitor, on one of the two",
-      async (note) => {
+      async (query, note) => {
         const seen = await lab.mesh(asked);
         const voters = seen.members.filter(({ voter }) => voter).map(({ name }) => name);
-        const monitors = await cluster.monitors(asked);
+        const monitors = await monitorsOf(query);
         note({ voters, monitors });
         return `${voters}` === `${monitors}` && voters.length === 1 ? voters[0] : undefined;
       },
-      minutes(3),
+      { ...minutes(3), everyMs: 500 },
     );
     expect(left).toContain(first);
     await cluster.formed(left);

@@ -184,7 +184,7 @@ labSuite("three hosts with small disks and clocks of their own", () => {
         note(stderr);
         return exitCode === 0;
       },
-      minutes(2),
+      { ...minutes(2), everyMs: 1000 },
     );
     expect(await cluster.object("n5", "data", "clocks")).toBe("written while clocks were wrong");
   });
@@ -197,18 +197,21 @@ labSuite("three hosts with small disks and clocks of their own", () => {
           [node, `mon.${node}`] as const,
           [node, `mgr.${node}`] as const,
         ]);
-        const found = await Promise.all(daemons.map(([node, daemon]) => cluster.overrides(node, daemon)));
         const nice = trio.flatMap((node) =>
           lab
             .processes(node)
             .filter(({ args }) => /ceph-mgr$/.test(args[0] ?? ""))
             .map(({ pid }) => getPriority(pid)),
         );
-        note({ found, nice });
+        note({ nice });
+        // The priorities come first, because reading the overrides starts six processes.
+        if (nice.some((one) => one !== getPriority())) return false;
+        const found = await Promise.all(daemons.map(([node, daemon]) => cluster.overrides(node, daemon)));
+        note({ found });
         const timers = /^(paxos_|mon_tick|mon_election|mgr_tick|mgr_stats)/;
-        return found.flat().every((name) => !timers.test(name)) && nice.every((one) => one === getPriority());
+        return found.flat().every((name) => !timers.test(name));
       },
-      minutes(3),
+      { ...minutes(3), everyMs: 3000 },
     );
   });
 });

@@ -64,7 +64,7 @@ labSuite("OSDs that outlive their hosts", () => {
           (await cluster.cli("n3", "disk", "list")).exitCode === 0
         );
       },
-      minutes(3),
+      { ...minutes(3), everyMs: 1000 },
     );
     const said = JSON.parse(await cluster.run("n1", "disk", "adopt", "--target", "n3", "--format", "json"));
     expect(said.report).toEqual(before.map((disk) => ({ ...disk, report: "Success", error: "" })));
@@ -122,7 +122,7 @@ labSuite("OSDs that outlive their hosts", () => {
         const lists = await Promise.all(trio.map((node) => cluster.cli(node, "disk", "list")));
         return lists.every(({ exitCode }) => exitCode === 0);
       },
-      minutes(4),
+      { ...minutes(4), everyMs: 1000 },
     );
     for (const node of trio) await cluster.run(node, "disk", "adopt", "--without-monitors");
     await lab.waitFor(
@@ -134,7 +134,7 @@ labSuite("OSDs that outlive their hosts", () => {
         const failed = members.filter(({ presence }) => presence === "failed");
         return failed.length === 3 && plan.stdout.includes("build one monitor from the OSDs' cluster maps");
       },
-      minutes(2),
+      { ...minutes(2), everyMs: 1000 },
     );
     await cluster.run("n2", "cluster", "recover", "--monitors-from-osds", "--yes-i-really-mean-it");
     const { members } = await lab.mesh("n1");
@@ -154,7 +154,7 @@ labSuite("OSDs that outlive their hosts", () => {
         note({ setting });
         return key.trim() === alice.trim() && setting.trim() === "3";
       },
-      minutes(2),
+      { ...minutes(2), everyMs: 2000 },
     );
     rmSync(folder, { recursive: true });
   });

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { isRootless } from "../../scripts/lab/machine.ts";
 import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
+import type { CephQuery } from "../lab/support/ceph-connection.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { makeHealthy } from "../lab/support/healthy-trio.ts";
 import { Lab } from "../lab/support/lab.ts";
@@ -20,15 +21,18 @@ labSuite("OSDs on failing disks", () => {
     (await lab.get("n1", "/1.0/disks")) as ConfiguredDisk[];
   const shown = async (osd: number): Promise<ConfiguredDisk | undefined> =>
     (await disks()).find((disk) => disk.osd === osd);
-  const mapped = async (osd: number): Promise<{ up: number; in: number } | undefined> => {
+  const queryOnce: CephQuery = (...args) => cluster.cephJson("n1", ...args);
+  const mapped = async (osd: number, query = queryOnce): Promise<{ up: number; in: number } | undefined> => {
     type Dump = { osds: { osd: number; up: number; in: number }[] };
-    return (await cluster.cephJson<Dump>("n1", "osd", "dump")).osds.find((one) => one.osd === osd);
+    return (await query<Dump>("osd", "dump")).osds.find((one) => one.osd === osd);
   };
   const untilUp = (osd: number, up: 0 | 1): Promise<unknown> =>
-    lab.waitFor(`osd.${osd} to be ${up ? "up" : "down"}`, async () => (await mapped(osd))?.up === up, {
-      ...minutes(1.5),
-      everyMs: 1000,
-    });
+    cluster.waitForCeph(
+      "n1",
+      `osd.${osd} to be ${up ? "up" : "down"}`,
+      async (query) => (await mapped(osd, query))?.up === up,
+      { ...minutes(1.5), everyMs: 1000 },
+    );
 
   /** Repeats a failure whenever the OSD is up, until its node stops it. */
   const failUntilStopped = (osd: number, fail: () => Promise<void>): Promise<ConfiguredDisk> =>
@@ -90,17 +94,19 @@ labSuite("OSDs on failing disks", () => {
     expect((await cluster.cli("n3", "doctor")).stdout).toContain("crashed or stalled 4 times");
     await lab.kill("n2", "daemon");
     await lab.start("n2");
-    await lab.waitFor(
+    await cluster.waitForCeph(
+      "n1",
       "all placement groups to be clean without it",
-      async (note) => {
+      async (query, note) => {
         type Status = { pgmap: { pgs_by_state: { state_name: string }[] } };
-        const states = (await cluster.cephJson<Status>("n1", "status")).pgmap.pgs_by_state;
+        const states = (await query<Status>("status")).pgmap.pgs_by_state;
         note(states);
         return (
-          (await mapped(osd))?.in === 0 && states.every((one) => one.state_name.startsWith("active+clean"))
+          (await mapped(osd, query))?.in === 0 &&
+          states.every((one) => one.state_name.startsWith("active+clean"))
         );
       },
-      { ...minutes(2), everyMs: 2000 },
+      { ...minutes(2), everyMs: 1000 },
     );
     expect(await mapped(osd)).toMatchObject({ up: 0, in: 0 });
     expect(await cluster.object("n1", "data", "before")).toBe("written when all was well");

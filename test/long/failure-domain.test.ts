@@ -1,6 +1,7 @@
 // Zones become racks, the failure domain follows or is set, user rules stay, data stays readable. Real Ceph.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import type { CephQuery } from "../lab/support/ceph-connection.ts";
+import { defaultRuleOf, LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 
@@ -24,15 +25,16 @@ labSuite("zones and the failure domain of three hosts with a disk each", () => {
   });
 
   function domainIs(domain: string): Promise<void> {
-    return lab
-      .waitFor(
+    return cluster
+      .waitForCeph(
+        "n1",
         `the default rule over ${domain}`,
-        async (note) => {
-          const rule = await cluster.defaultRule("n1");
+        async (query, note) => {
+          const rule = await defaultRuleOf(query);
           note(rule);
           return rule.domain === domain;
         },
-        minutes(4),
+        { ...minutes(4), everyMs: 500 },
       )
       .then(() => undefined);
   }
@@ -41,9 +43,11 @@ labSuite("zones and the failure domain of three hosts with a disk each", () => {
     readonly nodes: readonly { id: number; name: string; type: string; children?: readonly number[] }[];
   }
 
+  const queryOnce: CephQuery = (...args) => cluster.cephJson("n1", ...args);
+
   /** Host → rack, and the racks that are there. */
-  async function places(): Promise<{ hosts: Record<string, string>; racks: string[] }> {
-    const { nodes } = await cluster.cephJson<Tree>("n1", "osd", "tree");
+  async function places(query = queryOnce): Promise<{ hosts: Record<string, string>; racks: string[] }> {
+    const { nodes } = await query<Tree>("osd", "tree");
     const parent = (id: number): string => nodes.find((one) => one.children?.includes(id))?.name ?? "";
     const hosts = nodes.filter(({ type }) => type === "host").map(({ id, name }) => [name, parent(id)]);
     return {
@@ -52,10 +56,8 @@ labSuite("zones and the failure domain of three hosts with a disk each", () => {
     };
   }
 
-  async function poolRule(pool: string): Promise<string> {
-    return (
-      (await cluster.ceph("n1", "osd", "pool", "get", pool, "crush_rule")).trim().split(" ").at(-1) ?? ""
-    );
+  async function poolRule(pool: string, query = queryOnce): Promise<string> {
+    return (await query<{ crush_rule: string }>("osd", "pool", "get", pool, "crush_rule")).crush_rule;
   }
 
   it("leave a user's rule and pool alone while zones become racks and the rule follows", async () => {
@@ -78,10 +80,11 @@ labSuite("zones and the failure domain of three hosts with a disk each", () => {
     expect(early.stderr).toMatch(/only 2 racks would have OSDs.*DOWNGRADE_UNCONFIRMED/);
     await domainIs("rack");
     expect((await places()).hosts).toEqual({ n1: "az.a", n2: "az.b", n3: "az.c" });
-    await lab.waitFor(
+    await cluster.waitForCeph(
+      "n1",
       "the pool on our rule to follow",
-      async () => (await poolRule("data")) === "microceph_auto_rack",
-      minutes(2),
+      async (query) => (await poolRule("data", query)) === "microceph_auto_rack",
+      { ...minutes(2), everyMs: 500 },
     );
     expect(await poolRule("users")).toBe("theirs");
     expect(await cluster.run("n3", "cluster", "zone", "list")).toMatch(/n2 .* b .* az\.b/);
@@ -113,14 +116,15 @@ labSuite("zones and the failure domain of three hosts with a disk each", () => {
 
   it("move a host to another zone, and take the empty rack away", async () => {
     await cluster.run("n3", "cluster", "zone", "set", "n1", "d");
-    await lab.waitFor(
+    await cluster.waitForCeph(
+      "n1",
       "n1 in az.d and no az.a",
-      async (note) => {
-        const now = await places();
+      async (query, note) => {
+        const now = await places(query);
         note(now);
         return now.hosts.n1 === "az.d" && !now.racks.includes("az.a");
       },
-      minutes(4),
+      { ...minutes(4), everyMs: 500 },
     );
     expect(await cluster.object("n2", "data", "note")).toBe("kept");
   });

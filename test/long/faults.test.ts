@@ -2,7 +2,8 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { JournalEntry } from "../../src/features/status/contract.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import type { CephQuery } from "../lab/support/ceph-connection.ts";
+import { defaultRuleOf, LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 
@@ -145,11 +146,12 @@ labSuite("three hosts with one disk each, and faults", () => {
     for (const node of trio) {
       expect(await cluster.run("n1", "disk", "add", "loop,1G,1", "--target", node)).toMatch(/Success/);
     }
-    await lab.waitFor(
+    await cluster.waitForCeph(
+      "n1",
       "copies on three hosts",
-      async (note) => {
-        const rule = await cluster.defaultRule("n1");
-        const size = (await cluster.ceph("n1", "config", "get", "mon", "osd_pool_default_size")).trim();
+      async (query, note) => {
+        const rule = await defaultRuleOf(query);
+        const size = String(await query("config", "get", "mon", "osd_pool_default_size"));
         note({ rule, size });
         return rule.name === "microceph_auto_host" && size === "3";
       },
@@ -194,6 +196,8 @@ labSuite("three hosts with one disk each, and faults", () => {
     await quorumLost(lonely);
     const { lease } = await lab.mesh(lonely);
     expect(lease.lastDecision).toEqual(before);
+    // While most voters still count as alive, the CLI assumes an election and shows no alarm.
+    for (const node of rest) await presence(lonely, node, ["suspect", "failed"]);
     const shown = await cluster.cli(lonely, "mesh", "status");
     expect(shown).toMatchObject({ exitCode: 0 });
     expect(shown.stdout).toMatch(/NO QUORUM/);
@@ -302,18 +306,20 @@ labSuite("three hosts with one disk each, and faults", () => {
 
   it("serve files again without waiting for a mount that a lost manager had not reported", async () => {
     await cluster.run("n1", "fs", "create", "files");
-    const ask = async (node: string, ...words: string[]) =>
-      JSON.parse(await cluster.ceph(node, ...words, "--format", "json"));
-    const server = async (node: string): Promise<string | undefined> =>
-      Object.values<{ name: string; state: string }>(
-        (await ask(node, "fs", "get", "files")).mdsmap.info,
-      ).find(({ state }) => state === "up:active")?.name;
-    const victim: string = (await ask("n1", "mgr", "dump")).active_name;
+    const server = async (query: CephQuery): Promise<string | undefined> => {
+      type FileSystem = { mdsmap: { info: Record<string, { name: string; state: string }> } };
+      const { mdsmap } = await query<FileSystem>("fs", "get", "files");
+      return Object.values(mdsmap.info).find(({ state }) => state === "up:active")?.name;
+    };
+    const { active_name: victim } = await cluster.cephJson<{ active_name: string }>("n1", "mgr", "dump");
     const [observer = ""] = others(trio, victim);
     await cluster.ceph("n1", "config", "set", `mds.${victim}`, "mds_join_fs", "files");
     // Longer than this test waits: only an eviction ends it.
     await cluster.ceph("n1", "config", "set", "mds", "mds_reconnect_timeout", "600");
-    await lab.waitFor(`${victim} to serve`, async () => (await server("n1")) === victim, minutes(2));
+    await cluster.waitForCeph("n1", `${victim} to serve`, async (query) => (await server(query)) === victim, {
+      ...minutes(2),
+      everyMs: 500,
+    });
     const mount = `import cephfs, os, rados
 ceph = rados.Rados(name="mgr.${victim}", conffile=os.environ["CEPH_CONF"])
 ceph.connect()
@@ -322,10 +328,11 @@ files.mount(filesystem_name=b"files")
 os._exit(0)`;
     await lab.run(victim, ["python3", "-c", mount], minutes(1));
     await lab.cut(victim);
-    await lab.waitFor(
+    await cluster.waitForCeph(
+      observer,
       "another to serve",
-      async () => ((await server(observer)) ?? victim) !== victim,
-      minutes(2),
+      async (query) => ((await server(query)) ?? victim) !== victim,
+      { ...minutes(2), everyMs: 500 },
     );
     await lab.heal(victim);
     await cluster.formed([...trio, "n4"]);
