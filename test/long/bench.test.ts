@@ -73,13 +73,14 @@ labSuite("the benchmark", () => {
     });
 
     it("has doctor name the slow disk from Ceph's own figures", async ({ annotate }) => {
-      await lab.waitFor(
+      await cluster.waitForCeph(
+        "n3",
         "the condition DISK_SLOW",
-        async (note) => {
-          note(await cluster.ceph("n3", "osd", "perf"));
+        async (query, note) => {
+          note(await query("osd", "perf"));
           return (await lab.cephStatus("n3")).conditions.some(({ code }) => code === "DISK_SLOW");
         },
-        { ...minutes(6), everyMs: 10_000 },
+        { ...minutes(6), everyMs: 2000 },
       );
       const text = await cluster.run("n3", "doctor");
       await annotate(text);

@@ -65,10 +65,14 @@ kernelSuite("a client with a stock kernel", () => {
     await workload.measure("move of a monitor", async () => {
       await cluster.run("n4", "disable", "mon", "--target", from);
       const expected = [...trio.filter((name) => name !== from), "n4"].join();
-      await lab.waitFor(
+      await cluster.waitForCeph(
+        "n4",
         `monitors on ${expected}`,
-        async () => (await cluster.monitors("n4")).join() === expected,
-        minutes(4),
+        async (query) => {
+          const { mons } = await query<{ mons: { name: string }[] }>("mon", "dump");
+          return `${mons.map(({ name }) => name).sort()}` === expected;
+        },
+        { ...minutes(4), everyMs: 1000 },
       );
       await cluster.healthy("n4");
     });

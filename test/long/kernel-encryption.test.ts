@@ -1,4 +1,5 @@
 // A stock Debian 13 kernel uses RBD and CephFS in the default encryption mode, and then in strict mode.
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { DebianMachine } from "../../scripts/vm/debian-machine.ts";
@@ -28,7 +29,7 @@ kernelSuite("a kernel client and network encryption", () => {
     const capture = lab.run("n1", ["python3", counter, text, "sh", "-c", untilDone], minutes(3));
     await lab.waitFor(
       "the capture to start",
-      async () => (await lab.exec("n1", ["ls", "/run/capturing"])).exitCode === 0,
+      async () => existsSync(`/proc/${lab.hosts.node("n1").holder}/root/run/capturing`),
       minutes(1),
     );
     try {

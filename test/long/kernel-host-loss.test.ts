@@ -27,7 +27,7 @@ kernelSuite("kernel clients when a host loses power", () => {
         note(hosts);
         return hosts.length === 1 ? hosts[0] : undefined;
       },
-      minutes(2),
+      { ...minutes(2), everyMs: 1000 },
     );
   }
 

@@ -87,7 +87,7 @@ describe.skipIf(reason !== undefined)(`a lab without root${reason ? ` (skipped: 
     await on("microceph", "cluster", "bootstrap");
     expect(await on("microceph", "disk", "add", "loop,1G,3")).toMatch(/Success/);
     const health = () => on("ceph", "--connect-timeout", "20", "health");
-    await expect.poll(health, { timeout: 180_000, interval: 500 }).toBe("HEALTH_OK\n");
+    await expect.poll(health, { timeout: 180_000, interval: 1000 }).toBe("HEALTH_OK\n");
     expect(JSON.parse(await on("ceph", "osd", "stat", "--format", "json"))).toMatchObject({
       num_up_osds: 3,
       num_in_osds: 3,

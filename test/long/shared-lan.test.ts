@@ -65,7 +65,7 @@ labSuite("a new cluster on a shared network", () => {
     await cluster.ceph("n1", "config", "set", "mgr", "mgr/prometheus/server_addr", "0.0.0.0");
     await cluster.run("n1", "enable", "dashboard");
     expect(await listeners(8443)).toBe(`${address}:8443\n`);
-    await expect.poll(() => listeners(9283), { timeout: 60_000, interval: 500 }).toBe("0.0.0.0:9283\n");
+    await expect.poll(() => listeners(9283), { timeout: 60_000, interval: 1000 }).toBe("0.0.0.0:9283\n");
     await cluster.run("n1", "disable", "dashboard");
     await cluster.run("n1", "disable", "prometheus");
   });

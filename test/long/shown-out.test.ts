@@ -70,7 +70,7 @@ labSuite("a member that is removed for cause", () => {
         note([stdout, stderr]);
         return stdout.trim() === voters.join(",");
       },
-      minutes(1),
+      { ...minutes(1), everyMs: 1000 },
     );
     const refused = await cluster.cli(plain, "enable", "mon");
     expect([refused.exitCode, refused.stderr]).toEqual([4, expect.stringContaining("[WISH_CONFLICT]")]);

@@ -73,7 +73,12 @@ labSuite("a shutdown of the whole cluster", () => {
     await expect.poll(() => conditions("n2"), patiently).toMatch(/CLUSTER_STARTING .*: n1\./);
     expect(await hasNoout()).toBe(true);
     await lab.start("n1");
-    await expect.poll(hasNoout, patiently).toBe(false);
+    await cluster.waitForCeph(
+      "n2",
+      "noout to be cleared",
+      async (query) => !(await query<{ flags: string }>("osd", "dump")).flags.includes("noout"),
+      { ...minutes(3), everyMs: 500 },
+    );
     await cluster.healthy("n1");
     expect(await inMaintenance()).toEqual([]);
     expect(await cluster.object("n1", "data", "kept")).toBe(text);

@@ -56,7 +56,7 @@ labSuite("members that were shut down for good", () => {
     for (const command of [["status"], ["pool", "list"]]) {
       // The node learns of its removal a moment before it has stopped acting as a member.
       await expect
-        .poll(async () => (await cluster.cli("n2", ...command)).stderr, { timeout: 60_000, interval: 500 })
+        .poll(async () => (await cluster.cli("n2", ...command)).stderr, { timeout: 60_000, interval: 1_000 })
         .toContain("This node was removed from its cluster");
     }
   });

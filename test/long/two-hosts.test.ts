@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { labConfig } from "../../scripts/lab/node-daemon.ts";
 import type { ConversionPlan, PoolRow } from "../../src/features/pools/contract.ts";
 import { CheckedData, completedWrites } from "../lab/support/checked-data.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { defaultRuleOf, LabCluster, minutes } from "../lab/support/cluster.ts";
 import { trio } from "../lab/support/healthy-trio.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
@@ -163,9 +163,16 @@ labSuite("three hosts that get their disks one after another", () => {
 
     await addDisks("n3", 2);
     await expect.poll(layouts, patiently).toEqual({ ".mgr": byHost, early: byHost });
-    await expect
-      .poll(async () => (await cluster.defaultRule("n1")).name, patiently)
-      .toBe("microceph_auto_host");
+    await cluster.waitForCeph(
+      "n1",
+      "new pools to get the rule microceph_auto_host",
+      async (query, note) => {
+        const { name } = await defaultRuleOf(query);
+        note(name);
+        return name === "microceph_auto_host";
+      },
+      { deadlineMs: patiently.timeout, everyMs: patiently.interval },
+    );
     expect(await cluster.ceph("n1", "config", "dump")).not.toMatch(/osd_pool_default_size|subtree_level/);
     await cluster.healthy("n1", minutes(2));
     expect(await cluster.object("n3", "early", "note")).toBe("kept");

@@ -30,6 +30,7 @@ labSuite("a cluster on its way between one monitor and three", () => {
     await lab.heal(node);
     await lab.start(node);
   };
+  const planOf = (node: string): Promise<unknown> => lab.get(node, "/1.0/plan").catch(String);
   /** The monitors in the order of their ranks, once there are so many and all are in quorum. */
   const quorumOf = (node: string, count: number): Promise<string[]> =>
     lab.waitFor(
@@ -42,7 +43,7 @@ labSuite("a cluster on its way between one monitor and three", () => {
           `mon.${node}`,
           "mon_status",
         );
-        note([quorum, monmap.mons.map(({ name }) => name), await cluster.run(node, "plan")]);
+        note([quorum, monmap.mons.map(({ name }) => name), await planOf(node)]);
         return quorum.length === count && monmap.mons.length === count && monmap.mons.map(({ name }) => name);
       },
       slowly,
@@ -120,7 +121,7 @@ labSuite("a cluster on its way between one monitor and three", () => {
       "the peon to continue or to refuse",
       async (note) => {
         const last = (await cluster.journal(peon)).findLast(({ kind }) => kind === "ceph.mon-out");
-        note([last, await cluster.run(peon, "plan")]);
+        note([last, await planOf(peon)]);
         return JSON.stringify(last) !== before && last?.state !== "open" && last;
       },
       slowly,

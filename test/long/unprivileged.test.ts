@@ -35,7 +35,8 @@ labSuite("daemons that ran as root", () => {
   const nfs = (path: string): string => `'nfs://127.0.0.1${path}?version=4'`;
   const pids = (): Promise<number[]> => Promise.all(units.map((unit) => pidOf(lab, "n1", unit)));
   // After a power cut, the NFS gateway waits 90 s for its former clients.
-  const poll = { timeout: minutes(3).deadlineMs, interval: 500 };
+  const poll = { timeout: minutes(3).deadlineMs, interval: 1000 };
+  const slowly = { ...minutes(1), everyMs: 1000 };
 
   async function userOf(unit: string): Promise<string> {
     const status = readFileSync(`/proc/${await pidOf(lab, "n1", unit)}/status`, "utf8");
@@ -71,7 +72,10 @@ labSuite("daemons that ran as root", () => {
     await s3("photos", "-X PUT");
     await s3("photos/one", `-X PUT -H 'Content-Type: text/plain' --data '${text}'`);
     await sh(`printf '${text}' >/run/note`);
-    await lab.waitFor("NFS", () => sh(`timeout 20 nfs-cp /run/note ${nfs("/shared/note")}`), minutes(2));
+    await lab.waitFor("NFS", () => sh(`timeout 20 nfs-cp /run/note ${nfs("/shared/note")}`), {
+      ...slowly,
+      ...minutes(2),
+    });
   });
   afterEach(async ({ task }) => {
     if (task.result?.state !== "fail") return;
@@ -96,7 +100,7 @@ labSuite("daemons that ran as root", () => {
 
   it("change their user when they are restarted", async () => {
     for (const unit of ["mgr.n1", "rgw.n1", "osd.1"]) {
-      await lab.waitFor(unit, () => sh(`timeout 40 ceph orch daemon restart ${unit}`), minutes(1));
+      await lab.waitFor(unit, () => sh(`timeout 40 ceph orch daemon restart ${unit}`), slowly);
       await expect.poll(() => userOf(unit), poll).toBe(migrated[unit]);
     }
     await expectServing();
@@ -115,7 +119,7 @@ labSuite("daemons that ran as root", () => {
     await expect.poll(() => sh(`cat ${state}/logs/ceph.cluster.log`), poll).toContain("written without root");
     // The running NFS gateway reads a configuration that root has replaced.
     await run("nfs export create /later --fs files");
-    await lab.waitFor("the new export", () => sh(`timeout 20 nfs-ls ${nfs("/later")}`), minutes(1));
+    await lab.waitFor("the new export", () => sh(`timeout 20 nfs-ls ${nfs("/later")}`), slowly);
   });
 
   it("have access to their own files only", async () => {

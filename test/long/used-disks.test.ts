@@ -5,7 +5,7 @@ import type { DiskPlan } from "../../src/features/disks/contract.ts";
 import type { StatusReport } from "../../src/features/status/contract.ts";
 import { minutes } from "../lab/support/cluster.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
-import { UsedCluster } from "../lab/support/used-cluster.ts";
+import { UsedCluster, usageOf } from "../lab/support/used-cluster.ts";
 import { refusal, whileWriting } from "../lab/support/used-operations.ts";
 
 /** osd.1 to osd.3 are on n1, osd.4 and osd.5 on n2, and osd.6 and osd.7 on n3. */
@@ -68,14 +68,16 @@ labSuite("the disks of a used cluster", () => {
     await used.commands(...frozen.map((key) => ({ prefix: "osd set", key })));
     const { id } = ((await lab.api("n2", "DELETE", "/1.0/disks/1", {})).body as { metadata: Job }).metadata;
     const jobReports = (pattern: RegExp, wait = minutes(1)): Promise<boolean> =>
-      lab.waitFor(
+      cluster.waitForCeph(
+        "n1",
         `the job to report ${pattern}`,
-        async (note) => {
+        async (query, note) => {
           const job = JSON.stringify(await lab.get("n2", `/1.0/jobs/${id}`));
-          note({ job, groups: await used.commands({ prefix: "pg stat" }), usage: await used.usage() });
+          const { pgmap } = await query<{ pgmap: unknown }>("status");
+          note({ job, pgmap, usage: await usageOf(query) });
           return pattern.test(job);
         },
-        { ...wait, everyMs: 3000 },
+        { ...wait, everyMs: 1000 },
       );
     await jobReports(/ceph osd unset norebalance/);
     expect(await weightOf(1)).toBe(0);

@@ -178,10 +178,11 @@ export const crashOperations: Readonly<Record<string, CrashOperation>> = {
       }
     },
     end: async ({ lab, cluster }) => {
-      await lab.waitFor(
+      await cluster.waitForCeph(
+        "n1",
         "osd.1 to be out, and its directory gone",
-        async (note) => {
-          const numbers = await osdNumbers(cluster);
+        async (query, note) => {
+          const numbers = await query<number[]>("osd", "ls");
           const here = existsSync(join(lab.hosts.node("n1").files.state, "data", "osd", "ceph-1"));
           note({ numbers, here });
           return !numbers.includes(1) && !here;
@@ -212,10 +213,11 @@ export const crashOperations: Readonly<Record<string, CrashOperation>> = {
       }
     },
     end: async ({ lab, cluster }) => {
-      await lab.waitFor(
+      await cluster.waitForCeph(
+        "n1",
         "another osd.1 on the new disk",
-        async (note) => {
-          const uuid = await uuidOf(cluster, 1);
+        async (query, note) => {
+          const uuid = uuidIn(await query<OsdDump>("osd", "dump"), 1);
           const block = join(lab.hosts.node("n1").files.state, "data", "osd", "ceph-1", "block");
           const path = existsSync(block) ? readlinkSync(block) : "";
           note({ uuid, path });
@@ -275,7 +277,7 @@ export const crashOperations: Readonly<Record<string, CrashOperation>> = {
           note({ nodes, placed, stdout });
           return nodes.length === 1 && nodes[0]?.state === "placed" && /ListAllMyBuckets/.test(stdout);
         },
-        minutes(4),
+        { ...minutes(4), everyMs: 1000 },
       );
     },
     after: async ({ lab, cluster }) => {
@@ -379,7 +381,7 @@ export const crashOperations: Readonly<Record<string, CrashOperation>> = {
           note(plan);
           return plan.exitCode === 0 && plan.stdout.includes("build one monitor from the OSDs' cluster maps");
         },
-        minutes(2),
+        { ...minutes(2), everyMs: 1000 },
       );
     },
     victims: { builder: () => holder, host: () => others[0] ?? "" },
@@ -426,9 +428,16 @@ async function recoverHere({ lab }: Trial): Promise<void> {
   await lab.api(survivor, "POST", "/1.0/cluster/recovery", { lost: [holder, lost] }).catch(() => undefined);
 }
 
+interface OsdDump {
+  readonly osds: readonly { readonly osd: number; readonly uuid: string }[];
+}
+
+function uuidIn({ osds }: OsdDump, osd: number): string | undefined {
+  return osds.find((one) => one.osd === osd)?.uuid;
+}
+
 async function uuidOf(cluster: LabCluster, osd: number): Promise<string | undefined> {
-  const map = await cluster.cephJson<{ osds: { osd: number; uuid: string }[] }>("n1", "osd", "dump");
-  return map.osds.find((one) => one.osd === osd)?.uuid;
+  return uuidIn(await cluster.cephJson<OsdDump>("n1", "osd", "dump"), osd);
 }
 
 function osdNumbers(cluster: LabCluster): Promise<number[]> {

@@ -1,3 +1,4 @@
+import type { CephQuery } from "./ceph-connection.ts";
 import { type BackgroundWriter, CheckedData, type MonitorCommand, monitorCommands } from "./checked-data.ts";
 import { defaultRuleOf, LabCluster, minutes } from "./cluster.ts";
 import { Lab } from "./lab.ts";
@@ -50,6 +51,26 @@ const pools = [
 const poolSize = 3;
 /** Filling stops before any OSD passes this ratio, so the cluster starts well below Ceph's nearfull ratio. */
 const fullestAtStart = 0.78;
+
+interface OsdDf {
+  readonly nodes: readonly { readonly id: number; readonly kb: number; readonly kb_used: number }[];
+}
+
+function fillsIn({ nodes }: OsdDf): OsdFill[] {
+  return nodes
+    .map(({ id, kb, kb_used }) => ({
+      id,
+      sizeBytes: kb * 1024,
+      usedBytes: kb_used * 1024,
+      ratio: kb === 0 ? 0 : kb_used / kb,
+    }))
+    .sort((a, b) => a.id - b.id);
+}
+
+/** Like `UsedCluster.usage`, for use in `waitForCeph`. */
+export async function usageOf(query: CephQuery): Promise<OsdFill[]> {
+  return fillsIn(await query<OsdDf>("osd", "df"));
+}
 
 /**
  * A cluster that is in use: hosts of different sizes, two device classes, a replicated pool (`data`), a 2+1
@@ -110,15 +131,7 @@ export class UsedCluster {
 
   async usage(): Promise<OsdFill[]> {
     const [report] = await this.commands({ prefix: "osd df" });
-    const { nodes } = report as { nodes: { id: number; kb: number; kb_used: number }[] };
-    return nodes
-      .map(({ id, kb, kb_used }) => ({
-        id,
-        sizeBytes: kb * 1024,
-        usedBytes: kb_used * 1024,
-        ratio: kb === 0 ? 0 : kb_used / kb,
-      }))
-      .sort((a, b) => a.id - b.id);
+    return fillsIn(report as OsdDf);
   }
 
   /** Disks are added one at a time, so OSD IDs and therefore CRUSH's placement are the same in every run. */
@@ -180,13 +193,14 @@ export class UsedCluster {
         { prefix: "osd pool application enable", pool: name, app: "test" },
       ]),
     );
-    await this.lab.waitFor(
+    await this.cluster.waitForCeph(
+      this.#client,
       "all placement groups to be active and clean",
-      async (note) => {
-        const [stat] = await this.commands({ prefix: "pg stat" });
-        const { pg_summary } = stat as { pg_summary: { num_pg_by_state: { name: string; num: number }[] } };
-        note(pg_summary);
-        const clean = pg_summary.num_pg_by_state.find(({ name }) => name === "active+clean")?.num ?? 0;
+      async (query, note) => {
+        type Status = { pgmap: { pgs_by_state: { state_name: string; count: number }[] } };
+        const states = (await query<Status>("status")).pgmap.pgs_by_state;
+        note(states);
+        const clean = states.find(({ state_name }) => state_name === "active+clean")?.count ?? 0;
         return clean > pools.reduce((sum, { pgNum }) => sum + pgNum, 0);
       },
       { ...minutes(3), everyMs: 1000 },
@@ -208,9 +222,10 @@ export class UsedCluster {
     );
     const total = (osds: readonly OsdFill[]): number =>
       osds.reduce((sum, { usedBytes }) => sum + usedBytes, 0);
-    await this.lab.waitFor(
+    await this.cluster.waitForCeph(
+      this.#client,
       "the OSDs to report the new data",
-      async () => total(await this.usage()) >= total(before) + 0.99 * rawBytes,
+      async (query) => total(await usageOf(query)) >= total(before) + 0.99 * rawBytes,
       { ...minutes(1), everyMs: 1000 },
     );
     await this.cluster.healthy(this.#client);
