@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { checkout } from "../../scripts/lab/layout.ts";
+import type { FileSystemRow } from "../../src/features/file-systems/contract.ts";
 import { grafanaDashboard } from "../../src/features/monitoring/grafana-dashboard.ts";
 import type { PanelReport } from "../../src/features/panels/contract.ts";
 import type { UpgradePlan, UpgradeReply } from "../../src/features/upgrade/contract.ts";
@@ -22,6 +23,8 @@ labSuite("a cluster in operation", () => {
   const text = "what must not be lost";
   /** Pids of Ceph's daemons by their units, on all nodes. */
   const pids = (): Map<string, number> => new Map(three.flatMap((node) => [...cluster.daemons(node)]));
+  const fileSystem = async (): Promise<FileSystemRow | undefined> =>
+    ((await lab.get("n3", "/1.0/file-systems")) as FileSystemRow[])[0];
 
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), "microceph-operations-"));
@@ -59,7 +62,7 @@ labSuite("a cluster in operation", () => {
         note([known, [...running.keys()]]);
         return `${known}` === `${[...running.keys()].sort()}` && known.length === 12 ? running : undefined;
       },
-      minutes(3),
+      { ...minutes(3), everyMs: 1000 },
     );
     const kinds = [...before.keys()].map((unit) => unit.split(".")[0]);
     expect(kinds.filter((kind) => kind === "osd")).toHaveLength(3);
@@ -167,11 +170,11 @@ labSuite("a cluster in operation", () => {
     await lab.waitFor(
       "a metadata server to serve it",
       async (note) => {
-        const rows = JSON.parse(await cluster.run("n3", "fs", "list", "--format", "json"));
-        note(rows);
-        return rows[0]?.active.length === 1 && rows[0]?.standby === 2;
+        const now = await fileSystem();
+        note(now);
+        return now?.active.length === 1 && now.standby === 2;
       },
-      minutes(2),
+      { ...minutes(2), everyMs: 1000 },
     );
     const mount = join(folder, "mounted");
     const mounted = (words: string): string =>
@@ -196,26 +199,25 @@ labSuite("a cluster in operation", () => {
 
   /** The metadata server that serves is taken away: another takes over, and it comes back when it is asked for. */
   async function withoutMds(read: () => Promise<string>): Promise<void> {
-    const served = async (): Promise<{ active: string[]; standby: number }> =>
-      JSON.parse(await cluster.run("n3", "fs", "list", "--format", "json"))[0];
-    const before = (await served()).active[0] ?? "";
+    const listed: FileSystemRow[] = JSON.parse(await cluster.run("n3", "fs", "list", "--format", "json"));
+    const before = listed[0]?.active[0] ?? "";
     const hasMds = (): boolean => cluster.daemons(before).has(`mds.${before}`);
     await cluster.run("n1", "disable", "mds", "--target", before);
     await lab.waitFor(
       `another than ${before} to serve`,
       async (note) => {
-        const now = await served();
+        const now = await fileSystem();
         note(now);
-        return !hasMds() && now.active.length === 1 && now.active[0] !== before && now.standby === 1;
+        return !hasMds() && now?.active.length === 1 && now.active[0] !== before && now.standby === 1;
       },
-      minutes(5),
+      { ...minutes(5), everyMs: 1000 },
     );
     expect(await read()).toBe(`${text}\n`);
     await cluster.run("n2", "enable", "mds", "--target", before);
     await lab.waitFor(
       `two to stand by, one of them on ${before}`,
-      async () => hasMds() && (await served()).standby === 2,
-      minutes(5),
+      async () => hasMds() && (await fileSystem())?.standby === 2,
+      { ...minutes(5), everyMs: 1000 },
     );
   }
 
@@ -251,7 +253,7 @@ labSuite("a cluster in operation", () => {
           const attempt = await lab.exec("n3", words, minutes(3));
           return /Failed to mount.*NFS4ERR_DELAY/.test(attempt.stderr) ? undefined : attempt;
         },
-        minutes(3),
+        { ...minutes(3), everyMs: 1000 },
       );
       expect(result, result.stderr).toMatchObject({ exitCode: 0 });
       return result.stdout;
@@ -272,7 +274,7 @@ labSuite("a cluster in operation", () => {
           note(stderr);
           return stderr.includes(word);
         },
-        minutes(2),
+        { ...minutes(2), everyMs: 1000 },
       );
     for (const node of ["n1", "n2"]) await refusedBy(node, "/read/x", "NFS4ERR_ROFS");
     expect(await byClient(["nfs-cat", url("n1", "/read/a/by-nfs")])).toBe(`${text}\n`);
@@ -291,7 +293,7 @@ labSuite("a cluster in operation", () => {
       "the export to take a file",
       async () =>
         (await lab.exec("n3", ["nfs-cp", source, url("n2", "/later/file")], minutes(2))).exitCode === 0,
-      minutes(2),
+      { ...minutes(2), everyMs: 1000 },
     );
     await cluster.run("n3", "nfs", "export", "remove", "/later");
 
@@ -354,7 +356,7 @@ labSuite("a cluster in operation", () => {
           note(said);
           return answer.test(said) ? said : undefined;
         },
-        minutes(6),
+        { ...minutes(6), everyMs: 1000 },
       );
     const server = (await until(/^ok /, "one", "open", "/shared/locked")).slice("ok ".length);
     const host = ranks().get(server) ?? "";
@@ -375,7 +377,7 @@ labSuite("a cluster in operation", () => {
     await until(/^ok /, "two", "open", "/shared/locked");
     expect(await client("two", "lock")).toBe("DENIED");
 
-    await lab.exec(host, ["ip", "addr", "del", `${vip}/24`, "dev", "eth0"]);
+    await lab.exec(host, ["ip", "addr", "del", `${vip}/32`, "dev", "eth0"]);
     await lab.heal(host);
     await lab.start(host);
     await lab.waitFor(
@@ -386,7 +388,7 @@ labSuite("a cluster in operation", () => {
         note([...ranks(), left]);
         return ![...ranks().values()].includes(host) && left === "";
       },
-      minutes(3),
+      { ...minutes(3), everyMs: 1000 },
     );
     expect(await client("one", "write", `${text} still`)).toBe("ok");
     await until(/^ok /, "three", "open", "/shared/locked");
@@ -419,7 +421,7 @@ labSuite("a cluster in operation", () => {
         note(used);
         return used === "5";
       },
-      minutes(1),
+      { ...minutes(1), everyMs: 1000 },
     );
     expect(await cluster.run("n1", "cluster", "config", "get", "osd_max_backfills")).toMatch(
       /^osd_max_backfills = 5 \(osd\)\ndefault: 1\n/,
@@ -471,7 +473,7 @@ labSuite("a cluster in operation", () => {
         note(seen);
         return `${seen}` === "true,false,true";
       },
-      minutes(1),
+      { ...minutes(1), everyMs: 1000 },
     );
     await cluster.run("n3", "log", "set-level", "debug");
     await lab.kill("n3", "daemon");
@@ -480,7 +482,10 @@ labSuite("a cluster in operation", () => {
     expect((await cluster.run("n3", "log", "get-level")).trim()).toBe("5");
     expect(await told("n3")).toBe("true");
     await cluster.run("n3", "client", "config", "reset", "rbd_cache", "--yes-i-really-mean-it");
-    await lab.waitFor("the others to be told nothing", async () => (await told("n1")) === "", minutes(1));
+    await lab.waitFor("the others to be told nothing", async () => (await told("n1")) === "", {
+      ...minutes(1),
+      everyMs: 1000,
+    });
     expect(await told("n2")).toBe("false");
   });
 
@@ -527,13 +532,13 @@ scrape_configs:
   - { job_name: microceph, metrics_path: /metrics.txt, static_configs: [{ targets: ["127.0.0.1:9191"] }] }
 `,
     );
-    const agent = script(`exec timeout 240 python3 -m http.server -b 127.0.0.1 -d ${folder} 9191 2>&1`).catch(
-      () => "",
-    );
-    const scraper = script(
-      `exec timeout 240 prometheus --config.file=${folder}/prometheus.yml --storage.tsdb.path=${folder}/figures \\
+    const server = (command: string): Promise<string> =>
+      lab.run("n3", ["sh", "-ec", `exec ${command}`], minutes(10)).catch(() => "");
+    const agent = server(`python3 -m http.server -b 127.0.0.1 -d ${folder} 9191 2>&1`);
+    const scraper = server(
+      `prometheus --config.file=${folder}/prometheus.yml --storage.tsdb.path=${folder}/figures \\
          --web.listen-address=127.0.0.1:9190 --log.level=error 2>${folder}/prometheus.log`,
-    ).catch(() => "");
+    );
     /** How many OSDs Prometheus knows to be up, by what it scraped in the last seconds. */
     const scraped = async (): Promise<string> => {
       const answer = await script(
@@ -549,7 +554,7 @@ scrape_configs:
           note(dom.slice(-500));
           return dom.includes("<cd-login") && dom.includes('name="password"');
         },
-        minutes(3),
+        { ...minutes(3), everyMs: 1000 },
       );
       await lab.waitFor(
         "the user to be let in",
@@ -558,7 +563,7 @@ scrape_configs:
           note(said);
           return said.includes('"token"');
         },
-        minutes(2),
+        { ...minutes(2), everyMs: 1000 },
       );
       await lab.waitFor(
         "Prometheus to have fresh figures of three OSDs",
@@ -567,7 +572,7 @@ scrape_configs:
           note(said);
           return said === "3";
         },
-        minutes(3),
+        { ...minutes(3), everyMs: 1000 },
       );
     };
     await served();
@@ -593,7 +598,7 @@ scrape_configs:
         note(empty);
         return empty.length === 0;
       },
-      minutes(1),
+      { ...minutes(1), everyMs: 1000 },
     );
     const active = (await cluster.cephJson<{ active_name: string }>("n1", "mgr", "dump")).active_name;
     for (const { pid, args } of lab.processes(active))
