@@ -96,10 +96,12 @@ for (const release of ["20", "18"] as const) {
       await ceph("orch restart mds.microceph");
       await done("cluster.restart");
       expect(cluster.daemons("n1").get("mds.n1")).not.toBe(before);
+      const osds = [...cluster.daemons("n1")].filter(([name]) => name.startsWith("osd."));
       await ceph("orch restart osd");
-      expect(
-        await cluster.run("n1", "jobs", "cancel", (await lastJob("cluster.restart"))?.id ?? ""),
-      ).toContain("stopped before restarting osd.");
+      await cluster.run("n1", "jobs", "cancel", (await lastJob("cluster.restart"))?.id ?? "");
+      expect(await lastJob("cluster.restart")).toMatchObject({ error: { code: "CANCELLED" } });
+      const untouched = osds.filter(([name, pid]) => cluster.daemons("n1").get(name) === pid);
+      expect(untouched).not.toEqual([]);
     });
 
     it("makes a volume, an NFS cluster and exports", async () => {
