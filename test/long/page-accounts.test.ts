@@ -65,7 +65,7 @@ labSuite("accounts of the web page", () => {
     return new X509Certificate(await lab.run(desktop, ["sh", "-c", script])).fingerprint256;
   };
   const soon = <T>(look: () => Promise<T>): ReturnType<typeof expect.poll<T>> =>
-    expect.poll(look, { timeout: 40_000, interval: 500 });
+    expect.poll(look, { timeout: 40_000, interval: 1000 });
 
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), "microceph-accounts-"));

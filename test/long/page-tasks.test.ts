@@ -8,7 +8,7 @@ import { passwordOf, SmbClient } from "../lab/support/smb-client.ts";
 import { WebPage } from "../lab/support/web-page.ts";
 
 const markup = "<img src=x>";
-const patiently = { timeout: 60_000, interval: 500 };
+const patiently = { timeout: 60_000, interval: 1000 };
 
 rootSuite("routine tasks on the web page", "block devices", () => {
   let lab: Lab;

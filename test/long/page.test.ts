@@ -13,7 +13,7 @@ const three = ["n1", "n2", "n3"];
 const client = "n9";
 const healthy = "The cluster is healthy: 3 nodes and 3 disks are working.";
 const longMs = minutes(2).deadlineMs;
-const patiently = { timeout: longMs, interval: 500 };
+const patiently = { timeout: longMs, interval: 1000 };
 
 rootSuite("a year on the web page", "block devices", () => {
   let lab: Lab;
@@ -91,7 +91,7 @@ rootSuite("a year on the web page", "block devices", () => {
     await web.fill({ Name: "chat", Address: receiver.url });
     await web.submit();
     await web.button("Test chat").click();
-    await expect.poll(() => receiver.seen.length, patiently).toBeGreaterThan(0);
+    await expect.poll(() => receiver.seen.map(({ event }) => event), patiently).toContain("test");
   });
 
   it("restores a deleted file", async () => {
