@@ -24,7 +24,9 @@ labSuite("two sites", () => {
     folder = await mkdtemp(join(tmpdir(), "microceph-sites-"));
     // What else is left out of the managers for the sake of their start is needed here.
     const config = join(import.meta.dirname, "../../scripts/lab/ceph-extra.conf");
-    await writeFile(join(folder, "ceph.conf"), (await readFile(config, "utf8")).replace(/\bmirroring,/, ""));
+    const settings = (await readFile(config, "utf8")).replace(/\bmirroring,/, "");
+    // By default, cephfs-mirror scans for new snapshots every ten seconds.
+    await writeFile(join(folder, "ceph.conf"), `${settings}cephfs mirror directory scan interval = 1\n`);
     process.env.MICROCEPH_LAB_CEPH_CONFIG = join(folder, "ceph.conf");
     lab = await Lab.up("sites", { nodes: 2, admission: "closed" });
     cluster = new LabCluster(lab);
@@ -151,7 +153,7 @@ labSuite("two sites", () => {
           note(one);
           return one?.folders.some(({ path, last_snapshot }) => path === "/a" && last_snapshot === snapshot);
         },
-        minutes(4),
+        { ...minutes(4), everyMs: 1000 },
       );
     await progress("one");
     expect(await mounted("n2", "cat a/b/file; ls a/.snap")).toBe("first\none\n");
@@ -196,7 +198,7 @@ labSuite("two sites", () => {
     expect((await mirrored.state("n1", "images/one"))?.[0]).toBe(true);
     await mirrored.write("n1", "images/one");
     await lab.start("n2");
-    await cluster.healthy("n2").catch(() => undefined);
+    await cluster.healthy("n2", minutes(1)).catch(() => undefined);
     await cluster.run("n2", "replication", "demote", "rbd", "--remote", "simple");
     await refused("n2", 4, "[DATA_LOSS_UNCONFIRMED]", "replication", "resync", "rbd", "images");
     await cluster.run("n2", "replication", "resync", "rbd", "images", "--yes-i-really-mean-it");
@@ -221,7 +223,7 @@ labSuite("two sites", () => {
             images.every(({ is_primary, state }) => is_primary && state === "up+stopped")
           );
         },
-        minutes(4),
+        { ...minutes(4), everyMs: 2000 },
       );
     // A forced promotion can blocklist the daemon, which needs the other site to start again.
     await reportsPrimaries();

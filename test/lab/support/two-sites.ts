@@ -61,15 +61,17 @@ export class MirroredImages {
 
   /** Waits until the other site has everything that was written on `from`, and returns the image's digest. */
   copied(from: Site, image: string): Promise<string> {
+    let wanted: string | undefined;
     return this.#cluster.lab.waitFor(
       `${image} to be the same on both sites`,
       async (note) => {
-        const wanted = await this.digest(from, image);
+        wanted ??= await this.digest(from, image);
         const found = await this.digest(otherSite(from), image).catch(String);
+        if (found === wanted) return found;
         note({ wanted, found, state: await this.state(otherSite(from), image) });
-        return found === wanted && found;
+        return undefined;
       },
-      { ...minutes(4), everyMs: 1000 },
+      { ...minutes(4), everyMs: 2000 },
     );
   }
 }
