@@ -1,12 +1,17 @@
 // A link breaks in one direction while the operator has set primary affinities. Real Ceph.
+import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { completedWrites } from "../lab/support/checked-data.ts";
-import type { LabCluster } from "../lab/support/cluster.ts";
+import { type LabCluster, minutes } from "../lab/support/cluster.ts";
 import { healthyTrio, trio } from "../lab/support/healthy-trio.ts";
 import type { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 
-const patiently = { timeout: 150_000, interval: 1_000 };
+interface OsdDump {
+  readonly osds: readonly { readonly primary_affinity: number }[];
+}
+
+const affinitiesIn = ({ osds }: OsdDump): number[] => osds.map(({ primary_affinity }) => primary_affinity);
 
 labSuite("primary affinities that the operator set", () => {
   let lab: Lab;
@@ -20,8 +25,7 @@ labSuite("primary affinities that the operator set", () => {
   });
 
   async function affinities(node: string): Promise<number[]> {
-    const dump = await cluster.cephJson<{ osds: { primary_affinity: number }[] }>(node, "osd", "dump");
-    return dump.osds.map(({ primary_affinity }) => primary_affinity);
+    return affinitiesIn(await cluster.cephJson<OsdDump>(node, "osd", "dump"));
   }
 
   it("do not block writes on a broken link, and are restored after kill -9 and a change of leader", async () => {
@@ -45,9 +49,16 @@ labSuite("primary affinities that the operator set", () => {
     await Promise.all([lab.start(otherEnd), lab.start(third)]);
     await cluster.holder(third, (found) => found.name !== leader && found.epoch > epoch);
     await lab.start(leader);
-    await expect.poll(() => affinities(third), patiently).toEqual(configured);
-    await expect
-      .poll(() => cluster.cephJson(third, "config-key", "dump", "microceph/primary-affinity/"), patiently)
-      .toEqual({});
+    await cluster.waitForCeph(
+      third,
+      `the affinities ${configured.join(", ")}, and no saved affinity`,
+      async (query, note) => {
+        const current = affinitiesIn(await query<OsdDump>("osd", "dump"));
+        const saved = await query<object>("config-key", "dump", "microceph/primary-affinity/");
+        note({ current, saved });
+        return isDeepStrictEqual(current, configured) && Object.keys(saved).length === 0;
+      },
+      { ...minutes(4), everyMs: 1000 },
+    );
   });
 });

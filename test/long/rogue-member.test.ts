@@ -20,7 +20,7 @@ import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 import { meshRequest, visitHost } from "../lab/support/visit.ts";
 
-const soon = { timeout: 60_000, interval: 500 };
+const soon = { timeout: 60_000, interval: 1000 };
 const refusal = (words: string) => ({ error: { message: expect.stringContaining(words) } });
 
 labSuite("a member that asks for more than it may", () => {

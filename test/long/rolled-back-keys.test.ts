@@ -141,7 +141,7 @@ labSuite("the keys after a rollback", () => {
     const keyring = await lab.waitFor(
       "n4 to get the admin key",
       () => lab.run("n4", ["sh", "-c", "cat /var/lib/microceph/conf/*.keyring"]),
-      { ...minutes(1), everyMs: 500 },
+      { ...minutes(1), everyMs: 1000 },
     );
     expect(keyring).toContain((await adminKey()).trim());
   });

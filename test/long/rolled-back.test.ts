@@ -20,17 +20,15 @@ labSuite("a monitor's host that is rolled back", () => {
   const monitorStores = (): string[] => readdirSync(join(lab.hosts.node("n1").files.state, "data", "mon"));
 
   async function placementGroupsClean(): Promise<void> {
-    await lab.waitFor(
+    await cluster.waitForCeph(
+      "n1",
       "every placement group to be active and clean",
-      async (note) => {
-        const { pgmap } = await cluster.cephJson<{ pgmap: { pgs_by_state: { state_name: string }[] } }>(
-          "n1",
-          "status",
-        );
+      async (query, note) => {
+        const { pgmap } = await query<{ pgmap: { pgs_by_state: { state_name: string }[] } }>("status");
         note(pgmap);
         return pgmap.pgs_by_state.map(({ state_name }) => state_name).join() === "active+clean";
       },
-      { ...minutes(2), everyMs: 3_000 },
+      { ...minutes(2), everyMs: 1_000 },
     );
   }
 

@@ -103,13 +103,16 @@ export function gatewayHandover(
     const [key] = JSON.parse(await run("s3 user create alice --format json")).keys;
     s3Credentials = `${key.access_key}:${key.secret_key}`;
     await allDeployed("n1");
-    await lab.waitFor("S3 at the virtual IP", () => s3("n1", "photos", "-X", "PUT"), minutes(2));
+    await lab.waitFor("S3 at the virtual IP", () => s3("n1", "photos", "-X", "PUT"), {
+      ...minutes(2),
+      everyMs: 1000,
+    });
     await s3("n1", "photos/one", "-X", "PUT", "-H", "Content-Type: text/plain", "--data", text);
     await lab.run("n1", ["tee", "/run/note"], { input: text });
     await lab.waitFor(
       "NFS at the virtual IP",
       () => lab.run("n1", ["nfs-cp", "/run/note", nfsUrl("/shared/note")], minutes(1)),
-      minutes(3),
+      { ...minutes(3), everyMs: 1000 },
     );
     await cluster.settled("n1");
   });
@@ -154,7 +157,10 @@ export function gatewayHandover(
 
     // A new export reaches the running gateways only after the current version has reconciled them.
     await cluster.run("n2", "nfs", "export", "create", "/later", "--fs", "files");
-    await lab.waitFor("the new export", () => lab.run("n3", ["nfs-ls", nfsUrl("/later")]), minutes(2));
+    await lab.waitFor("the new export", () => lab.run("n3", ["nfs-ls", nfsUrl("/later")]), {
+      ...minutes(2),
+      everyMs: 1000,
+    });
     const { open, planned } = JSON.parse(await cluster.run("n1", "plan", "--format", "json"));
     expect(planned.map(({ subject }: { subject: string }) => subject)).toEqual(
       expect.arrayContaining(services),
@@ -172,7 +178,10 @@ export function gatewayHandover(
     // A lab host keeps its network stack when its processes are killed, so its cable is pulled too.
     await lab.cut(lost);
     await lab.kill(lost, "all");
-    const read = await lab.waitFor("S3 at the virtual IP", () => s3(survivor, "photos/one"), minutes(3));
+    const read = await lab.waitFor("S3 at the virtual IP", () => s3(survivor, "photos/one"), {
+      ...minutes(3),
+      everyMs: 1000,
+    });
     expect(read).toBe(text);
 
     await lab.exec(lost, ["ip", "address", "del", `${vip}/32`, "dev", "eth0"]);
@@ -186,7 +195,12 @@ export function gatewayHandover(
     await cluster.formed(trio);
     await allDeployed(lost);
     expect((await Promise.all(trio.map(hasVip))).filter(Boolean)).toHaveLength(1);
-    expect(await lab.waitFor("S3 on the returned host", () => s3(lost, "photos/one"), minutes(1))).toBe(text);
+    expect(
+      await lab.waitFor("S3 on the returned host", () => s3(lost, "photos/one"), {
+        ...minutes(1),
+        everyMs: 1000,
+      }),
+    ).toBe(text);
   }
 
   return { takeOver, loseHost };

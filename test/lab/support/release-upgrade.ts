@@ -201,17 +201,23 @@ export function releaseUpgrade({ commit, from, to, release }: Versions): Release
       await lab.start(node);
       await cluster.run(node, "waitready", "--timeout", "120");
     }
-    const osdVersions = (): Promise<string> => cluster.ceph("n1", "osd", "versions");
-    await expect
-      .poll(osdVersions, { timeout: minutes(2).deadlineMs, interval: 500 })
-      .toContain(`ceph version ${to}.`);
+    await cluster.waitForCeph(
+      "n1",
+      `an OSD to run Ceph ${to}`,
+      async (query, note) => {
+        const versions = await query<Record<string, number>>("osd", "versions");
+        note(versions);
+        return Object.keys(versions).some((one) => one.startsWith(`ceph version ${to}.`));
+      },
+      { ...minutes(2), everyMs: 500 },
+    );
     const before = await servers();
     await cluster.ceph("n1", "fs", "set", "files", "allow_standby_replay", "true");
     const refused = await cluster.cli("n1", "cluster", "upgrade", "run");
     expect(refused.stderr).toContain("ceph fs set files allow_standby_replay false");
     await cluster.ceph("n1", "fs", "set", "files", "allow_standby_replay", "false");
     // The one that followed the journal starts anew.
-    await expect.poll(servers, { timeout: minutes(2).deadlineMs, interval: 500 }).toEqual(before);
+    await expect.poll(servers, { timeout: minutes(2).deadlineMs, interval: 1000 }).toEqual(before);
   }
 
   async function upgradeCeph(): Promise<void> {
@@ -287,7 +293,7 @@ export function releaseUpgrade({ commit, from, to, release }: Versions): Release
         note(answer);
         return answer === text;
       },
-      minutes(2),
+      { ...minutes(2), everyMs: 1000 },
     );
     await isKept();
   }
