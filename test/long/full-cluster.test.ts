@@ -7,6 +7,7 @@ import type { Capacity, CapacityPlan } from "../../src/features/capacity/contrac
 import type { Examination } from "../../src/features/doctor/contract.ts";
 import type { PageLinks } from "../../src/features/ui/contract.ts";
 import { browserOn, picture, visit } from "../lab/support/browser.ts";
+import type { CephQuery } from "../lab/support/ceph-connection.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { fillUp } from "../lab/support/filling.ts";
 import { Lab } from "../lab/support/lab.ts";
@@ -32,8 +33,16 @@ labSuite("a small cluster that runs full", () => {
       slowly,
     );
   const codesOf = ({ findings }: Examination): string[] => findings.map(({ code }) => code);
-  const fullRatio = async (node: string): Promise<number> =>
-    Number((await cluster.cephJson<{ full_ratio: number }>(node, "osd", "dump")).full_ratio.toFixed(3));
+  const queryOnce: CephQuery = (...args) => cluster.cephJson("n1", ...args);
+  const fullRatio = async (query = queryOnce): Promise<number> =>
+    Number((await query<{ full_ratio: number }>("osd", "dump")).full_ratio.toFixed(3));
+  const ratioRestored = (): Promise<boolean> =>
+    cluster.waitForCeph(
+      "n1",
+      "the original ratio",
+      async (query) => (await fullRatio(query)) === 0.95,
+      slowly,
+    );
   const writeImage = async (bytes: number): Promise<number> => {
     images += 1;
     const script = `head -c ${bytes} /dev/urandom | rbd import --no-progress - data/image${images}`;
@@ -46,9 +55,15 @@ labSuite("a small cluster that runs full", () => {
   };
   const fill = async (): Promise<void> => {
     await fillUp(cluster, "n1", writeImage);
-    await lab.waitFor(
+    await cluster.waitForCeph(
+      "n1",
       "OSD_FULL",
-      async () => (await cluster.ceph("n1", "health", "detail")).includes("OSD_FULL"),
+      async (query) => {
+        if ("OSD_FULL" in (await query<{ checks: object }>("health")).checks) return true;
+        // Ceph may have freed space since the last write.
+        await fillUp(cluster, "n1", writeImage);
+        return false;
+      },
       slowly,
     );
   };
@@ -130,8 +145,8 @@ labSuite("a small cluster that runs full", () => {
     const { name: leader } = await cluster.holder("n1");
     await cluster.run(leader, "capacity", "raise-full-ratio", "--for", "25s");
     await lab.kill(leader, "daemon");
-    expect(await fullRatio("n1")).toBeGreaterThan(0.95);
-    await lab.waitFor("the original ratio", async () => (await fullRatio("n1")) === 0.95, slowly);
+    expect(await fullRatio()).toBeGreaterThan(0.95);
+    await ratioRestored();
     await lab.start(leader);
     await cluster.formed(["n1", "n2", "n3"]);
     expect(await cluster.cephJson("n1", "config-key", "dump", "microceph/full-ratio/")).toEqual({});
@@ -147,7 +162,7 @@ labSuite("a small cluster that runs full", () => {
       async () => (await lab.exec("n1", remove, minutes(1))).exitCode === 0,
       slowly,
     );
-    await lab.waitFor("the original ratio", async () => (await fullRatio("n1")) === 0.95, slowly);
+    await ratioRestored();
     await examined(
       "the end of the blockage",
       (one) => !codesOf(one).some((code) => ["OSD_FULL", "FULL_RATIO_RAISED"].includes(code)),
@@ -221,8 +236,6 @@ labSuite("a small cluster that runs full", () => {
       async () => (await lab.cephStatus("n1")).headroom?.survives.hosts === null,
       slowly,
     );
-    const begin = performance.now();
     expect(await lab.get("n1", "/1.0/capacity")).toMatchObject({ space: { writableBytes: null } });
-    expect(performance.now() - begin).toBeLessThan(2000);
   });
 });

@@ -1,6 +1,9 @@
+import { CephConnection } from "./ceph-connection.ts";
 import { type LabCluster, minutes } from "./cluster.ts";
 
 const mib = 2 ** 20;
+/** How long the usage must not have risen before the next step, depending on whether it has grown as expected. */
+const steadyMs = { grown: 2_000, short: 15_000 };
 
 interface OsdUsage {
   readonly kb: number;
@@ -10,7 +13,8 @@ interface OsdUsage {
 /**
  * Writes until an OSD reaches Ceph's default full ratio, and returns the bytes that were written. OSDs report their
  * usage only every few seconds, and a small OSD that is written to without pause runs out of space and aborts. So each
- * step writes no more than the tightest OSD has left, and waits until the OSDs have reported it.
+ * step writes no more than the tightest OSD has left, and waits until the OSDs have reported it. Space that
+ * Ceph frees in the meantime hides a part of that growth, so a step also ends when the usage has stopped rising.
  *
  * @param write stores about this many bytes in a pool with three replicas, and returns the bytes that were acknowledged
  */
@@ -19,8 +23,9 @@ export async function fillUp(
   node: string,
   write: (bytes: number) => Promise<number>,
 ): Promise<number> {
+  await using connection = new CephConnection(cluster.lab.hosts.node(node).holder);
   const read = async (): Promise<{ free: number; used: number }> => {
-    const { nodes } = await cluster.cephJson<{ nodes: OsdUsage[] }>(node, "osd", "df");
+    const { nodes } = await connection.query<{ nodes: OsdUsage[] }>("osd", "df");
     return {
       free: Math.min(...nodes.map(({ kb, kb_used }) => (kb * 0.95 - kb_used) * 1024)),
       used: nodes.reduce((sum, { kb_used }) => sum + kb_used * 1024, 0),
@@ -32,14 +37,18 @@ export async function fillUp(
     if (step === 0) break;
     written += step;
     const expected = usage.used + 3 * step * 0.9;
+    let previous = usage.used;
+    let roseAt = performance.now();
     usage = await cluster.lab.waitFor(
       "the OSDs to report the new data",
       async (note) => {
         const now = await read();
         note({ now, expected });
-        return now.used >= expected && now;
+        if (now.used > previous + mib) roseAt = performance.now();
+        previous = now.used;
+        return performance.now() - roseAt >= (now.used >= expected ? steadyMs.grown : steadyMs.short) && now;
       },
-      { ...minutes(1), everyMs: 1500 },
+      { ...minutes(1), everyMs: 500 },
     );
   }
   return written;
