@@ -158,7 +158,7 @@ labSuite("S3 gateways", () => {
     await lab.waitFor(
       "the common address to serve",
       () => client(away, `s3cmd -c ${folder}/s3cfg setacl --acl-public s3://photos/one`),
-      minutes(2),
+      { ...minutes(2), everyMs: 1000 },
     );
     // Gateways answer with another port than that of the common address.
     const printed = await cluster.run("n1", "s3", "user", "key", "alice");
@@ -282,7 +282,7 @@ labSuite("S3 gateways", () => {
     };
     const first = await certificate("first", "-not_before 20200101000000Z -days 3");
     const warnings = () =>
-      expect.poll(() => conditionTexts(lab, "n3", "CERTIFICATE_EXPIRES"), { timeout: 60_000 });
+      expect.poll(() => conditionTexts(lab, "n3", "CERTIFICATE_EXPIRES"), { timeout: 60_000, interval: 500 });
     // Both ports: with a certificate alone they would speak only TLS.
     await cluster.run("n1", "enable", "rgw", "--port", "8082", "--ssl-port", "8443", ...first);
     const [one = ""] = await placedOn("n1");
@@ -290,7 +290,7 @@ labSuite("S3 gateways", () => {
     await lab.waitFor(
       "the first certificate to be shown at the common address",
       async () => (await shown(`${vip}:443`)).endsWith("first"),
-      minutes(2),
+      { ...minutes(2), everyMs: 1000 },
     );
     await warnings().toEqual([expect.stringContaining("expires on")]);
     // It speaks TLS there, and passes nothing on that it cannot read.
@@ -318,7 +318,7 @@ labSuite("S3 gateways", () => {
     await lab.waitFor(
       "the second certificate to be shown at the common address",
       async () => (await shown(`${vip}:443`)).endsWith("second"),
-      minutes(2),
+      { ...minutes(2), everyMs: 1000 },
     );
     await writeFile(join(folder, "enough"), "");
     expect(new Set((await loop).trim().split("\n"))).toEqual(new Set(["ok"]));
@@ -341,7 +341,7 @@ labSuite("S3 gateways", () => {
     const put = (host: unknown) => lab.api("n2", "PUT", `/1.0/certificates/rgw?target=${host}`, body);
     expect((await put(three.find((host) => !hosts.includes(host)))).status).toBe(404);
     await put(hosts[1]);
-    await expect.poll(subjects, { timeout: 120_000, interval: 500 }).toBe("third third third");
+    await expect.poll(subjects, { timeout: 120_000, interval: 1000 }).toBe("third third third");
 
     const wrong = await cluster.cli(
       "n1",
@@ -411,7 +411,7 @@ labSuite("S3 gateways", () => {
           balancers.length === 0 && left.every((text) => !text.includes(vip) && !text.includes("ceph-n"))
         );
       },
-      minutes(2),
+      { ...minutes(2), everyMs: 1000 },
     );
     const keys = await cluster.cephJson<{ auth_dump: { entity: string }[] }>("n1", "auth", "ls");
     expect(keys.auth_dump.filter(({ entity }) => entity.startsWith("client.rgw"))).toEqual([]);

@@ -96,7 +96,7 @@ labSuite("a member whose cluster asks before it takes a node", () => {
         const found = (await visit("n3", errands)).outcomes;
         return !found.slice(0, 2).includes("closed") && found;
       },
-      minutes(1),
+      { ...minutes(1), everyMs: 1000 },
     );
     expect(outcomes).toMatchObject([
       { refused: "bad-proof" },

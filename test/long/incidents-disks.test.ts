@@ -172,7 +172,7 @@ labSuite("incidents of disks and settings", () => {
           await cluster.put("n1", "data", "during", "written during the errors");
           return (await pidOf(lab, "n3", `osd.${osd}`).catch(() => null)) !== pid;
         },
-        minutes(0.5),
+        { ...minutes(0.5), everyMs: 1000 },
       );
     } finally {
       execFileSync("chattr", ["-i", file]);

@@ -87,7 +87,7 @@ labSuite("incidents of hosts and daemons", () => {
       "the gateway to answer",
       async () =>
         (await lab.exec("n2", ["curl", "--fail", "--max-time", "2", "http://127.0.0.1:8080"])).exitCode === 0,
-      minutes(1),
+      { ...minutes(1), everyMs: 1000 },
     );
   });
 
@@ -99,7 +99,7 @@ labSuite("incidents of hosts and daemons", () => {
       webServer,
     ]);
     process.kill(await pidOf(lab, "n2", "rgw.n2"), "SIGKILL");
-    const listeners = expect.poll(() => lab.run("n2", ["ss", "-ltnp"]), { timeout: 20_000, interval: 500 });
+    const listeners = expect.poll(() => lab.run("n2", ["ss", "-ltnp"]), { timeout: 20_000, interval: 1000 });
     await listeners.toMatch(/:8080 .*python/);
     const parts = [
       "S3 gateway on n2",

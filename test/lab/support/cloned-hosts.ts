@@ -71,7 +71,7 @@ export async function claimExamined(lab: Lab, stranger: string, host: string): P
         (name) => lines.filter((line) => line === `${name} ${ip}`).length >= 2,
       );
     },
-    { ...minutes(1), everyMs: 500 },
+    { ...minutes(1), everyMs: 1000 },
   );
 }
 
