@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it } from "vitest";
 import { LabHosts } from "../../scripts/lab/lab-hosts.ts";
 import { checkout } from "../../scripts/lab/layout.ts";
 import { capture } from "../../scripts/lab/run.ts";
@@ -27,6 +27,10 @@ labSuite("the page on development", () => {
   const started = (line: string): string =>
     line.replace(/\bnpm run (?:-s )?(lab|sim) -- /, (_, name) => `sh scripts/${name}.sh `);
 
+  // The client's image can take longer to build than the test may run.
+  beforeAll(async () => {
+    if (clientObstacle === undefined) await buildImage(clientRecipe);
+  }, 30 * 60_000);
   afterAll(async () => {
     await new LabHosts("0", { root }).down();
     rmSync(root, { recursive: true, force: true });
@@ -49,8 +53,6 @@ labSuite("the page on development", () => {
       [lab("pause n1")]: after("heal --all"),
       [lab("kill n1 daemon")]: after("resume n1"),
       [lab("kill n1 all")]: after("start n1"),
-      // The image takes longer to build than a typed line may run.
-      [lab("client up")]: { first: () => buildImage(clientRecipe) },
       "npm run sim -- --nodes 100 --hours 1 --loss 10 --partitions 2 --crashes 5": {
         left: "takes minutes; test/sim has the same faults",
       },
