@@ -16,10 +16,21 @@ labSuite("two sites, one in the east and one in the west", () => {
   beforeAll(async () => {
     made = await manualLab("manual-sites", { nodes: 2, admission: "closed" });
     ({ lab, cluster } = made);
-    for (const site of [east, west]) {
-      await cluster.run(site, "cluster", "bootstrap");
-      await cluster.run(site, "disk", "add", "loop,2G,2");
-    }
+    await Promise.all(
+      [east, west].map(async (site) => {
+        await cluster.run(site, "cluster", "bootstrap");
+        await cluster.run(site, "disk", "add", "loop,2G,2");
+        // By default, rbd-mirror notices a newly mirrored pool only after up to 30 seconds.
+        await cluster.ceph(
+          site,
+          "config",
+          "set",
+          "global",
+          "rbd_mirror_pool_replayers_refresh_interval",
+          "3",
+        );
+      }),
+    );
   });
   afterAll(() => made?.end());
 
@@ -36,7 +47,7 @@ labSuite("two sites, one in the east and one in the west", () => {
       lab.waitFor(
         `${name} to be at the other site`,
         async () => (await lab.exec(west, ["rbd", "info", name], minutes(1))).exitCode === 0,
-        minutes(4),
+        { ...minutes(4), everyMs: 1000 },
       );
     const faults = await typeLines(
       lab,
