@@ -35,7 +35,7 @@ labSuite("programs that were written for MicroCeph", () => {
     const { exitCode, stderr } = await hosts.attempt(node, line);
     expect.soft([line, exitCode === 0, stderr]).toEqual([line, false, expect.stringContaining(words)]);
   };
-  const soon = <T>(look: () => Promise<T>) => expect.poll(look, { timeout: 60_000, interval: 500 });
+  const soon = <T>(look: () => Promise<T>) => expect.poll(look, { timeout: 60_000, interval: 1000 });
   const placed = async (kind: string): Promise<string[]> =>
     (await charm<Service[]>("n1", "GET /1.0/services"))
       .flatMap(({ service, location, group_id }) =>

@@ -36,7 +36,7 @@ describe.skipIf(discoveryObstacle() !== undefined)("the cluster's name on the wi
   });
   const claimed = (member: LineProcess): Promise<string> =>
     member.until("a name", (line) => /"claimed":"(.+?)"/.exec(line)?.[1], 0, 60_000);
-  const soon = <T>(read: () => Promise<T>) => expect.poll(read, { timeout: 30_000 });
+  const soon = <T>(read: () => Promise<T>) => expect.poll(read, { timeout: 30_000, interval: 1000 });
   const resolved = async (host: string): Promise<string | undefined> =>
     (await client.client("avahi-resolve", "-4", "-n", host)).trim().split("\t")[1];
   const browsed = async (type: string): Promise<string[]> =>

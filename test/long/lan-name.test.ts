@@ -23,7 +23,7 @@ labSuite("the cluster's name on the network", () => {
     JSON.parse(await run(`name ${line} --format json`));
   const shell = async (node: string, script: string): Promise<string> =>
     (await lab.exec(node, ["sh", "-c", script])).stdout.trim();
-  const soon = <T>(read: () => Promise<T>) => expect.poll(read, { timeout: 45_000, interval: 500 });
+  const soon = <T>(read: () => Promise<T>) => expect.poll(read, { timeout: 45_000, interval: 1000 });
   const resolved = (host: string): Promise<string> => shell(client, `avahi-resolve -4 -n ${host} | cut -f2`);
   // avahi-browse may never end if a service disappears while it is being resolved.
   const browsed = async (type: string): Promise<string[]> =>

@@ -176,8 +176,12 @@ labSuite("a cluster of four: the pages on storage, gateways and operation", () =
       },
       "ceph orch host maintenance enter n3": {
         first: async () => {
-          const osds = () => cluster.cephJson("n1", "osd", "stat");
-          await expect.poll(osds, { timeout: 120_000, interval: 1000 }).toMatchObject({ num_up_osds: 5 });
+          await cluster.waitForCeph(
+            "n1",
+            "the fifth OSD to be up",
+            async (query) => (await query<{ num_up_osds: number }>("osd", "stat")).num_up_osds === 5,
+            { ...minutes(2), everyMs: 500 },
+          );
           await cluster.healthy("n1");
         },
       },

@@ -110,7 +110,7 @@ labSuite("two hosts, of which only one has a monitor", () => {
       hosts.type(node, `grep 'mon host' ${snapConf}/ceph.conf`);
     const listed = await monHost("n2");
     for (const node of ["n1", "n2"]) expect(listed, node).toContain(`:${(await lab.node(node)).ip}:`);
-    await expect.poll(() => monHost("n1"), { timeout: 20_000 }).toBe(listed);
+    await expect.poll(() => monHost("n1"), { timeout: 20_000, interval: 1000 }).toBe(listed);
   });
 
   it("gives the charm a key on the member without a monitor", async () => {

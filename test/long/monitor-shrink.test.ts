@@ -44,7 +44,7 @@ labSuite("a cluster that shrinks from three monitors to one", () => {
       `the monitor ${node} to continue alone or to refuse`,
       async (note) => {
         const removals = (await cluster.journal(node)).filter(({ kind }) => kind === "ceph.mon-out");
-        const plan = await cluster.run(node, "plan");
+        const plan = JSON.stringify(await lab.get(node, "/1.0/plan"));
         note({ removals, plan });
         if (plan.includes("might have committed a change")) return true;
         return removals.some(({ state, reason }) => state === "done" && reason.includes("continues alone"));

@@ -1,5 +1,6 @@
 // Every monitor has lost its store: one is made anew of what the OSDs know.
 import { afterAll, beforeAll, expect, it } from "vitest";
+import type { RebuildPlan } from "../../src/features/recovery/contract.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { trio } from "../lab/support/healthy-trio.ts";
 import { Lab } from "../lab/support/lab.ts";
@@ -39,12 +40,16 @@ labSuite("a cluster whose monitors have lost their stores", () => {
     await lab.waitFor(
       "nobody to answer any more",
       async (note) => {
-        const plan = await rebuild("--dry-run");
+        const plan = (await lab.get("n1", "/1.0/cluster/recovery/monitors")) as RebuildPlan;
         note(plan);
-        return plan.exitCode === 0 && plan.stdout.includes("build one monitor from the OSDs' cluster maps");
+        return plan.refused === null;
       },
       minutes(2),
     );
+    expect(await rebuild("--dry-run")).toMatchObject({
+      exitCode: 0,
+      stdout: expect.stringContaining("build one monitor from the OSDs' cluster maps"),
+    });
     await lab.waitFor(
       "the health of the node to say so",
       async (note) => {

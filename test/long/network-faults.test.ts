@@ -1,20 +1,28 @@
 // A network that loses packets or carries them one way only, and processes that stand still. Real Ceph.
 import { setTimeout as delay } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Health, JournalEntry, StatusReport } from "../../src/features/status/contract.ts";
+import type { Health, JournalEntry } from "../../src/features/status/contract.ts";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
+import { conditionTexts } from "../lab/support/extra-networks.ts";
 import { healthyTrio, trio } from "../lab/support/healthy-trio.ts";
 import type { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 import { type Watched, watchWhile } from "../lab/support/watch-lease.ts";
 
 const lossMs = 15_000;
-const patiently = { timeout: 150_000, interval: 1000 };
 
 interface Monitors {
   readonly quorum: readonly number[];
   readonly quorum_leader_name: string;
   readonly monmap: { readonly election_strategy: number };
+}
+
+interface Detour {
+  readonly quorum: number;
+  readonly byRank: boolean;
+  readonly up: number;
+  readonly primaries: number;
 }
 
 labSuite("three hosts on a bad network", () => {
@@ -51,29 +59,34 @@ labSuite("three hosts on a bad network", () => {
     expect(watched.clusters.size).toBe(1);
   }
 
-  const statusOf = async (node: string): Promise<StatusReport> =>
-    JSON.parse(await cluster.run(node, "status", "--format", "json"));
-
   /** Until each of these says this of broken links. */
   async function untilLinks(nodes: readonly string[], texts: readonly unknown[]): Promise<void> {
     for (const node of nodes) {
-      const said = async (): Promise<string[]> =>
-        (await statusOf(node)).conditions.flatMap(({ code, text }) => (code === "LINK_BROKEN" ? text : []));
+      const said = (): Promise<string[]> => conditionTexts(lab, node, "LINK_BROKEN");
       await expect.poll(said, { timeout: 60_000, interval: 500, message: node }).toEqual(texts);
     }
   }
 
-  /** What a broken link changes in Ceph, and what it must not. */
-  async function detour(node: string) {
+  /** Waits for what a broken link changes in Ceph, and for what it must not change. */
+  async function untilDetour(node: string, expected: Detour): Promise<void> {
     type Osds = { osds: { up: number; primary_affinity: number }[] };
-    const { quorum, monmap } = await cluster.cephJson<Monitors>(node, "quorum_status");
-    const { osds } = await cluster.cephJson<Osds>(node, "osd", "dump");
-    return {
-      quorum: quorum.length,
-      byRank: monmap.election_strategy === 1,
-      up: osds.filter(({ up }) => up === 1).length,
-      primaries: osds.filter(({ primary_affinity }) => primary_affinity === 1).length,
-    };
+    await cluster.waitForCeph(
+      node,
+      `Ceph to report ${JSON.stringify(expected)}`,
+      async (query, note) => {
+        const { quorum, monmap } = await query<Monitors>("quorum_status");
+        const { osds } = await query<Osds>("osd", "dump");
+        const actual: Detour = {
+          quorum: quorum.length,
+          byRank: monmap.election_strategy === 1,
+          up: osds.filter(({ up }) => up === 1).length,
+          primaries: osds.filter(({ primary_affinity }) => primary_affinity === 1).length,
+        };
+        note(actual);
+        return isDeepStrictEqual(actual, expected);
+      },
+      { ...minutes(2.5), everyMs: 500 },
+    );
   }
 
   async function decide(node: string, key: string): Promise<void> {
@@ -169,9 +182,7 @@ labSuite("three hosts on a bad network", () => {
       for (let index = 0; index < 5; index += 1)
         await cluster.put(node, "data", `${node}-${index}`, "around");
     }
-    await expect
-      .poll(() => detour(third), patiently)
-      .toEqual({ quorum: 3, byRank: false, up: 3, primaries: 1 });
+    await untilDetour(third, { quorum: 3, byRank: false, up: 3, primaries: 1 });
     // The remedy that the condition names.
     await lab.cut(deaf);
     await cluster.put(third, "data", "one-way", "written meanwhile");
@@ -181,9 +192,7 @@ labSuite("three hosts on a bad network", () => {
     await lab.heal();
     await lab.start(deaf);
     await untilLinks(trio, []);
-    await expect
-      .poll(() => detour(third), patiently)
-      .toEqual({ quorum: 3, byRank: true, up: 3, primaries: 3 });
+    await untilDetour(third, { quorum: 3, byRank: true, up: 3, primaries: 3 });
     await whole([...trio, "n4"]);
     await oneJournal(trio);
     expect(await cluster.object(deaf, "data", "one-way")).toBe("written meanwhile");

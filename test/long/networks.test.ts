@@ -1,5 +1,6 @@
 // Networks that are not one IPv4 subnet: members in two IPv6 subnets, and daemons that speak the second protocol alone.
 import { afterAll, beforeAll, expect, it } from "vitest";
+import type { CephQuery } from "../lab/support/ceph-connection.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
@@ -75,18 +76,19 @@ labSuite("a cluster in two IPv6 subnets", () => {
       ...["sh", "-ec", `ip -6 addr add fd10::77/64 dev eth0 nodad; ip -6 addr del ${before}/64 dev eth0`],
       `ip -6 route replace fd20::/64 dev eth0`,
     ]);
-    await lab.waitFor(
+    await cluster.waitForCeph(
+      holder,
       `the monitor of ${moved} in quorum at its new address`,
-      async (note) => {
-        const { quorum_names, monmap } = await cluster.cephJson<{
+      async (query, note) => {
+        const { quorum_names, monmap } = await query<{
           quorum_names: string[];
           monmap: { mons: { name: string; public_addrs: { addrvec: { type: string; addr: string }[] } }[] };
-        }>(holder, "quorum_status");
+        }>("quorum_status");
         const at = monmap.mons.find(({ name }) => name === moved)?.public_addrs.addrvec;
         note([quorum_names, at]);
         return quorum_names.length === 3 && at?.length === 1 && at[0]?.addr === "[fd10::77]:3300";
       },
-      minutes(5),
+      { ...minutes(5), everyMs: 500 },
     );
     await cluster.formed(three);
     await cluster.healthy(holder);
@@ -119,15 +121,16 @@ labSuite("a cluster in two IPv6 subnets", () => {
     );
     expect([exitCode, stderr]).toEqual([4, expect.stringContaining("[SETTING_REFUSED]")]);
     await cluster.run(holder, "cluster", "network", "set", "--public", "fd10::/64,fd20::/64,fd30::/64");
-    await lab.waitFor(
+    await cluster.waitForCeph(
+      holder,
       `monitor and OSD of ${moved} in its subnet`,
-      async (note) => {
-        const { quorum_names } = await cluster.cephJson<{ quorum_names: string[] }>(holder, "quorum_status");
-        const osds = await osdAddresses();
+      async (query, note) => {
+        const { quorum_names } = await query<{ quorum_names: string[] }>("quorum_status");
+        const osds = await osdAddresses(query);
         note([quorum_names, osds]);
         return quorum_names.length === 3 && osds.filter(({ at }) => at.startsWith("[fd30::33]")).length === 1;
       },
-      minutes(5),
+      { ...minutes(5), everyMs: 500 },
     );
     await cluster.formed(three);
     await cluster.healthy(holder);
@@ -151,16 +154,17 @@ labSuite("a cluster in two IPv6 subnets", () => {
     );
     await lab.kill("n1", "daemon");
     await lab.start("n1");
-    await lab.waitFor(
+    await cluster.waitForCeph(
+      "n1",
       "every OSD in both networks",
-      async (note) => {
-        const osds = await osdAddresses();
+      async (query, note) => {
+        const osds = await osdAddresses(query);
         const jobs = (await lab.get("n1", "/1.0/jobs")) as { kind: string; state: string }[];
         note([osds, jobs.at(-1)]);
         const running = jobs.some(({ kind, state }) => kind === "cluster.networks" && state === "running");
         return !running && osds.length === 3 && osds.every(({ back }) => back.startsWith("[fd77::"));
       },
-      minutes(6),
+      { ...minutes(6), everyMs: 500 },
     );
     await cluster.healthy("n2");
     expect(await cluster.object("n2", "data", "kept")).toBe("what must not be lost");
@@ -169,8 +173,8 @@ labSuite("a cluster in two IPv6 subnets", () => {
     expect(await cluster.run("n2", "cluster", "network", "show")).toContain("Cluster network: fd77::/64");
   });
 
-  async function osdAddresses(): Promise<{ at: string; back: string }[]> {
-    const { osds } = await cluster.cephJson<{ osds: OsdAddresses[] }>("n1", "osd", "dump");
+  async function osdAddresses(query: CephQuery): Promise<{ at: string; back: string }[]> {
+    const { osds } = await query<{ osds: OsdAddresses[] }>("osd", "dump");
     return osds.map(({ up, public_addr, cluster_addr }) =>
       up === 1 ? { at: public_addr, back: cluster_addr } : { at: "", back: "" },
     );

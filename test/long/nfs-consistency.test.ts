@@ -1,6 +1,7 @@
 // Two NFS gateways and a CephFS mount share one file system. Then a gateway's host loses its cable for a short time.
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import type { FileSystemRow } from "../../src/features/file-systems/contract.ts";
 import { minutes } from "../lab/support/cluster.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 import { NfsPair } from "../lab/support/nfs-pair.ts";
@@ -60,7 +61,7 @@ labSuite("two NFS gateways and a CephFS mount", () => {
     const host = await lab.waitFor(
       "the active MDS to be on a gateway's host",
       async (note) => {
-        const [{ active, standby }] = JSON.parse(await cluster.run("n3", "fs", "list", "--format", "json"));
+        const [{ active, standby }] = (await lab.get("n3", "/1.0/file-systems")) as [FileSystemRow];
         note({ active, standby });
         if (active.length !== 1 || standby !== 2) return undefined;
         if (active[0] !== "n3") return active[0] as string;
@@ -75,11 +76,12 @@ labSuite("two NFS gateways and a CephFS mount", () => {
 
     await lab.cut(host);
     // On a busy machine the takeover may need longer. The cable stays out until then, so that the eviction is certain.
-    const takenOver = lab.waitFor(
+    const takenOver = cluster.waitForCeph(
+      "n3",
       "another MDS to be active",
-      async () => {
+      async (query) => {
         type Report = { fsmap: { by_rank: { name: string; status: string }[] } };
-        const { fsmap } = await cluster.cephJson<Report>("n3", "status");
+        const { fsmap } = await query<Report>("status");
         return fsmap.by_rank.some(({ name, status }) => name !== host && status === "up:active");
       },
       { ...minutes(1.5), everyMs: 1000 },
@@ -88,11 +90,10 @@ labSuite("two NFS gateways and a CephFS mount", () => {
     await lab.heal(host);
 
     // The new MDS does not wait for the gateway, so it is evicted and blocklisted, and only a restart helps.
-    await lab.waitFor(
-      "another gateway process",
-      async () => (await nfs.gatewayPid(host)) !== pid,
-      minutes(1.5),
-    );
+    await lab.waitFor("another gateway process", async () => (await nfs.gatewayPid(host)) !== pid, {
+      ...minutes(1.5),
+      everyMs: 1000,
+    });
     for (const gateway of ["n1", "n2"]) {
       await nfs.untilWritable(gateway);
       expect(await nfs.sh(`nfs-cat ${nfs.url(gateway, "before")}`)).toBe("before\n");

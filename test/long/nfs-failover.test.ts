@@ -165,7 +165,7 @@ labSuite("NFS at the virtual IP", () => {
       await lab.waitFor(
         "a client to create a file",
         async () => (await client("n4", "two", ["open", `/work/new-${files++}`])).startsWith("ok"),
-        { ...minutes(2), everyMs: 500 },
+        { ...minutes(2), everyMs: 1000 },
       );
       process.stderr.write(`A file was created after ${Math.round(performance.now() - began)} ms.\n`);
     };
@@ -180,11 +180,10 @@ labSuite("NFS at the virtual IP", () => {
     const before = await takeovers();
     await lab.cutOneWay(backup, host);
     await lab.cutOneWay(host, backup);
-    await lab.waitFor(
-      "the backup to take the address too",
-      async () => (await takeovers()) !== before,
-      minutes(1),
-    );
+    await lab.waitFor("the backup to take the address too", async () => (await takeovers()) !== before, {
+      ...minutes(1),
+      everyMs: 1000,
+    });
     await lab.waitFor(
       "only the gateway's host to hold the address",
       async () => (await holders()).join() === (await gateways(third)).nodes.map(({ node }) => node).join(),

@@ -26,7 +26,10 @@ labSuite("two NFS gateways", () => {
         inst.includes(`${addresses.get("n1")}:`) && client_metadata.entity_id.startsWith("nfs."),
     );
     await cluster.ceph("n3", ...clients, "evict", `id=${session?.id}`);
-    await lab.waitFor("another gateway process", async () => (await gatewayPid("n1")) !== pid, minutes(1));
+    await lab.waitFor("another gateway process", async () => (await gatewayPid("n1")) !== pid, {
+      ...minutes(1),
+      everyMs: 1000,
+    });
     await untilWritable("n1");
   });
 

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { DiskList } from "../../src/features/disks/disk-lists.ts";
 import { startAvahi } from "../lab/support/avahi.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { defaultRuleOf, LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite, rootTest } from "../lab/support/lab-suite.ts";
 import { raidSuperblock, zfsLabel } from "../support/store-marks.ts";
@@ -30,7 +30,7 @@ labSuite("odd hosts", () => {
     const { exitCode, stderr } = await lab.exec(node, ["sh", "-ec", line], minutes(0.5));
     expect.soft([line, exitCode === 0, stderr]).toEqual([line, false, expect.stringContaining(words)]);
   };
-  const soon = <T>(look: () => Promise<T>) => expect.poll(look, { timeout: 20_000, interval: 500 });
+  const soon = <T>(look: () => Promise<T>) => expect.poll(look, { timeout: 20_000, interval: 1000 });
   const disks = async (node: string): Promise<DiskList> =>
     JSON.parse(await type(node, "microceph disk list --json")) as DiskList;
   /** Addresses at which the daemons of a map listen. */
@@ -217,15 +217,19 @@ labSuite("odd hosts", () => {
   it("a dead host goes with a confirmed step down, and all data has three copies again (report 350)", async () => {
     await type("n1", "microceph disk add loop,4G,1; microceph pool create data");
     await cluster.put("n1", "data", "kept", "whole");
-    const domain = async (): Promise<string> => (await cluster.defaultRule("n1")).domain;
-    await lab.waitFor("copies on three hosts", async () => (await domain()) === "host", minutes(2));
+    await cluster.waitForCeph(
+      "n1",
+      "copies on three hosts",
+      async (query) => (await defaultRuleOf(query)).domain === "host",
+      { ...minutes(2), everyMs: 500 },
+    );
     await cluster.healthy("n1");
     await lab.kill("n2", "all");
     await soon(async () => (await lab.mesh("n1")).members.map(({ presence }) => presence)).toContain(
       "failed",
     );
     await cluster.run("n1", "cluster", "remove", "n2", "--force", "--confirm-failure-domain-downgrade");
-    expect(await domain()).toBe("osd");
+    expect((await cluster.defaultRule("n1")).domain).toBe("osd");
     await cluster.healthy("n1", minutes(2));
     expect(await cluster.object("n3", "data", "kept")).toBe("whole");
   });
