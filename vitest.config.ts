@@ -1,15 +1,42 @@
+import { availableParallelism } from "node:os";
+import { basename } from "node:path";
 import { defineConfig } from "vitest/config";
+import { BaseSequencer, type TestSpecification } from "vitest/node";
 
-// Pure tests share one process per worker (26 times faster here); lab tests drive real hosts, one file at a time.
+const processors = availableParallelism();
+const shortDelays = { MICROCEPH_LAB_DELAYS: "short" };
+
+/** These files of test/lab take longest. They start first, so that the two labs end at about the same time. */
+const slowestLabs = ["shared-cluster", "releases", "everyday", "gateway-handover", "shares", "disk-remove"];
+
+class SlowLabsFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const isSlow = ({ project, moduleId }: TestSpecification): number =>
+      Number(project.name === "lab" && slowestLabs.includes(basename(moduleId, ".test.ts")));
+    return (await super.sort(files)).sort((a, b) => isSlow(b) - isSlow(a));
+  }
+}
+
+// Pure tests share one process per worker (26 times faster here). A lab needs about one processor.
 export default defineConfig({
   test: {
+    sequence: { sequencer: SlowLabsFirst },
     projects: [
-      { test: { name: "unit", include: ["test/unit/**/*.test.ts"], isolate: false, testTimeout: 30_000 } },
+      {
+        test: {
+          name: "unit",
+          include: ["test/unit/**/*.test.ts"],
+          isolate: false,
+          maxWorkers: processors,
+          testTimeout: 30_000,
+        },
+      },
       {
         test: {
           name: "sim",
           include: ["test/sim/**/*.test.ts"],
           isolate: false,
+          maxWorkers: processors,
           testTimeout: 900_000,
           hookTimeout: 120_000,
         },
@@ -18,7 +45,8 @@ export default defineConfig({
         test: {
           name: "lab",
           include: ["test/lab/**/*.test.ts"],
-          fileParallelism: false,
+          env: shortDelays,
+          maxWorkers: Math.min(processors, 2),
           testTimeout: 600_000,
           hookTimeout: 600_000,
         },
@@ -27,6 +55,7 @@ export default defineConfig({
         test: {
           name: "long",
           include: ["test/long/**/*.test.ts"],
+          env: shortDelays,
           fileParallelism: false,
           testTimeout: 600_000,
           hookTimeout: 600_000,

@@ -18,7 +18,7 @@ import {
 } from "./layout.ts";
 import { endMachine } from "./machine.ts";
 import { clockEnvironment } from "./node-clock.ts";
-import { findDaemon, startDaemon, waitForApi } from "./node-daemon.ts";
+import { delaysEnvironment, findDaemon, startDaemon, waitForApi } from "./node-daemon.ts";
 import { attachLoop, detachLoops, isUdev, showDisk, startUdev } from "./node-disks.ts";
 import { makeStateImage } from "./node-space.ts";
 import { stepsEnvironment } from "./node-steps.ts";
@@ -252,6 +252,7 @@ export class LabHosts {
     }
     if (node.record.disks.length > 0) await startUdev(node.holder, processes);
     await startDaemon(node.holder, node.files, record, {
+      ...delaysEnvironment(),
       ...(record.clock === true ? clockEnvironment(node.files) : {}),
       ...(record.steps === true ? stepsEnvironment(node.files) : {}),
     });

@@ -2,6 +2,7 @@ import { spawn } from "node:child_process";
 import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { shortDelaysVariable } from "../../src/process/policy-delays.ts";
 import { callDaemon } from "./control-socket.ts";
 import { enterArguments, nodeEnvironment } from "./enter.ts";
 import { LabError } from "./lab-error.ts";
@@ -24,6 +25,13 @@ export function daemonCommand(options: DaemonOptions, environment = process.env)
     ...(options.admission === undefined ? [] : ["--admission", options.admission]),
     ...(options.expect === undefined ? [] : ["--expect", String(options.expect)]),
   ];
+}
+
+/** Tests shorten the product's policy delays. A lab that has Ceph settings of its own keeps the real delays. */
+export function delaysEnvironment(environment = process.env): Record<string, string> {
+  const isShort =
+    environment.MICROCEPH_LAB_DELAYS === "short" && environment.MICROCEPH_LAB_CEPH_CONFIG === undefined;
+  return isShort ? { [shortDelaysVariable]: "1" } : {};
 }
 
 /** Start the daemon as a boot does: from nothing, with a clean environment and nobody to wait for it. */

@@ -14,6 +14,7 @@ import { type SharedHosts, sharedHosts } from "../ceph/plan/shared-hosts.ts";
 import { liveOsds, poolDefault } from "../control/crush/crush-facts.ts";
 import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import type { OsdId } from "../ids/ids.ts";
+import { policyDelayMs } from "../process/policy-delays.ts";
 import type { CephSnapshot } from "./events/ceph-events.ts";
 import { placesOf } from "./pool-places.ts";
 import { withWarning } from "./shown-health.ts";
@@ -44,7 +45,7 @@ export interface CephViewDeps {
  * (used bytes, the clocks of the monitors), and while Ceph does not answer, has no manager, or has just changed: its
  * health follows its maps by some seconds.
  */
-const periodMs = { calm: 15_000, unsure: 3_000 };
+const periodMs = { calm: policyDelayMs("calmCephPoll"), unsure: 3_000 };
 /** Milliseconds between two looks at least: while a cluster is built, there is something to see all the time. */
 const gapMs = 250;
 const callMs = 15_000;

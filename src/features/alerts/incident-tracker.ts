@@ -1,4 +1,5 @@
 import { randomUUID } from "node:crypto";
+import { policyDelayMs } from "../../process/policy-delays.ts";
 import type { Incident } from "../incidents/contract.ts";
 import { incidentBody } from "../incidents/incident-text.ts";
 import type { Ledger, Notice } from "./contract.ts";
@@ -17,7 +18,7 @@ const openDuringRestartsAfterMs = 300_000;
 const restartsValidMs = 20_000;
 /** An incident that disappears for less than this keeps its age, so a daemon that crashes in a loop is reported. */
 const gapMs = 12_000;
-export const resolveAfterMs = 30_000;
+export const resolveAfterMs: number = policyDelayMs("alertResolution");
 /** An incident that returns within `recurrenceMs` of its end must stay away for longer before it counts as resolved. */
 export const resolveRecurringAfterMs = 600_000;
 /** An incident that has been less severe than reported for this long is reported again when it worsens. */

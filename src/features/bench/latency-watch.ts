@@ -1,5 +1,6 @@
 import { z } from "zod";
 import type { CephCommands, CephStatus, OsdNode } from "../../ceph/command/commands.ts";
+import { policyDelayMs } from "../../process/policy-delays.ts";
 import {
   type LatencyOutlier,
   type LatencySample,
@@ -7,8 +8,7 @@ import {
   windowSamples,
 } from "./latency-outliers.ts";
 
-/** With the ten seconds between the runs of a reconciler, this gives a sample every 30 s. */
-const intervalMs = 25_000;
+const intervalMs = policyDelayMs("latencySample");
 const callMs = 5_000;
 /** A sample expires even if no newer one replaces it, as in a cluster that has become idle. */
 const sampleLifeMs = 6 * 3_600_000;

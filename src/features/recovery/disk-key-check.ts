@@ -13,9 +13,10 @@ import {
 import { encryptedDevices, osdParts } from "../../ceph/daemons/osd-parts.ts";
 import type { Exclusive } from "../../ceph/disks/exclusive.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
+import { policyDelayMs } from "../../process/policy-delays.ts";
 import type { DiskKeysReply } from "./contract.ts";
 
-const shortestIntervalMs = 30_000;
+const shortestIntervalMs = policyDelayMs("diskKeyCheck");
 /** The time until the next check of an OSD. A hung disk keeps each cryptsetup process, so it is retried rarely. */
 const intervalMs = {
   opens: 300_000,

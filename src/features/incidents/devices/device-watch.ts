@@ -16,13 +16,14 @@ import {
 } from "../../../ceph/disks/inventory.ts";
 import { readTail } from "../../../files/tail.ts";
 import type { Upkeep } from "../../../node/member/upkeep-task.ts";
+import { policyDelayMs } from "../../../process/policy-delays.ts";
 import { runProgram } from "../../../process/run-program.ts";
 import { disksBelow } from "./identify.ts";
 import { type IoError, ioErrorsIn } from "./io-errors.ts";
 import { withIoErrors, withSigns, withSmart } from "./signs.ts";
 import { SmartReader } from "./smart.ts";
 
-const logIntervalMs = 30_000;
+const logIntervalMs = policyDelayMs("osdLogScan");
 const smartIntervalMs = 3_600_000;
 /** After a crash, the dump of recent events follows the error that caused it. */
 const longestLogReadBytes = 4 * 1024 * 1024;

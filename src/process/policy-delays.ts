@@ -1,0 +1,23 @@
+// The delays that tests may shorten. Each one only says how long the daemon waits before it reports, polls or tidies up.
+// Leases, fencing, deadlines and failure detection do not belong here, because a test must see their real values.
+
+/** The lab sets this variable to 1 for the daemons of a test. It is not a setting of the product. */
+export const shortDelaysVariable = "MICROCEPH_SHORT_DELAYS";
+
+/** In milliseconds. */
+const delays = {
+  /** An alert is resolved when its incident has been gone for this long. */
+  alertResolution: { real: 30_000, short: 10_000 },
+  /** With the ten seconds between the runs of a reconciler, this gives a sample of the OSDs' latency every 30 s. */
+  latencySample: { real: 25_000, short: 5_000 },
+  /** The interval at which the OSDs' logs are searched for I/O errors. */
+  osdLogScan: { real: 30_000, short: 5_000 },
+  /** The interval at which Ceph's state is read while it is calm, for changes that no event announces. */
+  calmCephPoll: { real: 15_000, short: 5_000 },
+  /** The shortest interval between two checks of the keys of encrypted disks. */
+  diskKeyCheck: { real: 30_000, short: 5_000 },
+} as const;
+
+export function policyDelayMs(name: keyof typeof delays): number {
+  return delays[name][process.env[shortDelaysVariable] === "1" ? "short" : "real"];
+}
