@@ -1,7 +1,7 @@
 // All tests, one project after the other, and the sum as the last line: N passed, N failed, N skipped
 //   test.ts [--project lint|types|unit|sim|lab|long|vm]… [vitest argument…]
 import { spawn } from "node:child_process";
-import { mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { lintScripts } from "./lint/linters.ts";
@@ -25,37 +25,22 @@ import {
 const root = join(import.meta.dirname, "..");
 const tools = join(root, "node_modules");
 
-/** Where a tool runs. */
-interface Surroundings {
-  /** It has a session of its own, and says what it says to this file. */
-  readonly apart?: string;
-  readonly environment?: NodeJS.ProcessEnv;
-}
-
 /** Run a tool of node_modules with this Node; its exit code. */
-function runTool(script: string, args: readonly string[], around?: Surroundings): Promise<number> {
+function runTool(
+  script: string,
+  args: readonly string[],
+  environment: NodeJS.ProcessEnv = {},
+): Promise<number> {
   return new Promise((resolve) => {
-    const output = around?.apart === undefined ? "inherit" : openSync(around.apart, "w");
-    const detached = around?.apart !== undefined;
-    const env = { ...process.env, ...around?.environment };
+    const env = { ...process.env, ...environment };
     const child = spawn(process.execPath, [join(tools, script), ...args], {
       cwd: root,
       env,
-      stdio: ["inherit", output, output],
-      detached,
+      stdio: "inherit",
     });
-    if (detached) process.once("exit", () => child.exitCode ?? endGroup(child.pid));
     child.once("error", () => resolve(127));
     child.once("close", (code) => resolve(code ?? 1));
   });
-}
-
-function endGroup(pid: number | undefined): void {
-  try {
-    if (pid !== undefined) process.kill(-pid);
-  } catch {
-    // It has ended.
-  }
 }
 
 /** A vitest run: what it came to, its JSON report, and the errors that no test caught. */
@@ -73,12 +58,7 @@ function readIfThere(file: string): string {
   }
 }
 
-async function vitest(
-  project: string,
-  args: readonly string[],
-  folder: string,
-  around?: Surroundings,
-): Promise<Run> {
+async function vitest(project: string, args: readonly string[], folder: string): Promise<Run> {
   const file = join(folder, `${project}.json`);
   const strayFile = join(folder, `${project}.stray.json`);
   const durationsFile = join(folder, `${project}.durations.json`);
@@ -91,7 +71,7 @@ async function vitest(
     ...args,
   ];
   const environment = { MICROCEPH_STRAY_ERRORS: strayFile, MICROCEPH_DURATIONS: durationsFile };
-  const code = await runTool("vitest/vitest.mjs", options, { ...around, environment });
+  const code = await runTool("vitest/vitest.mjs", options, environment);
   // Without a report the run itself failed.
   const text = readIfThere(file);
   const stray = strayErrors(readIfThere(strayFile));
@@ -111,7 +91,7 @@ const slowestListed = 5;
 const durations: string[] = [];
 
 /** More files than these are not bad luck. */
-const filesRunAgain = 2;
+const filesRunAgain = 3;
 
 /** What failed at any try, said again at the end: what a log keeps of a long run is often its end alone. */
 const told: string[] = [];
@@ -120,15 +100,15 @@ const told: string[] = [];
 const remarks: string[] = [];
 
 /**
- * Tests on real parts share a machine with whatever else runs there. A file that fails is run once more, in a lab
- * of its own: what fails twice has failed, and what does not is named at the end.
+ * Tests on real parts share a machine with whatever else runs there. A file that fails is run once more, while
+ * no other lab runs: what fails twice has failed, and what does not is named at the end.
  */
 async function onRealParts(project: string, args: readonly string[], folder: string): Promise<Counts> {
   const first = await vitest(project, args, folder);
   const failed = failedFiles(first.text, first.stray);
   if (args.length > 0 || failed.length === 0 || failed.length > filesRunAgain) return first.counts;
   console.log(`\n== ${project}, again: ${failed.map((file) => basename(file)).join(", ")}`);
-  const second = await vitest(project, failed, folder);
+  const second = await vitest(project, ["--no-file-parallelism", ...failed], folder);
   const before = countFiles(first.text, failed, first.stray);
   // A second run that found fewer tests proves nothing.
   if (testsIn(second.counts) < testsIn(before)) return first.counts;
@@ -180,40 +160,17 @@ if (unknown !== undefined) {
 
 const folder = mkdtempSync(join(tmpdir(), "microceph-test-"));
 
-/**
- * Simulations run beside the unit tests, and their output follows as one piece. Not beside the lab: on a slow machine
- * that leaves them too little of the processor for their deadlines.
- */
-const together = projects.includes("sim") && projects.includes("unit");
-const simSays = join(folder, "sim.log");
-const simulation: Step = async (args, into) => (await vitest("sim", args, into, { apart: simSays })).counts;
-let beside: Promise<[Counts, number]> | null = null;
-
-async function run(project: string): Promise<[Counts, number]> {
-  const begin = performance.now();
-  const step = project === "sim" && together ? simulation : steps[project];
-  const counts = (await step?.(rest, folder)) ?? { passed: 0, failed: 1, skipped: 0 };
-  return [counts, (performance.now() - begin) / 1000];
-}
-
 let sum: Counts = { passed: 0, failed: 0, skipped: 0 };
 let labSkipped = 0;
 const lines: string[] = [];
-function note(project: string, [counts, seconds]: readonly [Counts, number]): void {
+for (const project of projects) {
+  console.log(`\n== ${project}`);
+  const begin = performance.now();
+  const counts = (await steps[project]?.(rest, folder)) ?? { passed: 0, failed: 1, skipped: 0 };
   sum = addCounts(sum, counts);
   if (onCeph.includes(project)) labSkipped += counts.skipped;
+  const seconds = (performance.now() - begin) / 1000;
   lines.push(`${project.padEnd(6)} ${summaryLine(counts)} (${seconds.toFixed(1)} s)`);
-}
-
-for (const project of projects) {
-  if (project === "sim" && together) continue;
-  console.log(`\n== ${project}${project === "unit" && together ? ", and sim beside it" : ""}`);
-  if (project === "unit" && together) beside = run("sim");
-  note(project, await run(project));
-  if (project !== "unit" || beside === null) continue;
-  const simulated = await beside;
-  console.log(`\n== sim\n${readFileSync(simSays, "utf8")}`);
-  note("sim", simulated);
 }
 rmSync(folder, { recursive: true, force: true });
 

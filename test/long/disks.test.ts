@@ -8,10 +8,10 @@ import type { Condition } from "../../src/api/contract/health.ts";
 import type { Job } from "../../src/api/contract/jobs.ts";
 import type { DiskReport } from "../../src/features/disks/contract.ts";
 import type { DiskList } from "../../src/features/disks/disk-lists.ts";
-import { LabCluster, minutes } from "./support/cluster.ts";
-import { EventReader } from "./support/event-reader.ts";
-import { Lab } from "./support/lab.ts";
-import { labSuite } from "./support/lab-suite.ts";
+import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { EventReader } from "../lab/support/event-reader.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
 
 labSuite("the disks of two hosts", () => {
   let lab: Lab;
