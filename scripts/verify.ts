@@ -16,7 +16,7 @@ import { ResultStore, storeDirectory } from "./verify/store.ts";
 import { selectFiles, suiteOf } from "./verify/suite.ts";
 
 /** Forming a cluster is the busiest phase of a test, so two files should not be in it together. */
-const secondsBetweenStarts = 45;
+const secondsBetweenStarts = 20;
 
 function readExport(path: string): string {
   try {

@@ -3,11 +3,14 @@ import { hasPassed, type Standing } from "./results.ts";
 import { isNamed } from "./suite.ts";
 
 /** The assumptions for a file that has never run. */
-const assumed = { seconds: 300, processors: 0.8 };
-/** The average demand of all running files stays below this part of the processors, which leaves room for peaks. */
-const processorShare = 0.8;
-/** Above this load average for each processor, no further file starts, whoever causes the load. */
-const highestLoad = 2;
+const assumed = { seconds: 180, processors: 0.9 };
+/**
+ * The average demand of all running files stays below this multiple of the processors. A lab that runs alone uses about
+ * one processor, partly in bursts that only take longer when it must share.
+ */
+const processorShare = 1.2;
+/** Above this load average for each processor, no further file starts, whoever causes the load. One lab causes about 3. */
+const highestLoad = 3;
 const memoryPerFile = 4 * 2 ** 30;
 
 /** Returns the files to run: failed files first, and then those that have not run for longest. */
