@@ -159,7 +159,7 @@ export class KernelLab {
 
   async restoreHost(host: string): Promise<void> {
     // A real host loses the virtual IP with its power, but a lab host keeps its network namespace.
-    await this.lab.exec(host, ["ip", "address", "delete", `${this.vip}/24`, "dev", "eth0"]);
+    await this.lab.exec(host, ["ip", "address", "delete", `${this.vip}/32`, "dev", "eth0"]);
     await this.lab.heal(host);
     await this.lab.start(host);
     await this.cluster.formed(trio);
