@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Job } from "../../src/api/contract/jobs.ts";
+import { mountUsers } from "../../src/ceph/command/cephfs-mount.ts";
 import type { PageLinks } from "../../src/features/ui/contract.ts";
 import { browserOn, visit } from "../lab/support/browser.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
@@ -51,6 +52,8 @@ labSuite("the revocation of a stolen member", () => {
     await cluster.run(other, "enable", "rgw");
     await cluster.run(stolen, "client", "kernel-key", "rbd");
     await cluster.ceph(asked, "auth", "get-or-create", "client.vm");
+    // The first restore of a share's files creates this key, which can change every file system.
+    await cluster.ceph(asked, "auth", "get-or-create", `client.${mountUsers.write}`);
     token = (await cluster.run(stolen, "cluster", "add", "later")).trim();
     known = (await keys()).map(({ key }) => key);
   });

@@ -31,6 +31,9 @@ export const mountUsers: Readonly<Record<MountAccess, string>> = {
   snapshot: "microceph-files-snapshot2",
 };
 
+/** Includes the users of earlier versions. No member stores these keys: each mount asks the monitors for its key. */
+export const isMountKey = (entity: string): boolean => entity.startsWith("client.microceph-files-");
+
 export interface MountingNode {
   readonly commands: Pick<CephCommands, "authGetOrCreate"> | null;
   readonly deps: { readonly paths: Pick<CephPaths, "cephConf" | "run"> };

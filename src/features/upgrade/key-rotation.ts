@@ -1,12 +1,13 @@
 import { randomBytes } from "node:crypto";
 import { z } from "zod";
+import { isMountKey } from "../../ceph/command/cephfs-mount.ts";
 import { keyHolders } from "../../ceph/command/ciphers.ts";
 import { isBootstrapKey, sharedKeys } from "../../ceph/plan/key-renewal.ts";
 import { nobody, renewSetting } from "../../control/monitors/rekey.ts";
-import { renewBootstrapKeys } from "../../control/renew-key.ts";
+import { renewBootstrapKeys, renewEntity } from "../../control/renew-key.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { peerId } from "../../ids/ids.ts";
-import { defineJob, type MemberWork } from "../../node/define-job.ts";
+import { type CephWork, defineJob, type MemberWork } from "../../node/define-job.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import { finishOn } from "../../node/member-job.ts";
 import { type PlacedKey, placedKeys } from "../../node/services/placed-keys.ts";
@@ -99,14 +100,32 @@ export const rotationJob = defineJob({
     await renewBootstrapKeys(ceph, call);
     const present = (await keyHolders(ceph, call)).map(({ entity }) => entity);
     const skipped = remaining().flatMap(({ entity }) => (present.includes(entity) ? [entity] : []));
+    const isUrgent = isRevocation || memory.revoked.length > 0;
+    const mountKeys = await renewMountKeys(present, mayDisconnect || isUrgent, tools);
     // Last: a manager's former key could have read them.
     await replaceOwnKeys({ setting: renewSetting, peer: peerId(memory.peer) }, 95, tools);
     if (skipped.length === 0) for (const handle of memory.revoked) recordUnrotated(cluster, handle, null);
-    const renewed = [...done, ...entities.filter(isBootstrapKey), ...sharedKeys];
+    const renewed = [...done, ...entities.filter(isBootstrapKey), ...mountKeys, ...sharedKeys];
     const left = entities.filter((entity) => present.includes(entity) && !renewed.includes(entity));
     return { renewed, left, skipped, warnings };
   },
 });
+
+/**
+ * Replaces the keys with which backups and restores mount CephFS, and returns their entities. A key that a running job
+ * uses is kept unless `mayDisconnect` is set.
+ */
+async function renewMountKeys(
+  entities: readonly string[],
+  mayDisconnect: boolean,
+  { ceph, cluster, signal }: CephWork,
+): Promise<string[]> {
+  const keys = entities.filter(isMountKey);
+  const clients = mayDisconnect || keys.length === 0 ? null : await connectedClients(cluster, signal);
+  const renewable = keys.filter((entity) => clients === null || describeUse(clients, entity) === null);
+  for (const entity of renewable) await renewEntity(ceph, entity, { deadlineMs: callMs, signal });
+  return renewable;
+}
 
 /** The next daemon whose key can be replaced. It waits for daemons that are being deployed on a running member. */
 async function nextReachable(
