@@ -14,6 +14,8 @@ const delays = {
   osdLogScan: { real: 30_000, short: 5_000 },
   /** The interval at which Ceph's state is read while it is calm, for changes that no event announces. */
   calmCephPoll: { real: 15_000, short: 5_000 },
+  /** The interval at which a member checks that the key of `client.admin` still exists. */
+  adminKeyCheck: { real: 60_000, short: 5_000 },
   /** The shortest interval between two checks of the keys of encrypted disks. */
   diskKeyCheck: { real: 30_000, short: 5_000 },
 } as const;

@@ -1,13 +1,17 @@
 import { createHash } from "node:crypto";
 import { join } from "node:path";
 import type { Condition } from "../../api/contract/health.ts";
+import { isRefusal } from "../../ceph/command/words.ts";
 import { adminCapabilities, renderKeyring } from "../../ceph/config/keyring.ts";
 import { monState } from "../../ceph/daemons/mon.ts";
 import { isGuest } from "../../control/monitors/origin.ts";
+import { authKey } from "../../control/renew-key.ts";
 import type { Upkeep } from "../../node/member/upkeep-task.ts";
 import type { NodeContext } from "../../node/node-context.ts";
+import { policyDelayMs } from "../../process/policy-delays.ts";
 import { warning } from "../status/condition.ts";
 
+const entity = "client.admin";
 const callTimeoutMs = 15_000;
 /** The exit statuses of `ceph` for ENOENT and EEXIST. */
 const noSuchEntity = 2;
@@ -23,8 +27,20 @@ const fingerprintOf = (key: string): string => createHash("sha256").update(key).
  * the holder of the old one could read. A warning asks for a rotation of all keys instead.
  */
 export const restoreAdminKey: Upkeep = (member) => {
-  const { cephNode, log } = member.deps;
+  const { cephNode, log, steadyNow } = member.deps;
   const { deps, handle } = cephNode;
+  let checkedAt = steadyNow();
+  /** A session with a monitor outlives the deletion of its key, so an answer from Ceph does not prove that it exists. */
+  const mayBeDeleted = async (signal: AbortSignal): Promise<boolean> => {
+    if (member.cephView.misses >= 2) return true;
+    if (cephNode.commands === null || steadyNow() - checkedAt < policyDelayMs("adminKeyCheck")) return false;
+    checkedAt = steadyNow();
+    const call = { deadlineMs: callTimeoutMs, signal };
+    return authKey(cephNode.commands, entity, call).then(
+      () => false,
+      (error: unknown) => isRefusal(error, "ENOENT"),
+    );
+  };
   return [
     {
       follows: [],
@@ -32,12 +48,11 @@ export const restoreAdminKey: Upkeep = (member) => {
       level: "debug",
       run: async (signal) => {
         const key = cephNode.access?.adminKey;
-        if (key === undefined || member.cephView.misses < 2 || isGuest(member.journal.entries())) return;
+        if (key === undefined || isGuest(member.journal.entries()) || !(await mayBeDeleted(signal))) return;
         if (!(await monState(deps, handle))?.quorum.includes(handle)) return;
         const keyring = join(deps.paths.dataDir("mon", handle), "keyring");
         const auth = ["-c", deps.paths.cephConf, "-n", "mon.", "--keyring", keyring, "auth"];
         const options = { deadlineMs: callTimeoutMs, signal, secrets: [key] };
-        const entity = "client.admin";
         const found = await deps.run("ceph", [...auth, "get", entity], {
           ...options,
           okCodes: [0, noSuchEntity],
