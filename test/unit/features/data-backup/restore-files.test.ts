@@ -10,6 +10,7 @@ import { Repository } from "../../../../src/features/data-backup/repository.ts";
 import { restoreFiles } from "../../../../src/features/data-backup/restore-files.ts";
 import type { FileNaming } from "../../../../src/features/shares/file-naming.ts";
 import { isInstalled } from "../../../../src/process/is-installed.ts";
+import { replaceWithCheapKey } from "./cheap-key.ts";
 
 const mib = 1024 ** 2;
 
@@ -48,6 +49,7 @@ describe.skipIf(!isInstalled("restic"))("a restore of files from a backup", { ti
       head -c 2M /dev/urandom >disk; truncate -s 40M disk; ln disk link`);
     const [snapshot] = await use(async (repository) => {
       await repository.create();
+      await replaceWithCheapKey(repository, "p");
       await repository.run({ argv: repository.restic("backup", "files") }, { cwd: base });
       return repository.snapshots();
     });

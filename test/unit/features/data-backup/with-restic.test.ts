@@ -20,11 +20,12 @@ import type { Checkpoint } from "../../../../src/features/data-backup/restoring.
 import { beganAt, catalogsOf, extendedRule } from "../../../../src/features/data-backup/retention.ts";
 import { verifyBackup } from "../../../../src/features/data-backup/verify-backup.ts";
 import { isInstalled } from "../../../../src/process/is-installed.ts";
+import { replaceWithCheapKey } from "./cheap-key.ts";
 
 const host = "ours";
 const { signal } = new AbortController();
 
-// The tests build on each other, because every start of restic takes half a second to derive its key.
+// The tests build on each other, because every backup starts restic several times.
 describe.skipIf(!isInstalled("restic"))(
   "backups of plain directories with restic",
   { timeout: 120_000 },
@@ -130,6 +131,7 @@ describe.skipIf(!isInstalled("restic"))(
         await writeFile(join(base, name, "note"), `in ${name}`);
       }
       await use((repository) => repository.create());
+      await use((repository) => replaceWithCheapKey(repository, "snapshot"));
       first = await backUp(directory("a"), directory("b"));
     }, 120_000);
     afterAll(() => rm(base, { recursive: true, force: true }));
@@ -210,7 +212,9 @@ describe.skipIf(!isInstalled("restic"))(
       const { id, catalog } = await backUp(directory("a"));
       const env = { RESTIC_REPOSITORY: join(base, "repository"), RESTIC_PASSWORD: "snapshot" };
       const other = execa("restic", ["--no-cache", "backup", "--stdin"], { env, reject: false });
-      await vi.waitUntil(async () => (await readdir(join(base, "repository/locks"))).length > 0, 60_000);
+      // restic writes its lock under a temporary name first.
+      const isLock = (name: string): boolean => /^[0-9a-f]{64}$/.test(name);
+      await vi.waitUntil(async () => (await readdir(join(base, "repository/locks"))).some(isLock), 60_000);
       expect(await prune()).toContain("another program");
       expect(await snapshotIds()).toContain(first.id);
       other.kill("SIGKILL");
