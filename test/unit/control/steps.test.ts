@@ -207,6 +207,16 @@ describe("the order for the first monitor", () => {
     ...{ publicNetwork: "10.0.0.0/24", clusterNetwork: null },
   };
 
+  // The step waits for the manager's process ID. This one is above the kernel's limit, so no process has it.
+  beforeEach(() => {
+    const { runner } = fake.deps;
+    const status = runner.status.bind(runner);
+    vi.spyOn(runner, "status").mockImplementation(async (unit) => {
+      const found = await status(unit);
+      return found && unit === "mgr.n1" && fake.units.has(unit) ? { ...found, pid: 2 ** 22 + 1 } : found;
+    });
+  });
+
   it("makes it, and chooses our rule for new pools only where nobody has chosen one", async () => {
     await monitorSays(["n1"], "n1");
     const done = await run(kinds.bootstrap, body, { adminKey: key, monKey: key }, open);

@@ -30,7 +30,9 @@ describe.skipIf(!hasLoopDevices || !canSlowDisks)("disks that hang", () => {
     const script = `const { surveyDisks, systemDeps } = await import(process.argv[1]);
       await new Promise((resolve) => process.stdin.once("data", resolve));
       for (let scan = 0; scan < ${options.scans}; scan += 1) {
-        const disks = await surveyDisks([], { ...systemDeps, roots: JSON.parse(process.argv[2]) });
+        // Only the last scan needs the default timeout, in which the healthy disk must answer.
+        const timeoutMs = scan < ${options.scans - 1} ? 200 : undefined;
+        const disks = await surveyDisks([], { ...systemDeps, roots: JSON.parse(process.argv[2]) }, timeoutMs);
         console.log(JSON.stringify(disks.map(({ reasons }) => reasons.join())));
       }
       process.stdin.destroy();`;

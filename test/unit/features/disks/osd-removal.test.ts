@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import type { CephCommands, OsdDumpEntry } from "../../../../src/ceph/command/commands.ts";
 import type { DrainHold } from "../../../../src/ceph/placement/drain.ts";
 import { kinds } from "../../../../src/control/decisions.ts";
@@ -313,6 +313,10 @@ describe("decisions about OSDs that go", () => {
   it("wait with a replacement while the others find each other, and bring it back when they cannot serve", async () => {
     spec("replace");
     answers = { "ok-to-stop": true };
+    // The purge polls for 20 seconds. With this clock it polls once.
+    let now = 0;
+    const clock = vi.spyOn(performance, "now").mockImplementation(() => (now += 15_000));
+    onTestFinished(() => clock.mockRestore());
     onDown = () => {
       states = { peering: 8 };
     };

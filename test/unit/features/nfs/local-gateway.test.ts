@@ -365,6 +365,7 @@ describe("the NFS gateway of a node", () => {
   });
 
   it("goes also where no metadata server tells of its sessions", async () => {
+    nfs = new LocalNfsGateway(localNode(fake.deps, { commands: () => ceph }), { sessionsMs: 300 });
     await placeWithSessions(5);
     isSilent = true;
     expect(await nfs.remove(number(6))).toBe(true);

@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { kinds } from "../../../../src/control/decisions.ts";
 import { KindRegistry } from "../../../../src/control/services/registry.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
@@ -20,6 +20,7 @@ import { succeed } from "../../../../src/mesh/identity/succession.ts";
 import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import { Voter } from "../../../../src/node/member/voter.ts";
 import { EtcdClient } from "../../../../src/state/etcd/etcd-client.ts";
+import { EtcdProcess } from "../../../../src/state/etcd/etcd-process.ts";
 import { secretKey } from "../../../../src/state/journal/keys.ts";
 import { replaceKeyKind } from "../../../../src/state/journal/seals.ts";
 import type { DecisionNumber, Entry } from "../../../../src/state/journal/types.ts";
@@ -45,12 +46,42 @@ beforeEach(() => {
   entries = [];
   members = new Map([[self, { handle: "n1" }]]);
   seat = new Voter(runtime());
+  skipWaitAfterEtcdCrash();
+  killEtcdOnStop();
 });
 afterEach(async () => {
   await seat.stop();
+  vi.restoreAllMocks();
   store.close();
   rmSync(folder, { recursive: true, force: true });
 });
+
+/**
+ * An etcd that is ordered to join has no cluster to join here, so it exits, and `start` retries it for 10 seconds.
+ * The clock skips those seconds when etcd has exited.
+ */
+function skipWaitAfterEtcdCrash(): void {
+  const now = performance.now.bind(performance);
+  const { start } = EtcdProcess.prototype;
+  let skippedMs = 0;
+  vi.spyOn(performance, "now").mockImplementation(() => now() + skippedMs);
+  vi.spyOn(EtcdProcess.prototype, "start").mockImplementation(function (this: EtcdProcess) {
+    const unsubscribe = this.onExit(() => {
+      skippedMs += 10_000;
+    });
+    return start.call(this).finally(unsubscribe);
+  });
+}
+
+/** An etcd that is stopped right after its start may not exit until `stop` kills it, 5 seconds later. */
+function killEtcdOnStop(): void {
+  const { stop } = EtcdProcess.prototype;
+  vi.spyOn(EtcdProcess.prototype, "stop").mockImplementation(function (this: EtcdProcess) {
+    const stopped = stop.call(this);
+    if (this.pid !== null) process.kill(this.pid, "SIGKILL");
+    return stopped;
+  });
+}
 
 /** Of a member's parts those that its seat uses before it leads. */
 function runtime(): MemberContext {
