@@ -1,8 +1,7 @@
-import { execFile, spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { mkdir, mkdtemp, readdir, readFile, readlink, rm, unlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { promisify } from "node:util";
 import { pino } from "pino";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { ProcessRunner } from "../../../../src/ceph/runner/process-runner.ts";
@@ -52,15 +51,29 @@ function running(unit: string): Promise<UnitStatus> {
 
 /** Every process that runs the program of this test's folder, by its environment. */
 async function programs(mark: string): Promise<number[]> {
-  const { stdout } = await promisify(execFile)("sh", [
-    "-c",
-    `for p in /proc/[0-9]*; do tr '\\0' '\\n' <$p/environ 2>/dev/null | grep -qx 'MARK=${mark}' && echo $\{p#/proc/}; done; true`,
-  ]);
   const alive: number[] = [];
-  for (const pid of stdout.split("\n").filter(Boolean).map(Number)) {
-    if ((await startTime(pid)) !== undefined) alive.push(pid);
+  for (const pid of (await readdir("/proc")).map(Number).filter(Number.isInteger)) {
+    const environment = await readFile(`/proc/${pid}/environ`, "utf8").catch(() => "");
+    const isMarked = environment.split("\0").includes(`MARK=${mark}`);
+    if (isMarked && (await startTime(pid)) !== undefined) alive.push(pid);
   }
   return alive;
+}
+
+/** A process has its mark only after its script has become the program. */
+async function expectOnlyProgram(pid: number | null): Promise<void> {
+  await expect.poll(() => programs(folder), { timeout: 20_000 }).toContain(pid);
+  expect(await programs(folder)).toEqual([pid]);
+}
+
+/** Waits until a child of the supervisor is `sleep`: either a new program, or its pause while the lock is held. */
+async function untilSupervisorHasChosen(unit: string): Promise<void> {
+  const hasChosen = async (): Promise<boolean> => {
+    const supervisor = (await runner.status(unit))?.supervisorPid;
+    const args = ["-o", "comm=", "--ppid", String(supervisor)];
+    return spawnSync("ps", args, { encoding: "utf8" }).stdout.split("\n").includes("sleep");
+  };
+  await expect.poll(hasChosen, { timeout: 20_000 }).toBe(true);
 }
 
 describe("the process runner", () => {
@@ -195,13 +208,13 @@ describe("the process runner", () => {
     expect((await runner.ensure("osd.1", marked)).action).toBe("started");
     const after = await seen("osd.1", (status) => status.state === "running");
     expect(after.pid).toBe(before.pid);
-    expect(await programs(folder)).toEqual([before.pid]);
+    await expectOnlyProgram(before.pid);
     process.kill(before.pid ?? 0, "SIGKILL");
     const fresh = await seen(
       "osd.1",
       ({ state, pid }) => state === "running" && pid !== null && pid !== before.pid,
     );
-    expect(await programs(folder)).toEqual([fresh.pid]);
+    await expectOnlyProgram(fresh.pid);
   });
 
   it("ends the left-over program of another spec before it starts the new one", async () => {
@@ -216,7 +229,7 @@ describe("the process runner", () => {
       "osd.1",
       (status) => status.state === "running" && status.pid !== null && status.pid !== before.pid,
     );
-    expect(await programs(folder)).toEqual([after.pid]);
+    await expectOnlyProgram(after.pid);
   });
 
   it("never has two programs, even where the first one's record was lost", async () => {
@@ -230,7 +243,8 @@ describe("the process runner", () => {
     const lost = await readFile(join(folder, "osd.1/child"), "utf8");
     await unlink(join(folder, "osd.1/child"));
     await runner.ensure("osd.1", marked);
-    expect(await programs(folder)).toEqual([before.pid]);
+    await untilSupervisorHasChosen("osd.1");
+    await expectOnlyProgram(before.pid);
     await writeFile(join(folder, "osd.1/child"), lost);
     const after = await seen("osd.1", (status) => status.state === "running");
     expect(after.pid).toBe(before.pid);
@@ -259,7 +273,7 @@ describe("the process runner", () => {
     const first = await Promise.race(ended);
     expect((await runner.ensure("osd.1", marked)).action).toMatch(/unchanged|started/);
     const { pid } = await running("osd.1");
-    expect(await programs(folder)).toEqual([pid]);
+    await expectOnlyProgram(pid);
     expect(first).toBeDefined();
     expect(supervisors.filter((each) => each.exitCode === null).length).toBeLessThanOrEqual(3);
   });

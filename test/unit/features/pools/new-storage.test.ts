@@ -24,8 +24,16 @@ const mixed: TestCluster["hosts"] = {
   n3: [100, "10 ssd"],
   n4: [100],
 };
-const fresh = (hosts = mixed): Promise<MixedCeph> => MixedCeph.of({ hosts, pools: [manager] });
 const optimized = "allow_ec_optimizations allow_ec_overwrites";
+const clusters = new Map<string, MixedCeph>();
+
+/** Building a cluster runs crushtool several times, so tests get copies. */
+async function fresh(hosts = mixed): Promise<MixedCeph> {
+  const key = JSON.stringify(hosts);
+  const cluster = clusters.get(key) ?? (await MixedCeph.of({ hosts, pools: [manager] }));
+  clusters.set(key, cluster);
+  return cluster.copy();
+}
 
 function pool(ceph: MixedCeph, fields: object): ReturnType<typeof createPool> {
   vi.spyOn(CephProgram.prototype, "text").mockImplementation(async (_, words) => {

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterAll, afterEach, beforeEach, describe, expect, it } from "vitest";
 
 const modules = resolve(import.meta.dirname, "../../../../src/features/snapshots");
 const defaults = {
@@ -15,6 +15,8 @@ const defaults = {
   deletes: false,
   writable: {},
 };
+/** Python compiles each module once for all tests, and writes nothing into the checkout. */
+const bytecode = mkdtempSync(join(tmpdir(), "snapshot-bytecode-"));
 let root: string;
 
 const shell = (script: string): string =>
@@ -36,9 +38,9 @@ os.getxattr = getxattr
 snapshot_tasks.main()`;
 
 function run(action: string, { ceph = {}, ...request }: Record<string, unknown>): unknown {
-  const output = execFileSync("python3", ["-B", "-c", program, JSON.stringify(ceph)], {
+  const output = execFileSync("/usr/bin/python3", ["-c", program, JSON.stringify(ceph)], {
     cwd: root,
-    env: { ...process.env, PYTHONPATH: modules },
+    env: { ...process.env, PYTHONPATH: modules, PYTHONPYCACHEPREFIX: bytecode, PYTHONDONTWRITEBYTECODE: "" },
     input: JSON.stringify({ action, ...defaults, ...request }),
     encoding: "utf8",
   });
@@ -69,6 +71,7 @@ beforeEach(() => {
   takeSnapshot("old");
 });
 afterEach(() => rmSync(root, { recursive: true }));
+afterAll(() => rmSync(bytecode, { recursive: true }));
 
 describe("a restore to a new name", () => {
   const request = { path: "dir", to: "copy" };
