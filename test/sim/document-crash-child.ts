@@ -1,8 +1,12 @@
 import { writeSync } from "node:fs";
+import { flushCompileCache } from "node:module";
 import { clusterId } from "../../src/ids/ids.ts";
 import { DocumentStore } from "../../src/state/document/document-store.ts";
 import { LocalStore } from "../../src/state/store/local-store.ts";
 import { peer, signerOf, silent, verify } from "../unit/state/document/fixture.ts";
+
+// Node would save the cache only at a normal exit.
+flushCompileCache();
 
 // Writes as fast as it can and says each number once it is accepted, until it is killed.
 const [path = "", cluster = "", from = "0"] = process.argv.slice(2);

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { cluster, seeded, TestNodes } from "../unit/state/document/fixture.ts";
+import { compileCache } from "./compile-cache.ts";
 
 const child = fileURLToPath(new URL("document-crash-child.ts", import.meta.url));
 const seed = Number(process.env.DOCUMENT_SEED ?? 1);
@@ -26,6 +27,7 @@ async function killedAfter(
 ): Promise<number | undefined> {
   const process_ = spawn(process.execPath, [child, path, cluster, `${from}`], {
     stdio: ["ignore", "pipe", "inherit"],
+    env: { ...process.env, ...compileCache },
   });
   let said = "";
   const enough = new Promise<void>((resolve) => {

@@ -14,6 +14,7 @@ import { LeaseKeeper } from "../../../src/state/lease/lease-keeper.ts";
 import { EtcdCluster, quiet, testCluster, testPeer, until } from "../../support/etcd-cluster.ts";
 import { key } from "../../support/journal-records.ts";
 import { MemoryCopy } from "../../support/memory-copy.ts";
+import { compileCache } from "../compile-cache.ts";
 
 const child = fileURLToPath(new URL("recovery-child.ts", import.meta.url));
 const watcher = fileURLToPath(new URL("../../../scripts/lab/step-watch.ts", import.meta.url));
@@ -78,7 +79,7 @@ async function run(home: string): Promise<Outcome | null> {
   mkdirSync(steps, { recursive: true });
   const process_ = spawn(process.execPath, [`--import=${watcher}`, child, home], {
     stdio: ["ignore", "pipe", "inherit"],
-    env: { ...process.env, MICROCEPH_LAB_STEPS: steps, NODE_OPTIONS: "" },
+    env: { ...process.env, ...compileCache, MICROCEPH_LAB_STEPS: steps, NODE_OPTIONS: "" },
   });
   let said = "";
   process_.stdout.setEncoding("utf8").on("data", (text: string) => {
