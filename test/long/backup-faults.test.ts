@@ -111,6 +111,7 @@ rootSuite("faults of a backup to a disk", "mounts", () => {
   });
 
   it("leaves a repository that verifies after kill -9 at any step", async () => {
+    await host.useCheapKey(repository);
     const stride = Number(process.env.CRASH_EVERY ?? 1);
     let crashes = 0;
     for (let step = Number(process.env.CRASH_FROM ?? 1); ; step += stride) {

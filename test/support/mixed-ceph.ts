@@ -16,7 +16,21 @@ import { partialMember } from "./partial-member.ts";
 import { placementOf, settled, snapshotOf, type TestCluster } from "./placement.ts";
 
 /** Compiles the source of a map. Returns the map, and the source that `crushtool -d` makes of it. */
-export function compiled(source: string): { readonly crush: CrushMap; readonly source: string } {
+export function compiled(source: string): CompiledMap {
+  const map = compiledMaps.get(source) ?? compile(source);
+  compiledMaps.set(source, map);
+  return map;
+}
+
+interface CompiledMap {
+  readonly crush: CrushMap;
+  readonly source: string;
+}
+
+/** Tests that kill an operation at each step compile the same maps again and again. */
+const compiledMaps = new Map<string, CompiledMap>();
+
+function compile(source: string): CompiledMap {
   using directory = mkdtempDisposableSync(join(tmpdir(), "microceph-mixed-"));
   const crushtool = (...args: string[]): string =>
     execFileSync("crushtool", args, { cwd: directory.path, encoding: "utf8", stdio: "pipe" });

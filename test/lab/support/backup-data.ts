@@ -1,6 +1,7 @@
 import { expect } from "vitest";
 import type { Job } from "../../../src/api/contract/jobs.ts";
 import type { BackupTarget } from "../../../src/features/data-backup/contract.ts";
+import { replaceWithCheapKey } from "../../support/cheap-restic-key.ts";
 import { minutes } from "./cluster.ts";
 import type { Lab } from "./lab.ts";
 
@@ -89,6 +90,13 @@ export class BackupHost {
       find . -print0 | sort -z | xargs -0 getfattr -h -d -m '^(user|system)' -e hex | cat -v
       find . -type f -print0 | sort -z | xargs -0 sha256sum | cat -v`,
     );
+  }
+
+  /** Gives the repository in this directory a key that costs restic no time to derive. The passphrase is kept. */
+  useCheapKey(repository: string): Promise<void> {
+    const url = `/proc/${this.lab.hosts.node(this.node).holder}/root${repository}`;
+    const read = (args: readonly string[]) => this.sh(`restic -r ${repository} --no-lock ${args.join(" ")}`);
+    return replaceWithCheapKey({ url, read }, passphrase);
   }
 
   /** Waits until restic has uploaded something, but has not finished. */

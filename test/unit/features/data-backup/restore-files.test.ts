@@ -10,7 +10,7 @@ import { Repository } from "../../../../src/features/data-backup/repository.ts";
 import { restoreFiles } from "../../../../src/features/data-backup/restore-files.ts";
 import type { FileNaming } from "../../../../src/features/shares/file-naming.ts";
 import { isInstalled } from "../../../../src/process/is-installed.ts";
-import { replaceWithCheapKey } from "./cheap-key.ts";
+import { replaceWithCheapKey } from "../../../support/cheap-restic-key.ts";
 
 const mib = 1024 ** 2;
 

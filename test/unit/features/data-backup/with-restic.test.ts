@@ -20,7 +20,7 @@ import type { Checkpoint } from "../../../../src/features/data-backup/restoring.
 import { beganAt, catalogsOf, extendedRule } from "../../../../src/features/data-backup/retention.ts";
 import { verifyBackup } from "../../../../src/features/data-backup/verify-backup.ts";
 import { isInstalled } from "../../../../src/process/is-installed.ts";
-import { replaceWithCheapKey } from "./cheap-key.ts";
+import { replaceWithCheapKey } from "../../../support/cheap-restic-key.ts";
 
 const host = "ours";
 const { signal } = new AbortController();

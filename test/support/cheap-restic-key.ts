@@ -3,12 +3,15 @@
 import { createCipheriv, createHash, randomBytes, scryptSync } from "node:crypto";
 import { readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { Repository } from "../../../../src/features/data-backup/repository.ts";
+import type { Repository } from "../../src/features/data-backup/repository.ts";
 
 const cost = { N: 2, r: 1, p: 1 };
 
 /** Replaces the keys of a repository in a directory with one key that restic derives at once. */
-export async function replaceWithCheapKey(repository: Repository, passphrase: string): Promise<void> {
+export async function replaceWithCheapKey(
+  repository: { readonly url: string; readonly read: Repository["read"] },
+  passphrase: string,
+): Promise<void> {
   const masterKey = await repository.read(["cat", "masterkey"]);
   const [salt, nonce] = [randomBytes(64), randomBytes(16)];
   const derived = scryptSync(passphrase, salt, 64, cost);
@@ -22,8 +25,9 @@ export async function replaceWithCheapKey(repository: Repository, passphrase: st
     data: data.toString("base64"),
   });
   const directory = join(repository.url, "keys");
-  for (const name of await readdir(directory)) await rm(join(directory, name));
+  const former = await readdir(directory);
   await writeFile(join(directory, createHash("sha256").update(key).digest("hex")), key);
+  for (const name of former) await rm(join(directory, name));
 }
 
 /** RFC 8439, section 2.5. */
