@@ -1,5 +1,5 @@
 import { DebianMachine } from "../vm/debian-machine.ts";
-import { clientRecipe, type ImageRecipe } from "../vm/image.ts";
+import { buildImage, clientRecipe, type ImageRecipe } from "../vm/image.ts";
 import { LabError } from "./lab-error.ts";
 import type { LabHosts } from "./lab-hosts.ts";
 import { clientAddress, clientDirectory, switchNamespace } from "./layout.ts";
@@ -7,6 +7,8 @@ import { clientAddress, clientDirectory, switchNamespace } from "./layout.ts";
 /** Creates or starts the lab's client, a virtual machine with a stock kernel on the lab's network. */
 export async function startClient(lab: LabHosts, image: ImageRecipe = clientRecipe): Promise<DebianMachine> {
   const client = new DebianMachine(clientDirectory(lab.dir));
+  // The first build takes minutes, and the lab's other commands do not wait that long for its lock.
+  if (!client.exists()) await buildImage(image);
   await lab.locked(() => {
     const { number } = lab.record();
     const network = {
