@@ -112,9 +112,10 @@ rootSuite("faults of a backup to a disk", "mounts", () => {
 
   it("leaves a repository that verifies after kill -9 at any step", async () => {
     await host.useCheapKey(repository);
-    const stride = Number(process.env.CRASH_EVERY ?? 1);
+    // A backup has more than 100 steps, and a trial takes ten seconds. CRASH_SEED chooses other steps, CRASH_ALL=1 all.
+    const stride = process.env.CRASH_ALL === "1" ? 1 : 7;
     let crashes = 0;
-    for (let step = Number(process.env.CRASH_FROM ?? 1); ; step += stride) {
+    for (let step = 1 + (Number(process.env.CRASH_SEED ?? 0) % stride); ; step += stride) {
       await addFile("100K");
       const before = (await backups()).length;
       await lab.crashAtStep("n1", step);
