@@ -67,7 +67,10 @@ export async function revoke(
     return { left: [], client_keys: [] };
   }
   await replaceOwnKeys({ setting: revokeSetting(handle), peer }, 91, tools);
-  const kernelKeys = await removeKernelKeys(cluster, { handle, mayDisconnect: true }, tools.signal);
+  const removeKeys = (): Promise<string[]> =>
+    removeKernelKeys(cluster, { handle, mayDisconnect: true }, tools.signal);
+  // The monitors have just restarted with a new key. A session that was opened meanwhile can hang until its timeout.
+  const kernelKeys = await removeKeys().then((warnings) => (warnings.length === 0 ? [] : removeKeys()));
   const rotation = await rotateDaemonKeys(member, tools);
   // Until the managers' keys were replaced, the member could have read new encryption keys from the monitors.
   const encryptionKeys = await rotateEncryptionKeys(tools);
