@@ -177,7 +177,7 @@ labSuite("a small cluster that runs full", () => {
       const page = await visit(browser, (await json<PageLinks>("ui")).links[0] ?? "");
       page.setDefaultTimeout(30_000);
       await page.getByRole("button", { name: "Skip for now" }).click();
-      await page.getByText(/^Disk \d on n1 is 9/).waitFor();
+      await page.getByText("The cluster has run out of space.").first().waitFor();
       await page.getByText("No more data fits in data.").waitFor();
       await page.getByText("1 node can fail", { exact: true }).waitFor();
       await picture(page, "full");
