@@ -5,8 +5,8 @@ twice to compare: 40 ms of processor time for a question that Ceph answers in on
 alone that begin with the words of the command. What matches none is left to it as before, with all its help.
 
 One that is started before it is needed (MICROCEPH_CEPH_AHEAD) imports what `ceph` will use, and goes on when it reads a
-line. With MICROCEPH_ROOT_POOL, the process runs cephfs_layout.py instead of `ceph`. With MICROCEPH_PYTHON_MODULE,
-it runs the function `main` of that module, which must end the process.
+line. With MICROCEPH_PYTHON_MODULE, the process runs the function `main` of that module instead of `ceph`. That
+function must end the process.
 """
 
 import functools
@@ -79,11 +79,6 @@ except (ImportError, AttributeError):  # As it is, then.
 
 if os.environ.pop("MICROCEPH_CEPH_AHEAD", None) is not None:
     _wait_until_needed()
-
-if "MICROCEPH_ROOT_POOL" in os.environ:
-    import cephfs_layout
-
-    cephfs_layout.set_root_pool(os.environ["MICROCEPH_ROOT_POOL"])
 
 if "MICROCEPH_PYTHON_MODULE" in os.environ:
     __import__(os.environ["MICROCEPH_PYTHON_MODULE"]).main()

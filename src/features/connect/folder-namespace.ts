@@ -1,13 +1,9 @@
-import { pythonModuleCommand } from "../../ceph/command/python-module.ts";
-import type { CephPaths } from "../../ceph/config/ceph-paths.ts";
+import { type AdminPaths, runOnAdminMount } from "../../ceph/command/admin-mount.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import { runProgram } from "../../process/run-program.ts";
 import { pathOf } from "./storage-plan.ts";
 
 // Only the metadata servers know paths. The OSDs can tell a folder's data from the rest of the file system only if that
 // data is in a RADOS namespace of its own.
-
-const timeoutMs = 60_000;
 
 interface Folder {
   readonly fs: string;
@@ -19,23 +15,20 @@ interface Folder {
  * already has files elsewhere, PROGRAM_FAILED, DEADLINE_EXCEEDED.
  */
 export async function isolateFolder(
-  { cephConf, adminKeyring }: Pick<CephPaths, "cephConf" | "adminKeyring">,
+  paths: AdminPaths,
   { fs, folder }: Folder,
   owner: string | undefined,
   signal: AbortSignal,
 ): Promise<void> {
   const path = pathOf({ folder });
-  const request = { conf: cephConf, keyring: adminKeyring, fs, path, namespace: namespaceOf(folder) };
-  const { argv, env } = pythonModuleCommand(import.meta.dirname, "folder_namespace");
-  const { stdout } = await runProgram("setpriv", ["--pdeathsig", "KILL", ...argv], {
-    deadlineMs: timeoutMs,
-    env: { ...env, MICROCEPH_FOLDER: JSON.stringify(request) },
-    signal,
-  });
-  if (stdout.includes("namespace set")) return;
-  if (!stdout.includes("not empty"))
-    throw new MicrocephError("PROGRAM_FAILED", `could not set the layout of ${path} in ${fs}`);
-  throw unconfinableFolder({ fs, folder }, owner);
+  const task = {
+    module: "folder_namespace",
+    directory: import.meta.dirname,
+    request: { fs, path, namespace: namespaceOf(folder) },
+    failure: `could not set the layout of ${path} in ${fs}`,
+  };
+  if ((await runOnAdminMount(paths, task, { signal })) !== "done")
+    throw unconfinableFolder({ fs, folder }, owner);
 }
 
 /** @param owner the client whose confined key already names the folder. A restore has then replaced that folder. */

@@ -1,10 +1,8 @@
 """Gives a CephFS directory a RADOS namespace of its own. Ceph has no command for that, only its library."""
 
-import json
-import os
-import sys
-from typing import NoReturn
+from typing import Any, NoReturn
 
+import admin_mount
 import cephfs
 
 ATTRIBUTE = "ceph.dir.layout.pool_namespace"
@@ -25,28 +23,15 @@ def is_empty(client: cephfs.LibCephFS, path: str) -> bool:
     return True
 
 
-def set_namespace(request: dict[str, str]) -> str:
+def set_namespace(client: cephfs.LibCephFS, request: dict[str, Any]) -> str:
     """A layout applies only to new files, so a directory that has entries is left unchanged."""
     path, namespace = request["path"], request["namespace"].encode()
-    client = cephfs.LibCephFS(conffile=request["conf"], auth_id="admin")
-    client.conf_set("keyring", request["keyring"])
-    client.conf_set("admin_socket", "")
-    client.mount(filesystem_name=request["fs"])
-    try:
-        if not has_namespace(client, path, namespace):
-            if not is_empty(client, path):
-                return "not empty"
-            client.setxattr(path, ATTRIBUTE, namespace, 0)
-        return "namespace set"
-    finally:
-        # Unmounting waits until the metadata server has written the change to its journal.
-        client.shutdown()
+    if not has_namespace(client, path, namespace):
+        if not is_empty(client, path):
+            return "not empty"
+        client.setxattr(path, ATTRIBUTE, namespace, 0)
+    return "done"
 
 
 def main() -> NoReturn:
-    try:
-        print(set_namespace(json.loads(os.environ["MICROCEPH_FOLDER"])), flush=True)
-    except cephfs.Error as error:
-        print(error, file=sys.stderr, flush=True)
-        os._exit(1)
-    os._exit(0)
+    admin_mount.run(set_namespace)

@@ -1,8 +1,5 @@
 import { dirname, join } from "node:path";
-import { pythonModuleCommand } from "../../ceph/command/python-module.ts";
-import type { CephPaths } from "../../ceph/config/ceph-paths.ts";
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import { runProgram } from "../../process/run-program.ts";
+import { type AdminPaths, runOnAdminMount } from "../../ceph/command/admin-mount.ts";
 import type { Share } from "./stored-shares.ts";
 
 // Samba's module `shadow_copy2` serves Previous Versions. It reads the time of a snapshot from the snapshot's name, so
@@ -17,20 +14,19 @@ export function versionsDirectory({ path }: Pick<Share, "path">): string {
 
 /** Makes Previous Versions show exactly the present snapshots of these shares. Throws PROGRAM_FAILED, DEADLINE_EXCEEDED. */
 export async function updatePreviousVersions(
-  { cephConf: conf, adminKeyring: keyring }: Pick<CephPaths, "cephConf" | "adminKeyring">,
+  paths: AdminPaths,
   shares: readonly Pick<Share, "fs" | "path" | "smb">[],
   signal: AbortSignal,
 ): Promise<void> {
-  const python = pythonModuleCommand(import.meta.dirname, "previous_versions");
-  const update = async (fs: string, directories: readonly string[]): Promise<void> => {
-    const env = { ...python.env, MICROCEPH_VERSIONS: JSON.stringify({ conf, keyring, fs, directories }) };
-    const args = ["--pdeathsig", "KILL", ...python.argv];
-    const { stdout, stderr } = await runProgram("setpriv", args, { deadlineMs: timeoutMs, env, signal });
-    if (!stdout.includes("links updated"))
-      throw new MicrocephError(
-        "PROGRAM_FAILED",
-        `could not list the snapshots of the shares in ${fs}: ${stderr}`,
-      );
+  const update = (fs: string, directories: readonly string[]): Promise<string> => {
+    const failure = `could not list the snapshots of the shares in ${fs}`;
+    const task = {
+      module: "previous_versions",
+      directory: import.meta.dirname,
+      request: { fs, directories },
+      failure,
+    };
+    return runOnAdminMount(paths, task, { deadlineMs: timeoutMs, signal });
   };
   const byFileSystem = [
     ...Map.groupBy(

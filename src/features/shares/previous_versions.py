@@ -1,12 +1,11 @@
 """Maintains the directory of links through which Samba finds the snapshots of a share (see previous-versions.ts)."""
 
-import json
 import os
-import sys
 import time
 from contextlib import suppress
 from typing import Any, NoReturn
 
+import admin_mount
 import cephfs
 
 LABEL_FORMAT = "@GMT-%Y.%m.%d-%H.%M.%S"
@@ -61,22 +60,11 @@ def update_links(client: Any, directory: bytes) -> None:
                 client.symlink(target, directory + b"/" + label)
 
 
+def update_directories(client: Any, request: dict[str, Any]) -> str:
+    for directory in request["directories"]:
+        update_links(client, directory.encode())
+    return "done"
+
+
 def main() -> NoReturn:
-    """Updates the directories of one file system that MICROCEPH_VERSIONS names, and ends the process."""
-    try:
-        request = json.loads(os.environ["MICROCEPH_VERSIONS"])
-        client = cephfs.LibCephFS(conffile=request["conf"], auth_id="admin")
-        options = {"keyring": request["keyring"], "admin_socket": "", "log_file": "", "client_mount_timeout": "10"}
-        for option, value in options.items():
-            client.conf_set(option, value)
-        client.mount(filesystem_name=request["fs"])
-        try:
-            for directory in request["directories"]:
-                update_links(client, directory.encode())
-        finally:
-            client.shutdown()
-    except Exception as error:
-        print(error, file=sys.stderr, flush=True)
-        os._exit(1)
-    print("links updated", flush=True)
-    os._exit(0)
+    admin_mount.run(update_directories, client_mount_timeout="10")
