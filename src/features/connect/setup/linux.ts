@@ -67,7 +67,7 @@ EOF`,
 mountpoint -q ${mount} || systemctl start "$unit.automount" ||
   echo "Warning: without automount support, a mount that fails at boot is not retried." >&2
 ${enable("$unit.mount")}
-echo "The file system ${fs} is mounted on ${mount}."`,
+echo "The ${client.folder === null ? "" : `folder ${pathOf(client)} of the `}file system ${fs} is mounted on ${mount}."`,
   };
 }
 
