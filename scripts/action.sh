@@ -20,12 +20,12 @@ fail() { # CODE EXIT TEXT
 # Earlier versions of MicroCeph's action took the bucket as a URL.
 bucket=${bucket#s3://}
 matches() { printf '%s' "$1" | grep -qxE "$2"; }
-matches "$bucket" '[a-z0-9][a-z0-9.-]{2,62}' || fail USAGE 2 "\"$bucket\" is no name of a bucket"
-matches "$size" '[1-9][0-9]{0,4}[MGT]' || fail USAGE 2 "\"$size\" is no size of an OSD: 5G"
+matches "$bucket" '[a-z0-9][a-z0-9.-]{2,62}' || fail USAGE 2 "\"$bucket\" is not a valid bucket name. Use 3 to 63 lower-case letters, digits, dots and hyphens."
+matches "$size" '[1-9][0-9]{0,4}[MGT]' || fail USAGE 2 "\"$size\" is not a valid OSD size. Use a number followed by M, G or T, such as 5G."
 for key in "$access" "$secret"; do
-  matches "$key" '[A-Za-z0-9/+_=.-]{3,128}' || fail USAGE 2 "keys are of letters, digits and / + _ = . -"
+  matches "$key" '[A-Za-z0-9/+_=.-]{3,128}' || fail USAGE 2 "An S3 key must have 3 to 128 characters, which are letters, digits or any of / + _ = . -"
 done
-[ "$(id -u)" = 0 ] || fail MISSING_ROOT 3 "this needs root"
+[ "$(id -u)" = 0 ] || fail MISSING_ROOT 3 "This script must run as root."
 
 missing=
 for pair in ceph-mon:ceph-mon ceph-mgr:ceph-mgr ceph-osd:ceph-osd ceph-mds:ceph-mds ceph:ceph-common radosgw:radosgw \

@@ -100,9 +100,9 @@ labSuite("the action for workflows", () => {
   });
 
   it.each([
-    ["MICROCEPH_BUCKET='x; reboot'", "is no name of a bucket"],
-    ["MICROCEPH_OSD_SIZE=huge", "is no size of an OSD"],
-    ["MICROCEPH_SECRET_KEY='a b c'", "keys are of letters"],
+    ["MICROCEPH_BUCKET='x; reboot'", "is not a valid bucket name"],
+    ["MICROCEPH_OSD_SIZE=huge", "is not a valid OSD size"],
+    ["MICROCEPH_SECRET_KEY='a b c'", "An S3 key must have"],
   ])("refuses %s before it does anything", async (variable, words) => {
     const refused = await onHost(
       `if ${variable} sh ${root}/scripts/action.sh; then exit 1; else test $? = 2; fi`,
