@@ -10,11 +10,15 @@ export function chooseAddress(store: Pick<LocalStore, "put" | "delete">, address
   else store.put(key, canonicalAddress(address));
 }
 
+export function chosenAddress(store: Pick<LocalStore, "get">): unknown {
+  return store.get(key);
+}
+
 /** The same interfaces, the chosen address marked as long as the host has it. */
 export function markChosen(
   store: Pick<LocalStore, "get">,
   interfaces: readonly InterfaceFact[],
 ): InterfaceFact[] {
-  const chosen = store.get(key);
+  const chosen = chosenAddress(store);
   return interfaces.map((one) => (one.address === chosen ? { ...one, chosen: true } : one));
 }

@@ -38,7 +38,7 @@ import { type NodeParts, openParts } from "./node-parts.ts";
 import { checkReset, finishReset } from "./node-reset.ts";
 import { openPorts } from "./open-ports.ts";
 import { type Opening, open } from "./opening.ts";
-import { ownInterfaces } from "./own-interfaces.ts";
+import { recentOwnInterfaces } from "./own-interfaces.ts";
 import type { ProgramVersions } from "./program-versions.ts";
 import { Residents } from "./residents.ts";
 import type { DaemonSettings } from "./settings.ts";
@@ -335,8 +335,7 @@ export class Daemon implements NodeContext {
   }
 
   #ownInterfaces(store: LocalStore): () => readonly InterfaceFact[] {
-    const own = (facts: InterfaceFact[]): InterfaceFact[] => ownInterfaces(facts, { store, log: this.log });
-    return recentInterfaceFacts(this.settings.interfaces, () => this.steadyNow(), own);
+    return recentOwnInterfaces(this.settings.interfaces, () => this.steadyNow(), { store, log: this.log });
   }
 
   #cephNode(handle: Handle): CephNode {

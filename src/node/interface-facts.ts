@@ -51,16 +51,22 @@ function isRoutable(cidr: string): boolean {
 /** Milliseconds for which what was read holds: many ask in one turn, and each reading is some system calls. */
 const freshMs = 100;
 
-/** `interfaceFacts`, read at most ten times a second; `amend` is applied once to each reading. */
+/**
+ * `interfaceFacts`, read at most ten times a second; `amend` is applied once to each reading. A reading ends early when
+ * the chosen address changes, because the caller of `chooseAddress` writes ceph.conf at once.
+ */
 export function recentInterfaceFacts(
   only: readonly string[] | undefined,
   steadyNow: () => number,
   amend = (facts: InterfaceFact[]): InterfaceFact[] => facts,
+  chosenAddress = (): unknown => undefined,
 ): () => readonly InterfaceFact[] {
-  let last: { readonly at: number; readonly facts: InterfaceFact[] } | null = null;
+  let last: { readonly at: number; readonly chosen: unknown; readonly facts: InterfaceFact[] } | null = null;
   return () => {
     const now = steadyNow();
-    if (last === null || now - last.at >= freshMs) last = { at: now, facts: amend(interfaceFacts(only)) };
+    const chosen = chosenAddress();
+    if (last === null || now - last.at >= freshMs || last.chosen !== chosen)
+      last = { at: now, chosen, facts: amend(interfaceFacts(only)) };
     return last.facts;
   };
 }

@@ -6,7 +6,8 @@ import { messageOf } from "../errors/microceph-error.ts";
 import type { InterfaceFact } from "../mesh/membership/cidr.ts";
 import type { LocalStore } from "../state/store/local-store.ts";
 import { addressHistory, reviseAddresses } from "./address-history.ts";
-import { markChosen } from "./chosen-address.ts";
+import { chosenAddress, markChosen } from "./chosen-address.ts";
+import { recentInterfaceFacts } from "./interface-facts.ts";
 import { linkState } from "./link-state.ts";
 
 const historyKey = "address-history";
@@ -35,4 +36,14 @@ export function ownInterfaces(
     }
   }
   return markChosen(store, interfaces);
+}
+
+/** `ownInterfaces` of a recent reading of the interfaces. */
+export function recentOwnInterfaces(
+  only: readonly string[] | undefined,
+  steadyNow: () => number,
+  deps: Parameters<typeof ownInterfaces>[1],
+): () => readonly InterfaceFact[] {
+  const own = (facts: InterfaceFact[]): InterfaceFact[] => ownInterfaces(facts, deps);
+  return recentInterfaceFacts(only, steadyNow, own, () => chosenAddress(deps.store));
 }

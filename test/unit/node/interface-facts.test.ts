@@ -43,6 +43,21 @@ describe("recentInterfaceFacts", () => {
     expect(second).toEqual(first);
     expect(amended).toBe(2);
   });
+
+  it("are read again as soon as another address is chosen", () => {
+    let chosen: string | undefined;
+    const read = recentInterfaceFacts(
+      undefined,
+      () => 0,
+      undefined,
+      () => chosen,
+    );
+    const first = read();
+    chosen = "10.77.0.202";
+    const second = read();
+    expect(second).not.toBe(first);
+    expect(read()).toBe(second);
+  });
 });
 
 describe("reachableAddresses", () => {
