@@ -9,12 +9,17 @@ here=$(cd "$(dirname "$0")" && pwd)
 packages=ntfy,python3-aiosmtpd
 servers=$trees/alert-servers
 
-if [ "$(cat "$servers/.packages" 2>/dev/null)" != "$packages" ]; then
+is_unpacked() { [ "$(cat "$servers/.packages" 2>/dev/null)" = "$packages" ]; }
+
+if ! is_unpacked; then
   mkdir -p "$trees" 2>/dev/null && [ -w "$trees" ] ||
     fail NEEDS_ROOT 3 "the tests need ntfy and an SMTP server; root downloads them with: sh scripts/lab/alert-servers.sh"
   log=$trees/log-alert-servers
   exec 8>"$trees/.lock-tools"
   flock 8
+fi
+# Another test may have unpacked the servers while this one waited for the lock.
+if ! is_unpacked; then
   bring_tools
   rm -rf --one-file-system "$servers"
   # shellcheck disable=SC2046

@@ -19,8 +19,8 @@ export interface HeldLock {
 
 /** Take the lock `path`, or throw LOCK_TIMEOUT after `seconds`. */
 export async function takeLock(path: string, seconds = 120): Promise<HeldLock> {
-  mkdirSync(dirname(path), { recursive: true });
-  for (;;) {
+  for (let failures = 0; ; ) {
+    mkdirSync(dirname(path), { recursive: true });
     const child = spawn("sh", ["-c", holder, "sh", path, String(seconds)], {
       stdio: ["pipe", "pipe", "inherit"],
       // Of its own group, so that Ctrl-C on the tool does not free the lock before the tool is done.
@@ -51,7 +51,9 @@ export async function takeLock(path: string, seconds = 120): Promise<HeldLock> {
         `another lab command has held ${path} for ${seconds} s; try again later`,
       );
     }
-    if (answer !== "again") throw new LabError("PROGRAM_FAILED", `cannot lock ${path}`);
+    // The last lab removes the empty directory, which can happen just before the helper opens the file.
+    if (answer !== "again") failures += 1;
+    if (failures === 3) throw new LabError("PROGRAM_FAILED", `cannot lock ${path}`);
   }
 }
 
