@@ -64,8 +64,6 @@ else {
   process.on("SIGINT", () => interrupted.abort());
   interrupted.signal.addEventListener("abort", () => say("ending after this fault"));
   using directory = mkdtempDisposableSync(join(tmpdir(), "microceph-soak-"));
-  // The soak judges how soon faults are reported, so it needs the product's real delays.
-  delete process.env.MICROCEPH_LAB_DELAYS;
   // With the lab's short timers, a busy machine can make Ceph mark a healthy OSD down.
   if (options.minutes === 0 || options.worstCase)
     process.env.MICROCEPH_LAB_CEPH_CONFIG ??= await configWithDefaultTimers(directory.path);

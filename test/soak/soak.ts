@@ -58,6 +58,8 @@ export interface SoakReport {
 
 /** Three members meet one fault after the other while six clients check what they wrote. */
 export async function soak(options: SoakOptions): Promise<SoakReport> {
+  // The soak judges how soon faults are reported, so it needs the product's real delays.
+  delete process.env.MICROCEPH_LAB_DELAYS;
   const lab = await Lab.up("soak", { nodes: 3, stateBytes: (options.minutes === 0 ? 4 : 1) * 2 ** 30 });
   const stop = new AbortController();
   try {
