@@ -52,7 +52,7 @@ function isRoutable(cidr: string): boolean {
 const freshMs = 100;
 
 /**
- * `interfaceFacts`, read at most ten times a second; `amend` is applied once to each reading. A reading ends early when
+ * `interfaceFacts`, read at most ten times a second; `amend` is applied once to each reading. A reading is discarded when
  * the chosen address changes, because the caller of `chooseAddress` writes ceph.conf at once.
  */
 export function recentInterfaceFacts(

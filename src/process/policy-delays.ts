@@ -1,4 +1,4 @@
-// The delays that tests may shorten. Each one only says how long the daemon waits before it reports, polls or tidies up.
+// The delays that tests may shorten. Each one only defines how long the daemon waits before it reports or polls.
 // Leases, fencing, deadlines and failure detection do not belong here, because a test must see their real values.
 
 /** The lab sets this variable to 1 for the daemons of a test. It is not a setting of the product. */
@@ -8,11 +8,11 @@ export const shortDelaysVariable = "MICROCEPH_SHORT_DELAYS";
 const delays = {
   /** An alert is resolved when its incident has been gone for this long. */
   alertResolution: { real: 30_000, short: 10_000 },
-  /** With the ten seconds between the runs of a reconciler, this gives a sample of the OSDs' latency every 30 s. */
+  /** The shortest interval between two samples of the OSDs' latency. A reconciler takes them, and runs every 10 s. */
   latencySample: { real: 25_000, short: 5_000 },
   /** The interval at which the OSDs' logs are searched for I/O errors. */
   osdLogScan: { real: 30_000, short: 5_000 },
-  /** The interval at which Ceph's state is read while it is calm, for changes that no event announces. */
+  /** The interval at which Ceph's state is read while that state is stable, for changes that no event announces. */
   calmCephPoll: { real: 15_000, short: 5_000 },
   /** The interval at which a member checks that the key of `client.admin` still exists. */
   adminKeyCheck: { real: 60_000, short: 5_000 },

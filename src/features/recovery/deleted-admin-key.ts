@@ -30,7 +30,7 @@ export const restoreAdminKey: Upkeep = (member) => {
   const { cephNode, log, steadyNow } = member.deps;
   const { deps, handle } = cephNode;
   let checkedAt = steadyNow();
-  /** A session with a monitor outlives the deletion of its key, so an answer from Ceph does not prove that it exists. */
+  /** A session with a monitor outlives the deletion of its key, so an answer from Ceph does not prove that the key exists. */
   const mayBeDeleted = async (signal: AbortSignal): Promise<boolean> => {
     if (member.cephView.misses >= 2) return true;
     if (cephNode.commands === null || steadyNow() - checkedAt < policyDelayMs("adminKeyCheck")) return false;
@@ -48,7 +48,8 @@ export const restoreAdminKey: Upkeep = (member) => {
       level: "debug",
       run: async (signal) => {
         const key = cephNode.access?.adminKey;
-        if (key === undefined || isGuest(member.journal.entries()) || !(await mayBeDeleted(signal))) return;
+        if (key === undefined || isGuest(member.journal.entries())) return;
+        if (cephNode.monAddress() === null || !(await mayBeDeleted(signal))) return;
         if (!(await monState(deps, handle))?.quorum.includes(handle)) return;
         const keyring = join(deps.paths.dataDir("mon", handle), "keyring");
         const auth = ["-c", deps.paths.cephConf, "-n", "mon.", "--keyring", keyring, "auth"];

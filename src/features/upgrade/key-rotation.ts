@@ -101,7 +101,11 @@ export const rotationJob = defineJob({
     const present = (await keyHolders(ceph, call)).map(({ entity }) => entity);
     const skipped = remaining().flatMap(({ entity }) => (present.includes(entity) ? [entity] : []));
     const isUrgent = isRevocation || memory.revoked.length > 0;
-    const mountKeys = await renewMountKeys(present, mayDisconnect || isUrgent, tools);
+    const mountKeys = await renewMountKeys(
+      present,
+      { mayDisconnect: mayDisconnect || isUrgent, warnings },
+      tools,
+    );
     // Last: a manager's former key could have read them.
     await replaceOwnKeys({ setting: renewSetting, peer: peerId(memory.peer) }, 95, tools);
     if (skipped.length === 0) for (const handle of memory.revoked) recordUnrotated(cluster, handle, null);
@@ -112,19 +116,30 @@ export const rotationJob = defineJob({
 });
 
 /**
- * Replaces the keys with which backups and restores mount CephFS, and returns their entities. A key that a running job
- * uses is kept unless `mayDisconnect` is set.
+ * Replaces the keys with which backups, restores and snapshots mount CephFS, and returns their entities. A key that a
+ * running job uses is kept unless `mayDisconnect` is set. In both cases it adds a warning.
  */
 async function renewMountKeys(
   entities: readonly string[],
-  mayDisconnect: boolean,
+  { mayDisconnect, warnings }: { readonly mayDisconnect: boolean; readonly warnings: string[] },
   { ceph, cluster, signal }: CephWork,
 ): Promise<string[]> {
   const keys = entities.filter(isMountKey);
-  const clients = mayDisconnect || keys.length === 0 ? null : await connectedClients(cluster, signal);
-  const renewable = keys.filter((entity) => clients === null || describeUse(clients, entity) === null);
-  for (const entity of renewable) await renewEntity(ceph, entity, { deadlineMs: callMs, signal });
-  return renewable;
+  if (keys.length === 0) return [];
+  const clients = await connectedClients(cluster, signal);
+  const renewed: string[] = [];
+  for (const entity of keys) {
+    const use = describeUse(clients, entity);
+    if (use !== null && !mayDisconnect) {
+      warnings.push(`${use} The key was kept. Run this command again when the backup or restore has ended.`);
+      continue;
+    }
+    if (use !== null)
+      warnings.push(`${use} The key was replaced, so cancel the backup or restore and start it again.`);
+    await renewEntity(ceph, entity, { deadlineMs: callMs, signal });
+    renewed.push(entity);
+  }
+  return renewed;
 }
 
 /** The next daemon whose key can be replaced. It waits for daemons that are being deployed on a running member. */
