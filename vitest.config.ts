@@ -7,7 +7,7 @@ const processors = availableParallelism();
 const shortDelays = { MICROCEPH_LAB_DELAYS: "short" };
 
 /** These files of test/lab take longest. They start first, so that the two labs end at about the same time. */
-const slowestLabs = ["shared-cluster", "releases", "everyday", "gateway-handover", "shares", "disk-remove"];
+const slowestLabs = ["shared-cluster", "releases", "everyday", "gateway-handover", "shares", "admission"];
 
 class SlowLabsFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -27,7 +27,8 @@ export default defineConfig({
           name: "unit",
           include: ["test/unit/**/*.test.ts"],
           isolate: false,
-          maxWorkers: processors,
+          // A third of their time is spent waiting for programs and timeouts.
+          maxWorkers: processors + 1,
           testTimeout: 30_000,
         },
       },
@@ -37,6 +38,7 @@ export default defineConfig({
           include: ["test/sim/**/*.test.ts"],
           isolate: false,
           maxWorkers: processors,
+          sequence: { groupOrder: 1 },
           testTimeout: 900_000,
           hookTimeout: 120_000,
         },
@@ -47,6 +49,7 @@ export default defineConfig({
           include: ["test/lab/**/*.test.ts"],
           env: shortDelays,
           maxWorkers: Math.min(processors, 2),
+          sequence: { groupOrder: 2 },
           testTimeout: 600_000,
           hookTimeout: 600_000,
         },

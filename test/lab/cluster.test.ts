@@ -132,6 +132,7 @@ labSuite("three fresh hosts, no command", () => {
     }
   });
 
+  // Gate: events
   it("take disks through the CLI, and tell of it in events", async () => {
     const reader = await EventReader.open(lab, "n1", 0);
     const later: EventReader[] = [];

@@ -3,9 +3,9 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
 import type { Job } from "../../src/api/contract/jobs.ts";
 import type { DiskList } from "../../src/features/disks/disk-lists.ts";
-import { LabCluster, minutes } from "./support/cluster.ts";
-import { Lab } from "./support/lab.ts";
-import { labSuite } from "./support/lab-suite.ts";
+import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
 
 const trio = ["n1", "n2", "n3"];
 /** Flags that keep data from moving. */
@@ -46,7 +46,6 @@ labSuite("OSDs that are taken out", () => {
     await lab?.down();
   });
 
-  // Gate: disks
   it("are drained, purged and emptied from any member; the disk can be used again", async () => {
     const [disk] = await osdsOf("n2");
     const osd = disk?.osd ?? -1;

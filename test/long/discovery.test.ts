@@ -8,7 +8,7 @@ import {
   discoveryObstacle,
   type LineProcess,
   type Runner,
-} from "./fixtures/discovery-network.ts";
+} from "../lab/fixtures/discovery-network.ts";
 
 const obstacle = discoveryObstacle();
 if (obstacle !== undefined && process.env.CI === "true") throw new Error(`the lab of discovery ${obstacle}`);

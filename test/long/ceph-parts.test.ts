@@ -39,8 +39,8 @@ import { statDisk, surveyDisks, systemDeps, wipeDisk } from "../../src/ceph/disk
 import { ProcessRunner } from "../../src/ceph/runner/process-runner.ts";
 import { type Fsid, fsid, handle, type OsdId, osdId } from "../../src/ids/ids.ts";
 import { runProgram } from "../../src/process/run-program.ts";
-import { labObstacle } from "./support/lab-obstacle.ts";
-import { rootTest } from "./support/lab-suite.ts";
+import { labObstacle } from "../lab/support/lab-obstacle.ts";
+import { rootTest } from "../lab/support/lab-suite.ts";
 
 /** Small OSDs and quick timers: measured, no product defaults. */
 const testSettings = `

@@ -1,10 +1,10 @@
 // What happens on one node is in the stream of every member, once, and still there after a restart. Real Ceph.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { MeshEvent } from "../../src/api/contract/events.ts";
-import { LabCluster, minutes } from "./support/cluster.ts";
-import { EventReader } from "./support/event-reader.ts";
-import { Lab } from "./support/lab.ts";
-import { labSuite } from "./support/lab-suite.ts";
+import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { EventReader } from "../lab/support/event-reader.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
 
 const trio = ["n1", "n2", "n3"];
 
@@ -88,7 +88,6 @@ labSuite("events of three hosts", () => {
     }
   });
 
-  // Gate: events
   it("tell of a job and its OSD", async () => {
     const cause = { from: marks(), at: performance.now() };
     for (const node of trio) await cluster.run("n1", "disk", "add", "loop,1G,1", "--target", node);
