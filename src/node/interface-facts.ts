@@ -52,8 +52,8 @@ function isRoutable(cidr: string): boolean {
 const freshMs = 100;
 
 /**
- * `interfaceFacts`, read at most ten times a second; `amend` is applied once to each reading. A reading is discarded when
- * the chosen address changes, because the caller of `chooseAddress` writes ceph.conf at once.
+ * Returns a function that caches the result of `interfaceFacts` for 100 ms, with `amend` applied to that result. The cache
+ * is discarded when the chosen address changes, because the caller of `chooseAddress` writes ceph.conf at once.
  */
 export function recentInterfaceFacts(
   only: readonly string[] | undefined,
