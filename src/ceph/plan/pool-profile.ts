@@ -1,4 +1,6 @@
 import { counted } from "../../ids/counted.ts";
+import { ruleShape } from "./rule-names.ts";
+
 export interface ProfileFacts {
   readonly members: number;
   /** OSDs that are up and in, and are not being removed. */
@@ -12,7 +14,14 @@ export interface ProfileFacts {
   /** Size that new pools get now. */
   readonly defaultSize: number;
   /** Pools made by Ceph itself or by us, never a user's. */
-  readonly ourPools: readonly { readonly name: string; readonly size: number }[];
+  readonly ourPools: readonly OwnPool[];
+}
+
+interface OwnPool {
+  readonly name: string;
+  readonly size: number;
+  /** The result of `replicaLimit` for the pool's rule. */
+  readonly limit?: number;
 }
 
 export interface ProfileStep {
@@ -43,18 +52,28 @@ export function planPoolProfile(facts: ProfileFacts, settleMs: number): ProfileS
   // An OSD that is down neither raises nor lowers the default: a pool created meanwhile would keep that size for good.
   const retainedSize = Math.min(facts.defaultSize, facts.osds + (facts.downOsds ?? 0));
   const size = facts.members >= 3 ? fullSize : Math.min(fullSize, Math.max(facts.osds, retainedSize));
-  const namesOf = (wanted: (pool: { readonly size: number }) => boolean): string[] =>
+  const namesOf = (wanted: (pool: OwnPool) => boolean): string[] =>
     facts.ourPools.filter(wanted).map(({ name }) => name);
   const tooWide = facts.givesWay === true ? namesOf((pool) => pool.size > facts.osds) : [];
   if (tooWide.length > 0) {
     const reason = `only ${counted(facts.osds, "OSD")} will remain`;
     return { size, minSize: minSizeFor(size), pools: tooWide, most: facts.osds, reason };
   }
-  const pools = namesOf((pool) => pool.size < Math.min(size, facts.osds));
+  const pools = namesOf((pool) => pool.size < Math.min(size, facts.osds, pool.limit ?? size));
   if (size === facts.defaultSize && pools.length === 0) return null;
   if (facts.stableMs < settleMs) return null;
   const reason = `a cluster of ${counted(facts.members, "member")} with ${counted(facts.osds, "OSD")} keeps ${counted(size, "replica")}`;
   return { size, minSize: minSizeFor(size), pools, reason };
+}
+
+/** The highest number of replicas that a rule can place on these OSDs. Only a rule over hosts or racks has a limit. */
+export function replicaLimit(
+  rule: string,
+  osds: readonly { readonly host: string | null; readonly rack: string | null }[],
+): number {
+  const domain = ruleShape(rule)?.domain;
+  if (domain !== "host" && domain !== "rack") return Number.POSITIVE_INFINITY;
+  return new Set(osds.flatMap((osd) => osd[domain] ?? [])).size;
 }
 
 /** Whether Ceph created the pool for itself. Only such pools change their size with the pool profile. */

@@ -1,7 +1,7 @@
 import type { CallOptions, OsdTree } from "../../ceph/command/commands.ts";
 import { isRefusal } from "../../ceph/command/words.ts";
 import { domainOfRule, type FailureDomain, ourRules } from "../../ceph/plan/failure-domain.ts";
-import { isCephsOwn, minSizeFor } from "../../ceph/plan/pool-profile.ts";
+import { isCephsOwn, minSizeFor, replicaLimit } from "../../ceph/plan/pool-profile.ts";
 import { ruleAtLevel } from "../../ceph/plan/rule-names.ts";
 import { isOurParent, ourRoot, type Placement } from "../../ceph/plan/topology.ts";
 import { liveOsds, poolDefault } from "../../control/crush/crush-facts.ts";
@@ -105,10 +105,13 @@ export function crushExecutors(deps: CrushExecutorDeps): Record<string, Executor
     await ceph().configSet("global", "osd_pool_default_size", String(size), call);
     await ceph().configSet("global", "osd_pool_default_min_size", String(minSize), call);
     // No pool of Ceph's own is given more copies than there are OSDs: it would stop to take writes.
-    const possible = Math.min(size, liveOsds(await ceph().osdTree(call)).length, most);
+    const live = liveOsds(await ceph().osdTree(call));
+    const rules = await ceph().crushRules(call);
     const own = (await ceph().pools(call)).filter(({ name, applications }) => isCephsOwn(name, applications));
-    for (const pool of own.filter((one) => one.size < possible)) {
-      const copies = Math.min(size, most);
+    for (const pool of own) {
+      const rule = rules.find(({ id }) => id === pool.crushRule)?.name ?? "";
+      const copies = Math.min(size, most, replicaLimit(rule, live));
+      if (pool.size >= Math.min(copies, live.length)) continue;
       await ceph().setPool(pool.name, "size", String(copies), call);
       await ceph().setPool(pool.name, "min_size", String(Math.min(minSize, minSizeFor(copies))), call);
     }

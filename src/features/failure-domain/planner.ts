@@ -4,7 +4,13 @@ import { cephsTries, triesNeeded } from "../../ceph/plan/choose-tries.ts";
 import { planDomains } from "../../ceph/plan/class-domains.ts";
 import { allowedBytes, crushSettings, parseDomainSpec } from "../../ceph/plan/crush-spec.ts";
 import { isNarrower, twoHostRule } from "../../ceph/plan/failure-domain.ts";
-import { fullSize, isCephsOwn, minSizeFor, planPoolProfile } from "../../ceph/plan/pool-profile.ts";
+import {
+  fullSize,
+  isCephsOwn,
+  minSizeFor,
+  planPoolProfile,
+  replicaLimit,
+} from "../../ceph/plan/pool-profile.ts";
 import { inClass } from "../../ceph/plan/rule-names.ts";
 import { planTopology } from "../../ceph/plan/topology.ts";
 import { fitsTwoHosts } from "../../ceph/plan/two-hosts.ts";
@@ -179,8 +185,14 @@ export function crushPlanner(
     const chosen = state.chosenSize;
     const ours = lastSize(deps.entries());
     const live = inClass(state.live, state.defaultClass);
-    const osds = stayingOsds(live, deps.removals()).length;
-    const ourPools = state.cephPools.filter((pool) => isCephsOwn(pool.name, pool.applications));
+    const staying = stayingOsds(live, deps.removals());
+    const osds = staying.length;
+    const ourPools = state.cephPools
+      .filter((pool) => isCephsOwn(pool.name, pool.applications))
+      .map(({ name, size }) => {
+        const rule = state.pools.find((pool) => pool.name === name)?.rule ?? "";
+        return { name, size, limit: replicaLimit(rule, staying) };
+      });
     if (chosen !== undefined && chosen !== ours) {
       deps.explain("pool-profile", [
         `the default of ${chosen} copies was set by an operator and is left unchanged`,

@@ -144,6 +144,11 @@ describe("planPoolProfile", () => {
     ],
     ["three members always want three", { members: 3, osds: 1 }, null],
     ["nothing while OSDs are being added", { osds: 1, stableMs: 10 }, null],
+    [
+      "a pool does not get more replicas than its rule has hosts",
+      { osds: 3, defaultSize: 3, ourPools: [{ name: ".mgr", size: 2, limit: 2 }] },
+      null,
+    ],
     ["a larger pool is left alone", { osds: 1, defaultSize: 1, ourPools: [{ name: ".mgr", size: 3 }] }, null],
   ] as const)("%s", (_what, change, expected) => {
     const step = planPoolProfile(facts(change), 5_000);
