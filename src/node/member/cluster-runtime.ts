@@ -114,7 +114,6 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     this.losses = new Losses({ now: steadyNow, setting: (name) => document.view().settings[name] });
     this.monitors = monitorWatchOf(this);
     this.voter = new Voter(this);
-    this.upkeep = new MemberUpkeep(this);
     const fence = new AgentFence({ store });
     this.agent = new Agent({
       fence,
@@ -176,6 +175,8 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
         this.#news.cephChanged();
       },
     });
+    // This comes last, because a feature's reconciler may keep a reference to any of the other parts.
+    this.upkeep = new MemberUpkeep(this);
   }
 
   async start(): Promise<void> {
