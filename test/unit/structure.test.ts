@@ -14,7 +14,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   version: ["process"],
   discovery: ["errors", "ids"],
   mesh: ["errors", "files", "ids", "version"],
-  state: ["errors", "files", "ids", "process", "types:mesh"],
+  state: ["errors", "files", "ids", "process", "version", "types:mesh"],
   ceph: ["errors", "files", "ids", "process", "version"],
   control: ["ceph", "errors", "files", "ids", "process", "types:state"],
   api: ["errors", "ids"],

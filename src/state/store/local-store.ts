@@ -4,10 +4,11 @@ import { DatabaseSync } from "node:sqlite";
 import { crc32 } from "node:zlib";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
+import { initialFormat, newestFormat } from "../../version/formats.ts";
 import { corrupt, withStoreErrors } from "./store-errors.ts";
 
-/** Version of the tables below; a file with a later one is refused, an earlier one is migrated. */
-export const storeSchemaVersion = 1;
+/** The schema version of a new file. `requireFormat` raises it to the number of a format. */
+const firstSchemaVersion = 1;
 
 /** Milliseconds a statement waits for another process that holds the file's write lock. */
 const busyTimeoutMs = 2_000;
@@ -106,6 +107,20 @@ export class LocalStore {
     });
   }
 
+  /** The format that a version must support to open this file. */
+  requiredFormat(): number {
+    return withStoreErrors(this.path, () => Math.max(schemaVersion(this.path, this.db), initialFormat));
+  }
+
+  /**
+   * From now on, a version that does not support `format` refuses this file with STATE_TOO_NEW. The requirement is
+   * never lowered. Inside a transaction, it is part of that transaction.
+   */
+  requireFormat(format: number): void {
+    if (format <= this.requiredFormat()) return;
+    withStoreErrors(this.path, () => this.db.prepare("INSERT INTO schema (version) VALUES (?)").run(format));
+  }
+
   /** Idempotent. */
   close(): void {
     if (this.db.isOpen) this.db.close();
@@ -148,18 +163,23 @@ function checkPages(path: string, db: DatabaseSync): void {
   if (verdict !== "ok") throw corrupt(path, verdict.slice(0, 300));
 }
 
-function migrate(path: string, db: DatabaseSync): void {
-  db.exec("CREATE TABLE IF NOT EXISTS schema (version INTEGER NOT NULL)");
+function schemaVersion(path: string, db: DatabaseSync): number {
   const found = db.prepare("SELECT max(version) AS version FROM schema").get()?.version ?? 0;
   if (typeof found !== "number") throw corrupt(path, "no schema version");
-  if (found > storeSchemaVersion) {
+  return found;
+}
+
+function migrate(path: string, db: DatabaseSync): void {
+  db.exec("CREATE TABLE IF NOT EXISTS schema (version INTEGER NOT NULL)");
+  const found = schemaVersion(path, db);
+  if (found > newestFormat) {
     throw new MicrocephError("STATE_TOO_NEW", `${path} was written by a later version (schema ${found})`, {
-      data: { path, found, known: storeSchemaVersion },
+      data: { path, found, known: newestFormat },
     });
   }
-  if (found === storeSchemaVersion) return;
+  if (found >= firstSchemaVersion) return;
   db.exec(
     "CREATE TABLE kv (key TEXT PRIMARY KEY, value TEXT NOT NULL, checksum INTEGER NOT NULL) STRICT, WITHOUT ROWID",
   );
-  db.prepare("INSERT INTO schema (version) VALUES (?)").run(storeSchemaVersion);
+  db.prepare("INSERT INTO schema (version) VALUES (?)").run(firstSchemaVersion);
 }

@@ -133,6 +133,23 @@ describe("LocalStore", () => {
     expect(readdirSync(directory)).toEqual(["state.db"]);
   });
 
+  test("a required format is stored with its transaction and is never lowered", () => {
+    // Earlier versions refuse a file whose highest schema version is above 1.
+    const schema = (store: LocalStore) => store.db.prepare("SELECT max(version) AS v FROM schema").get()?.v;
+    withStore((store) => {
+      store.requireFormat(3);
+      const failing = (): void => {
+        store.requireFormat(4);
+        throw new Error("undone");
+      };
+      expect(() => store.transaction(failing)).toThrow("undone");
+      expect([schema(store), store.requiredFormat()]).toEqual([1, 3]);
+      store.requireFormat(4);
+      store.requireFormat(3);
+    });
+    withStore((store) => expect([schema(store), store.requiredFormat()]).toEqual([4, 4]));
+  });
+
   test("no room is DISK_FULL, and what was there stays readable", () => {
     withStore((store) => {
       store.put("a", 1);

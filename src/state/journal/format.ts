@@ -1,0 +1,17 @@
+import { fieldsOf } from "../../ids/json.ts";
+import { initialFormat } from "../../version/formats.ts";
+import type { Entry } from "./types.ts";
+
+/** The kind of the decision that switches the cluster to the format in its body. */
+export const formatKind = "cluster.format";
+
+/** The format that members may store and send: the cluster's first format, or that of its last completed switch. */
+export function formatInForce(entries: readonly Entry[]): number {
+  let inForce = initialFormat;
+  for (const { kind, state, body } of entries) {
+    if (kind !== "cluster.found" && (kind !== formatKind || state !== "done")) continue;
+    const { format } = fieldsOf(body);
+    if (typeof format === "number" && format > inForce) inForce = format;
+  }
+  return inForce;
+}

@@ -1,0 +1,14 @@
+/**
+ * The formats of what members store and send to each other, and what each one adds. A cluster uses a format only when
+ * every member supports it. docs/design/formats.md describes the switch, and how to add a format.
+ */
+export const formats: Readonly<Record<number, string>> = {
+  3: "the journal records SMB gateways, and gateways follow the virtual IP",
+  4: "settings carry their causal history, and observations are stored apart from the document",
+};
+
+/** The format of a cluster that has never switched. */
+export const initialFormat = 3;
+
+/** The newest format that this version supports. */
+export const newestFormat: number = Math.max(...Object.keys(formats).map(Number));
