@@ -6,6 +6,7 @@ import { overfullOsds } from "../../ceph/placement/obstacles.ts";
 import type { PlacementModel } from "../../ceph/placement/placement-model.ts";
 import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
 import { inconsistentGroups } from "./rules/disks.ts";
+import { hasCode } from "./symptoms.ts";
 
 export interface EvidenceDeps {
   readonly ceph: Pick<CephCommands, "run">;
@@ -58,6 +59,7 @@ export class CephEvidence {
   #healing: { readonly osds: string; readonly epoch: number; readonly isPossible: boolean } | null = null;
   #markOutSeconds: number | null = null;
   #recovery: { readonly degraded: number; readonly osds: string; readonly progressAt: number } | null = null;
+  #unavailable: { readonly since: number; readonly seenAt: number } | null = null;
 
   /** The details of these checks. Those that were read for another summary are out of date, and are left out. */
   details(checks: CephHealth["checks"]): Record<string, string[]> {
@@ -96,6 +98,11 @@ export class CephEvidence {
     return this.#recovery?.progressAt ?? null;
   }
 
+  /** The time between the first and the last status in a row that had the check PG_AVAILABILITY. */
+  get unavailableMs(): number {
+    return this.#unavailable === null ? 0 : this.#unavailable.seenAt - this.#unavailable.since;
+  }
+
   get markOutSeconds(): number | null {
     return this.#markOutSeconds;
   }
@@ -105,6 +112,8 @@ export class CephEvidence {
     for (const osd of this.#downSince.keys()) if (!seen.downOsds.includes(osd)) this.#downSince.delete(osd);
     for (const osd of seen.downOsds) if (!this.#downSince.has(osd)) this.#downSince.set(osd, seen.now);
     this.#noteRecovery(seen);
+    const since = Math.min(this.#unavailable?.since ?? seen.now, seen.now);
+    this.#unavailable = hasCode(seen.checks, "PG_AVAILABILITY") ? { since, seenAt: seen.now } : null;
     await this.#readDetails(seen, deps, call);
     await this.#predictHealing(seen, deps, call);
     await this.#locateDamage(deps, call);

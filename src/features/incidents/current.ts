@@ -42,6 +42,7 @@ export function currentIncidents(
     snapshot: member?.capacity.snapshot ?? null,
     canHeal: member?.evidence.canHeal(member.downOsds) ?? null,
     recoveryProgressAt: member?.evidence.recoveryProgressAt ?? null,
+    unavailableMs: member?.evidence.unavailableMs ?? 0,
     disks,
     // Parsing every member's inventory is the most expensive part, and a healthy cluster does not need it.
     spares: cluster && (hasSuspects || health?.status !== "HEALTH_OK") ? spares(cluster) : [],

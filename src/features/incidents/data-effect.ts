@@ -12,6 +12,25 @@ const unknown = (reason: string): DataEffect => ({
 });
 const blocked = (text: string): DataEffect => ({ state: "blocked", text });
 
+/** Placement groups peer for a few seconds after every change of the CRUSH map. */
+const briefPeeringMs = 30_000;
+const peering = /\b(?:peering|activating)\b/;
+
+/** Ceph raises PG_AVAILABILITY at once when an idle placement group peers, although its requests are only delayed. */
+export function isPeeringBriefly({ groupStates, unavailableMs }: IncidentFacts): boolean {
+  return (
+    unavailableMs < briefPeeringMs &&
+    groupStates.some((state) => peering.test(state)) &&
+    groupStates.every(isActiveOrPeering)
+  );
+}
+
+function isActiveOrPeering(state: string): boolean {
+  return (
+    (/\bactive\b/.test(state) || peering.test(state)) && !/\b(?:stale|laggy|down|incomplete)\b/.test(state)
+  );
+}
+
 /**
  * The state of the data while these OSDs do not serve; null in a cluster without disks. The placement model can be a
  * few seconds older than Ceph's status, so data counts as safe only if both say so.
@@ -33,7 +52,13 @@ export function dataEffect(
 
   const pools = reportedPools(facts, stopped);
   const hasDamage = hasCode(symptoms, "PG_DAMAGED", "OSD_SCRUB_ERRORS") || hasState(/inconsistent/);
-  const blockage = modelledBlockage(pools ?? [], hasDamage) ?? reportedBlockage(symptoms, hasState);
+  // The model counts only complete copies, but an active group also serves while its new OSDs are still being filled.
+  const isServed = stopped.length === 0 && groupStates.length > 0 && groupStates.every(isActiveOrPeering);
+  const lasting = isPeeringBriefly(facts)
+    ? symptoms.filter(({ code }) => code !== "PG_AVAILABILITY")
+    : symptoms;
+  const blockage =
+    (isServed ? null : modelledBlockage(pools ?? [], hasDamage)) ?? reportedBlockage(lasting, hasState);
   if (blockage !== null) return blockage;
   const [worst] = (pools ?? [])
     .filter(({ degraded }) => degraded > 0)
@@ -50,7 +75,7 @@ export function dataEffect(
   }
   if (pools === null || hasCode(symptoms, "MGR_DOWN"))
     return unknown("this node has no current report from a Ceph manager");
-  if (pools.some((pool) => pool.unknown > 0) || hasState(/stale|laggy|^(?!.*\bactive\b)/)) {
+  if (pools.some((pool) => pool.unknown + pool.unreadable > 0) || hasState(/stale|laggy|^(?!.*\bactive\b)/)) {
     return unknown("Ceph has no current report on parts of the data");
   }
 

@@ -73,6 +73,8 @@ export interface IncidentFacts {
   readonly canHeal: boolean | null;
   /** When Ceph last restored a missing copy, in milliseconds since the epoch; null while no copy is missing. */
   readonly recoveryProgressAt: number | null;
+  /** For how long Ceph has been seen to report PG_AVAILABILITY without a break; 0 if it does not report that check. */
+  readonly unavailableMs: number;
   readonly disks: readonly DiskFacts[];
   /** Empty disks that could replace a failed one. */
   readonly spares: readonly { readonly node: string; readonly path: string; readonly bytes: number }[];

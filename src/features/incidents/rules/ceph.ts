@@ -2,6 +2,7 @@ import { evaluateNow } from "../../../ceph/placement/evaluate.ts";
 import type { PoolForecast } from "../../../ceph/placement/forecast.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 import { listed, poolList } from "../../capacity/words.ts";
+import { isPeeringBriefly } from "../data-effect.ts";
 import { restoring } from "../healing.ts";
 import { type Cause, nameOfHandle, type Rule, type Situation } from "../situation.ts";
 import { hasCode, type Symptom, withCodes } from "../symptoms.ts";
@@ -184,7 +185,10 @@ export const missingCopies: Rule = (situation, open) => {
     ];
   }
   const isHeldUp = hasCode(symptoms, "OBJECT_UNFOUND", "PG_BACKFILL_FULL", "PG_RECOVERY_FULL");
-  if (isHeldUp || !hasCode(open, "PG_DEGRADED")) return [];
+  const isPeering = isPeeringBriefly(situation) && !hasCode(symptoms, "LINK_BROKEN", "HOST_OUTSIDE_RACKS");
+  const isDegraded = hasCode(open, "PG_DEGRADED");
+  if (isHeldUp || !(isDegraded || isPeering)) return [];
+  const explains = withCodes(open, "PG_DEGRADED", ...(isPeering ? ["PG_AVAILABILITY"] : []));
   if (situation.now - (situation.recoveryProgressAt ?? situation.now) >= stalledMinutes * 60_000) {
     return [
       {
@@ -196,7 +200,7 @@ export const missingCopies: Rule = (situation, open) => {
           text: "Restart the primary OSD of each stuck placement group with `microceph disk restart OSD`, one at a time. To list these groups, run:",
           command: "ceph pg dump_stuck unclean",
         },
-        explains: withCodes(open, "PG_DEGRADED"),
+        explains,
       },
     ];
   }
@@ -204,14 +208,16 @@ export const missingCopies: Rule = (situation, open) => {
     {
       id: "recovery",
       code: "RECOVERING",
-      title: "Some copies are missing or out of date. This is normal after a disk or a host has come back.",
+      title: isDegraded
+        ? "Some copies are missing or out of date. This is normal after a disk or a host has come back."
+        : "Ceph is assigning some data to other disks, which delays requests for a few seconds. This is normal after a change of disks or zones.",
       data: situation.data(),
-      automatic: restoring(health),
+      automatic: isDegraded ? restoring(health) : null,
       action: {
         text: "No action is needed while data is moving. Keep all hosts running until the data has moved.",
         command: null,
       },
-      explains: withCodes(open, "PG_DEGRADED"),
+      explains,
     },
   ];
 };

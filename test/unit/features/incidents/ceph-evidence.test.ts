@@ -54,6 +54,18 @@ it("notes when a recovery last made progress, and starts again when an OSD retur
   expect(times).toEqual([0, 0, 2, 2, 4, 4, null]);
 });
 
+it("measures for how long data has been unavailable without a break", async () => {
+  const { deps } = recordingDeps();
+  const evidence = new CephEvidence();
+  const unavailable = [{ code: "PG_AVAILABILITY", severity: "HEALTH_WARN", summary: "peering" }];
+  const durations: number[] = [];
+  for (const [now, checks] of [[], unavailable, unavailable, unavailable, [], unavailable].entries()) {
+    await evidence.update({ ...calm, now, checks }, deps, {});
+    durations.push(evidence.unavailableMs);
+  }
+  expect(durations).toEqual([0, 0, 1, 2, 0, 0]);
+});
+
 it("withholds details that were read for another summary, and does not blame a replaced disk", async () => {
   const { deps } = recordingDeps();
   const evidence = new CephEvidence();

@@ -18,6 +18,12 @@ import {
   threeHosts,
 } from "./scenario.ts";
 
+const peering = (seconds: number): Change =>
+  all(
+    check("PG_AVAILABILITY", "Reduced data availability: 3 pgs peering"),
+    set({ groupStates: ["active+clean", "remapped+peering", "activating"], unavailableMs: seconds * 1000 }),
+  );
+
 const skew = (...names: string[]): Change =>
   check(
     "MON_CLOCK_SKEW",
@@ -37,6 +43,14 @@ const lagging = {
   pools: whole.pools.map((pool) => ({
     ...pool,
     groups: pool.groups.map((group) => ({ ...group, up: group.up.slice(1) })),
+  })),
+};
+
+const filling = {
+  ...whole,
+  pools: whole.pools.map((pool) => ({
+    ...pool,
+    groups: pool.groups.map((group) => ({ ...group, complete: group.complete.slice(0, 1) })),
   })),
 };
 
@@ -312,6 +326,20 @@ export const otherCauses: Case[] = [
     ),
     "warning recovery RECOVERING",
     "about 4 minutes",
+  ],
+  ["brief peering", peering(5), "warning recovery RECOVERING", "for a few seconds", "is unknown"],
+  ["brief peering during a recovery", all(peering(5), check("PG_DEGRADED")), "warning recovery RECOVERING"],
+  ["lasting peering", peering(30), "error symptom:PG_AVAILABILITY PG_AVAILABILITY", "cannot be read"],
+  [
+    "brief peering beside a group that is down",
+    all(peering(5), set({ groupStates: ["peering", "down"] })),
+    "error symptom:PG_AVAILABILITY PG_AVAILABILITY",
+  ],
+  [
+    "active groups whose new OSDs are still being filled",
+    all(check("PG_DEGRADED"), set({ snapshot: filling, groupStates: ["active+recovering+degraded"] })),
+    "warning recovery RECOVERING",
+    "available, but only 1 of 3 copies remains",
   ],
   [
     "a recovery that makes no progress",

@@ -39,6 +39,7 @@ const healthy: IncidentFacts = {
   snapshot: await threeHosts(),
   canHeal: false,
   recoveryProgressAt: null,
+  unavailableMs: 0,
   silentStartMs: 0,
   disks: [1, 2, 3].map((osd) => ({
     osd,
