@@ -337,5 +337,10 @@ function stampOf({ epochs, pgs, mgr, health, bytes, fileSystemEpoch }: CephStatu
 }
 
 function osdsOf({ osds }: OsdTree): CephSnapshot["osds"] {
-  return new Map(osds.map(({ id, up, reweight, host }) => [id, { up, in: reweight > 0, host }]));
+  return new Map(
+    osds.map(({ id, up, reweight, host, awaitsZone }) => [
+      id,
+      { up, in: reweight > 0, host, ...(awaitsZone && { awaitsZone }) },
+    ]),
+  );
 }

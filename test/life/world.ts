@@ -14,9 +14,11 @@ export interface Member {
 /** A coded error of the product. */
 export class Refusal extends Error {
   readonly code: string;
+  readonly hint: string | undefined;
 
-  constructor(code: string, message: string) {
+  constructor(code: string, message: string, hint?: string) {
     super(`${message} [${code}]`);
+    this.hint = hint;
     this.code = code;
   }
 }

@@ -13,6 +13,10 @@ export const configuredDisk = z.object({
       "state of the OSD, such as `running`, `starting`, `stopped`, or `waiting` (the OSD has exited and will be restarted)",
     ),
   reason: text.optional().describe("why the OSD is not running or not healthy"),
+  awaitsZone: z
+    .boolean()
+    .optional()
+    .describe("true if the OSD stores no data until its node has a zone; omitted otherwise"),
   encrypted: z.boolean().optional().describe("true if the OSD's data device is encrypted; omitted otherwise"),
   unencrypted: z
     .array(z.enum(["wal", "db"]))

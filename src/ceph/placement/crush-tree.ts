@@ -25,6 +25,12 @@ export class CrushTree {
     return this.#parents.get(osd)?.items.find(({ id }) => id === osd)?.weight ?? 0;
   }
 
+  /** The name of the bucket that directly contains a bucket; null if there is none. */
+  parentOf(name: string): string | null {
+    const bucket = this.#map.buckets.find((one) => one.name === name);
+    return (bucket && this.#parents.get(bucket.id)?.name) ?? null;
+  }
+
   /** The name of the bucket of this type above an OSD; null if there is none. */
   above(osd: number, type: string): string | null {
     if (type === "osd") return `osd.${osd}`;

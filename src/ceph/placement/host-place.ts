@@ -29,10 +29,9 @@ export function locationFor(
   snapshot: PlacementSnapshot,
   { host, zone, defaultRule }: JoiningHost,
 ): HostLocation | null {
-  const { buckets } = snapshot.crush;
-  const bucket = buckets.find(({ name }) => name === host);
-  const parent = buckets.find(({ items }) => items.some(({ id }) => id === bucket?.id))?.name;
-  if (bucket !== undefined && (bucket.items.length > 0 || !isOurParent(parent ?? null))) return null;
+  const bucket = snapshot.crush.buckets.find(({ name }) => name === host);
+  const parent = new CrushTree(snapshot.crush).parentOf(host);
+  if (bucket !== undefined && (bucket.items.length > 0 || !isOurParent(parent))) return null;
   const inZone: HostLocation = { root: ourRoot, rack: zone === null ? null : rackOf(zone) };
   const { crush } = applyChanges(snapshot, [placeChange(host, inZone)]);
   const id = crush.buckets.find(({ name }) => name === host)?.id ?? 0;

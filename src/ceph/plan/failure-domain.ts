@@ -26,6 +26,8 @@ export interface CrushFacts {
     readonly host: string;
     readonly rack: string | null;
   }[];
+  /** The names of the members, by the names of their host buckets. */
+  readonly names?: ReadonlyMap<string, string> | undefined;
   /** Milliseconds for which the set of hosts with OSDs, and their racks, have not changed. */
   readonly stableMs: number;
 }
@@ -130,7 +132,7 @@ export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): Crush
     return (
       late() ??
       stay(
-        `${without.host} has no zone, so replicas cannot be spread over racks (each zone is a rack in Ceph)`,
+        `${facts.names?.get(without.host) ?? without.host} has no zone, so replicas cannot be spread over racks (each zone is a rack in Ceph)`,
       )
     );
   if (facts.stableMs < limits.settleMs)

@@ -12,6 +12,8 @@ export interface TopologyFacts {
   readonly zones: ReadonlyMap<string, string | null>;
   /** Handles of removed members: their empty buckets are ours, too. */
   readonly formerHosts: ReadonlySet<string>;
+  /** The names of the members, by the names of their host buckets. */
+  readonly names?: ReadonlyMap<string, string> | undefined;
   /** True if a rule in use spreads replicas over racks. No host may then be directly below the root. */
   readonly needsRacks?: boolean;
   /** Milliseconds for which buckets and zones have been the same. */
@@ -89,7 +91,8 @@ export function planTopology(facts: TopologyFacts, settleMs: number): TopologyPl
       );
       continue;
     }
-    why.push(zone === null ? `${host.name} has no zone` : `${host.name} is in zone ${zone}`);
+    const name = facts.names?.get(host.name) ?? host.name;
+    why.push(zone === null ? `${name} has no zone` : `${name} is in zone ${zone}`);
     moves.push({ bucket: host.name, rack: zone === null ? null : wanted });
   }
   if (moves.length > 0) {

@@ -1,3 +1,4 @@
+import { majorityOf } from "../placement/roles.ts";
 import { compareRanks } from "./compare-ranks.ts";
 
 /** Anything that stands in a zone. The planners assume the worst of hosts without a zone: that they share one. */
@@ -24,7 +25,7 @@ export function zonesTolerated(members: readonly Zoned[], needed: number): numbe
 
 /** How many zones can fail while a majority of these voters or monitors remains. */
 export function zonesToleratedByQuorum(members: readonly Zoned[]): number {
-  return zonesTolerated(members, Math.floor(members.length / 2) + 1);
+  return zonesTolerated(members, majorityOf(members.length));
 }
 
 /** Chooses up to `count` candidates, one at a time. `rank` sees those chosen so far, and the lowest rank wins. */

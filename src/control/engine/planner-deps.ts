@@ -64,10 +64,11 @@ export interface PlannerDeps {
   /** The desired state of the services in the document, by name. */
   readonly services: () => Readonly<Record<string, Json>>;
   readonly kinds: KindRegistry;
-  /** The zones of the members, and the former members, by the names of their host buckets. */
+  /** The zones and names of the members, and the former members, by the names of their host buckets. */
   readonly zones: () => {
     readonly members: ReadonlyMap<string, string | null>;
     readonly former: ReadonlySet<string>;
+    readonly names?: ReadonlyMap<string, string>;
   };
   /** Estimates how much data a change of the CRUSH map would move, and finds obstacles to the change. */
   readonly estimate: (change: CrushChange, call: CallOptions) => Promise<CrushEstimate>;

@@ -9,7 +9,12 @@ import { autoscalerFinding } from "./autoscaler.ts";
 import type { Capacity, PoolCapacity, Space, Survival } from "./contract.ts";
 import { fullnessFindings } from "./fullness.ts";
 import { overflowFindings } from "./overflow.ts";
-import { hostPlaceFindings, rackExposureFindings, strayHostsOf } from "./rack-findings.ts";
+import {
+  hostPlaceFindings,
+  missingZoneFindings,
+  rackExposureFindings,
+  strayHostsOf,
+} from "./rack-findings.ts";
 import type { Reading } from "./reading.ts";
 import { estimateSnapshotBytes } from "./snapshot-space.ts";
 import { SpaceView } from "./space.ts";
@@ -123,6 +128,7 @@ export function assess(
     ...(usageDoubt === null ? fullnessFindings(now, reading.snapshotFractions) : []),
     ...raiseFindings(reading),
     ...hostPlaceFindings(now, live.members),
+    ...(live.ignoresRacks ? [] : missingZoneFindings(now, live.members)),
     ...(isWhole && isQuorumWhole && !live.ignoresRacks ? rackExposureFindings(report.survives, view) : []),
     ...(isWhole ? exposureFindings(report.survives, view, live) : []),
     ...(isWhole && usageDoubt === null ? overflowFindings(now, reading.overflow) : []),

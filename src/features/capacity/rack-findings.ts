@@ -1,5 +1,5 @@
 import type { PoolForecast } from "../../ceph/placement/forecast.ts";
-import { twoHostRule } from "../../ceph/plan/failure-domain.ts";
+import { fewestPlaces, twoHostRule } from "../../ceph/plan/failure-domain.ts";
 import { ruleShape } from "../../ceph/plan/rule-names.ts";
 import { awaitingZone } from "../../ceph/plan/topology.ts";
 import { shellWord } from "../../ids/shell-word.ts";
@@ -23,8 +23,6 @@ export function strayHostsOf({ forecast }: SpaceView): string[] {
 export function hostPlaceFindings(view: SpaceView, members: readonly ZonedMember[]): Finding[] {
   const { pools, osds } = view.forecast;
   const domain = pools.find(({ failureDomain }) => !["osd", "host"].includes(failureDomain))?.failureDomain;
-  const zones = [...new Set(members.flatMap(({ zone }) => zone ?? []))].sort();
-  const existing = zones.length === 0 ? "" : ` such as ${listed(zones, "or")}`;
   const remedyFor = (host: string): string => {
     const member = members.find(({ handle }) => handle === host);
     if (member === undefined || (domain !== undefined && domain !== "rack")) {
@@ -36,7 +34,7 @@ export function hostPlaceFindings(view: SpaceView, members: readonly ZonedMember
     }
     return domain === undefined
       ? `to use the disks without a zone, run: microceph cluster zone unset ${name} --yes`
-      : `to give the host its zone, replace ZONE with a name${existing} and run: microceph cluster zone set ${name} ZONE --yes`;
+      : zoneRemedy(member, members);
   };
   const stray = strayHostsOf(view).map((host): Finding => {
     const affected = poolList(pools.filter(({ strayHosts }) => strayHosts.includes(host)));
@@ -49,6 +47,31 @@ export function hostPlaceFindings(view: SpaceView, members: readonly ZonedMember
     return { code: "HOST_NEEDS_ZONE", severity: "warning", text, remedy: remedyFor(host) };
   });
   return [...stray, ...unused];
+}
+
+function zoneRemedy({ name }: ZonedMember, members: readonly ZonedMember[]): string {
+  const zones = [...new Set(members.flatMap(({ zone }) => zone ?? []))].sort();
+  const existing = zones.length === 0 ? "" : ` such as ${listed(zones, "or")}`;
+  return `to give the host its zone, replace ZONE with a name${existing} and run: microceph cluster zone set ${shellWord(name)} ZONE --yes`;
+}
+
+/** Reports the hosts without a zone that keep copies from being spread over racks, although enough zones have disks. */
+export function missingZoneFindings({ forecast }: SpaceView, members: readonly ZonedMember[]): Finding[] {
+  const unzoned = new Set<string | null>();
+  for (const { rule, size, failureDomain, shares } of forecast.pools) {
+    if (ruleShape(rule) === null || failureDomain !== "host") continue;
+    const osds = forecast.osds.filter(({ id }) => shares.has(id));
+    if (new Set(osds.flatMap(({ rack }) => rack ?? [])).size < Math.max(fewestPlaces, size)) continue;
+    for (const { host, rack } of osds) if (rack === null) unzoned.add(host);
+  }
+  return members
+    .filter(({ handle }) => unzoned.has(handle))
+    .map((member) => ({
+      code: "HOST_NEEDS_ZONE",
+      severity: "warning",
+      text: `${member.name} has no zone, so copies are spread over hosts instead of zones, and the failure of one zone can stop the cluster`,
+      remedy: zoneRemedy(member, members),
+    }));
 }
 
 /** The owner of three zones expects that one may fail, unless the owner has chosen a narrower failure domain. */

@@ -1,6 +1,7 @@
 import type { ConfiguredDisk, InventoryDisk, NodeInventory } from "../../api/contract/disks.ts";
 import { borderedTable, type Table } from "../../cli/render/table.ts";
 import { bytes, naturally } from "../../cli/render/words.ts";
+import { shellWord } from "../../ids/shell-word.ts";
 import type { DiskReport } from "./contract.ts";
 import { dryRunFields } from "./dry-run-fields.ts";
 
@@ -77,9 +78,12 @@ export function diskListText(list: DiskList): string {
   const unavailable = list.UnavailableDisks.map(({ Location, Size, Path, Reasons, Wipeable }) => [
     ...[Location, Size, Path, `${Reasons.join("; ")}${Wipeable ? " (--wipe erases it)" : ""}`],
   ]);
-  const troubled = list.ConfiguredDisks.filter(
-    ({ state = "running", reason }) => reason !== undefined || state !== "running",
-  ).map(({ osd, location, state = "", reason = "" }) => [String(osd), location, state, reason]);
+  const troubled = list.ConfiguredDisks.flatMap(({ osd, location, state, reason, awaitsZone }) => {
+    const waits = `stores no data until its node is in a zone; run: microceph cluster zone set ${shellWord(location)} ZONE --yes`;
+    const reasons = [...(reason === undefined ? [] : [reason]), ...(awaitsZone ? [waits] : [])];
+    if (reasons.length === 0 && (state ?? "running") === "running") return [];
+    return [[String(osd), location, state ?? "", reasons.join("; ")]];
+  });
   // The first table has MicroCeph's columns, which scripts read.
   const encryption = list.ConfiguredDisks.some(({ encrypted }) => encrypted)
     ? list.ConfiguredDisks.map((disk) => [String(disk.osd), disk.location, encryptionText(disk)])

@@ -61,10 +61,8 @@ export async function planHostPlace(
   const { before, after } = await judgeChange(snapshot, { changes: additions(host, disks) }, predict);
   if (!after.pools.some(({ strayHosts }) => strayHosts.includes(host)))
     return { location: null, warnings: [] };
-  const parent =
-    snapshot.crush.buckets.find(({ items }) => items.some((item) => item.id === id))?.name ?? null;
   const holdsData = before.osds.some((osd) => own.includes(osd.id) && osd.groups > 0);
-  if (!holdsData && isOurParent(parent)) return { location: awaitingZone, warnings: [waits] };
+  if (!holdsData && isOurParent(tree.parentOf(host))) return { location: awaitingZone, warnings: [waits] };
   throw new MicrocephError(
     "ZONE_NEEDED",
     `${name} is in no ${domain}, so with this disk Ceph could not place all copies; first run: ${command}`,

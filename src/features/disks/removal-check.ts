@@ -27,7 +27,7 @@ import type {
 } from "../../node/member/member-roles.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
 import { allowedMoveBytes } from "../failure-domain/consent.ts";
-import { pendingMoves } from "../failure-domain/pending-moves.ts";
+import { afterMoves, pendingMoves } from "../failure-domain/pending-moves.ts";
 import { lastSize } from "../failure-domain/planner.ts";
 import { judgeRemoval, type Leavers, type RemovalQuestion, type RemovalVerdict } from "./removal-verdict.ts";
 
@@ -139,13 +139,7 @@ async function leaderSteps(
 
   // Zones that were just set become racks within seconds, and the rule over racks then follows.
   const pending = pendingMoves(cluster, { buckets: state.tree.buckets, needsRacks: needsRacks(state) });
-  const zoned = {
-    ...current,
-    osds: current.osds.map((osd) => {
-      const move = pending.find(({ bucket }) => bucket === osd.host);
-      return move === undefined ? osd : { ...osd, rack: move.rack };
-    }),
-  };
+  const zoned = { ...current, osds: afterMoves(current.osds, pending) };
   const leadsToRacks = planDomains(zoned, { settleMs: 0 }).next?.to === "rack";
   const [facts, moves] = leadsToRacks ? [zoned, pending] : [current, []];
 

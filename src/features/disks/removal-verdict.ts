@@ -129,6 +129,9 @@ async function judgeDrain(
     (down.length === 0
       ? ""
       : `. These OSDs are down and were not counted: ${down.map(({ id }) => `osd.${id}`).join(", ")}`) +
+    (question.maintenance && down.some(({ id }) => question.maintenance?.osds.includes(id))
+      ? maintenanceNote(question.maintenance)
+      : "") +
     waitingNote(snapshot, going);
   const changes: Change[] = [
     ...modelChanges(snapshot, { moves: question.dueMoves ?? [], domain: question.dueStep }),

@@ -9,10 +9,12 @@ import { predictor } from "../../ceph/placement/gate.ts";
 import { readReported } from "../../ceph/placement/read-reported.ts";
 import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
 import { isGuest } from "../../control/monitors/origin.ts";
-import { MicrocephError } from "../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
+import { namesByHandle } from "../../node/member/cluster-report.ts";
 import { expectedRoles } from "../../node/member/expected-roles.ts";
 import { inMaintenance } from "../../node/member/maintained-osds.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import type { replaceDiskRequest } from "./contract.ts";
 import { type HostCluster, placeChanges, planHostPlace } from "./host-place.ts";
 import { inheritedFields, type OsdTraits } from "./inherited-parts.ts";
@@ -52,7 +54,7 @@ export function replacementOf(
 
 /** Changes nothing. Throws if the disk cannot be used, or if the new OSD cannot inherit the old one's `traits`. */
 export async function checkNewDisk(
-  cluster: Pick<MemberContext, "deps" | "handle">,
+  cluster: KnowsMembers & Pick<MemberContext, "deps" | "handle">,
   request: DiskReplacementRequest,
   traits: OsdTraits | null,
 ): Promise<ReplacementQuestion["disk"]> {
@@ -63,13 +65,23 @@ export async function checkNewDisk(
     if (!support.supported) throw notSupported(support.reason);
   }
   const { osd, disk, wipe } = request;
-  const { path, bytes } = await statDisk(disk);
+  const { path, bytes } = await statDisk(disk).catch((error: unknown) => {
+    if (!isMicrocephError(error, "NOT_FOUND")) throw error;
+    throw new MicrocephError("NOT_FOUND", `${disk.slice(0, 200)} does not exist on ${ownName(cluster)}`, {
+      cause: error,
+      hint: "If the new disk is in another node, add --target NODE. `microceph disk list` shows the available disks of all nodes.",
+    });
+  });
   checkOsdSize(bytes, path);
   // Its own disk is emptied before it is used again.
   if ((await deps.guard.ownerOf(path)) !== `osd.${osd}`) {
     await (wipe ? deps.guard.toWipe(disk) : deps.guard.toFill(disk));
   }
   return { path, bytes };
+}
+
+function ownName(cluster: KnowsMembers & Pick<MemberContext, "handle">): string {
+  return namesByHandle(cluster).get(cluster.handle) ?? cluster.handle;
 }
 
 /**
@@ -92,7 +104,12 @@ export async function predictReplacement(
   const [waiting] = place ? place.warnings : [];
   if (waiting !== undefined)
     throw new MicrocephError("ZONE_NEEDED", `osd.${osd} cannot move, because ${waiting}`, { data: { osd } });
-  const move = place && { host, before: placeChanges(host, place), roles: expectedRoles(cluster, 0) };
+  const move = place && {
+    host,
+    name: ownName(cluster),
+    before: placeChanges(host, place),
+    roles: expectedRoles(cluster, 0),
+  };
   const question = {
     osd,
     disk,

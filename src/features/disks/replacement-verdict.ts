@@ -18,6 +18,8 @@ export interface ReplacementQuestion {
   /** Given if the new disk is in another host. `before` are the changes that give that host its place. */
   readonly move?: {
     readonly host: string;
+    /** The name of the member, for messages. */
+    readonly name?: string;
     readonly before: readonly Change[];
     readonly roles?: ProposedChange["roles"];
   };
@@ -100,7 +102,7 @@ export async function judgeReplacement(
   const objections = [...obstacles, ...(confirmNoRedundancy ? [] : losses)];
   if (move !== undefined && objections.length > 0 && !bypass) {
     const override = obstacles.length === 0 ? ", or accept the loss with --confirm-no-redundancy" : "";
-    const message = `osd.${osd} cannot move to ${move.host}: ${summarize(objections)}. Install the new disk in the host of osd.${osd}${override}`;
+    const message = `osd.${osd} cannot move to ${move.name ?? move.host}: ${summarize(objections)}. Install the new disk in the host of osd.${osd}${override}`;
     return verdict(new MicrocephError("OSD_NEEDED", message, { data: { osd } }));
   }
 

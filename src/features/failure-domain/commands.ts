@@ -89,13 +89,31 @@ export const commands: CliCommand[] = [
     ),
 ];
 
-function zoneText({ name, zone, moved }: ZoneReply): string {
-  return `${name} is ${zone === null ? "in no zone" : `in zone ${zone}`}. ${movedText(moved, "will")}\n`;
+function zoneText(reply: ZoneReply): string {
+  const { name, zone, moved } = reply;
+  return `${name} is ${zone === null ? "in no zone" : `in zone ${zone}`}. ${movedText(moved, "will")}\n${newZoneText(reply)}${rackStepText(reply, "will")}`;
 }
 
-function zonePlanText({ name, zone, moved, outlook }: ZoneReply): string {
+/** A mistyped name would otherwise become a rack without being noticed. */
+function newZoneText({ zone, existingZones }: ZoneReply): string {
+  if (existingZones === undefined) return "";
+  const others = existingZones.length === 0 ? "" : ` Existing zones: ${existingZones.join(", ")}.`;
+  return `${zone} is a new zone.${others}\n`;
+}
+
+function rackStepText({ next }: ZoneReply, verb: "would" | "will"): string {
+  if (next === undefined) return "";
+  const subject = next.keepsDefault ? `the failure domain of ${next.pools.join(", ")}` : "the failure domain";
+  const total = `about ${bytesText(next.moved.bytes, " ")} in total`;
+  return next.needsConsent
+    ? `Afterwards, ${subject} can change from ${next.from} to rack, which moves ${total}. To accept that, run: microceph cluster failure-domain set auto --yes\n`
+    : `Afterwards, ${subject} ${verb} change from ${next.from} to rack automatically, which moves ${total}.\n`;
+}
+
+function zonePlanText(reply: ZoneReply): string {
+  const { name, zone, moved, outlook } = reply;
   const place = zone === null ? "in no zone" : `in zone ${zone}`;
-  return `${name} would be ${place}. ${movedText(moved)}\n${outlookText(outlook)}Dry run: nothing was changed.\n`;
+  return `${name} would be ${place}. ${movedText(moved)}\n${newZoneText(reply)}${rackStepText(reply, "would")}${outlookText(outlook)}Dry run: nothing was changed.\n`;
 }
 
 function domainText(report: FailureDomainReport): string {

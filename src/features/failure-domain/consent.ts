@@ -16,13 +16,17 @@ export function allowedMoveBytes(cluster: ReadsDocument & HasClocks): number {
   return allowedBytes(crushOptions.freeMoveBytes, consent, cluster.deps.now());
 }
 
-/** Throws CONSENT_NEEDED if more would move than is allowed. A given consent is stored, except in a dry run. */
+/**
+ * Throws CONSENT_NEEDED if more would move than is allowed. A given consent is stored, except in a dry run. Returns the
+ * bytes that may move with it.
+ */
 export function requireConsent(
   cluster: WritesDocument & HasClocks,
   moved: MovedData,
   { consent, dryRun }: { readonly consent: boolean; readonly dryRun?: boolean | undefined },
-): void {
-  if (moved.bytes <= allowedMoveBytes(cluster)) return;
+): number {
+  const allowed = allowedMoveBytes(cluster);
+  if (moved.bytes <= allowed) return allowed;
   if (!consent) {
     throw new MicrocephError(
       "CONSENT_NEEDED",
@@ -30,8 +34,8 @@ export function requireConsent(
       { data: { bytes: moved.bytes, copies: moved.copies } },
     );
   }
-  if (dryRun) return;
   const bytes = Math.ceil(moved.bytes * consentMargin) + consentFloorBytes;
   const until = new Date(cluster.deps.now() + consentMs).toISOString();
-  cluster.document.setSetting(crushSettings.consent, JSON.stringify({ bytes, until }));
+  if (!dryRun) cluster.document.setSetting(crushSettings.consent, JSON.stringify({ bytes, until }));
+  return bytes;
 }

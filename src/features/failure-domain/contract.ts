@@ -45,7 +45,12 @@ export const zoneRequest = z.strictObject({
 /** Result of the job that sets a zone. */
 export type ZoneReply = Pick<Zone, "name" | "zone"> & {
   readonly moved: MovedData;
+  /** In a dry run, the cluster after the change, and after `next` unless that needs consent. */
   readonly outlook?: Outlook;
+  /** Present only if no member was in this zone before: the zones that existed. */
+  readonly existingZones?: readonly string[];
+  /** The change to racks that the new zone makes possible. Its `moved` includes the movement of the host. */
+  readonly next?: CrushStep & { readonly moved: MovedData; readonly needsConsent: boolean };
 };
 
 export const failureDomainEndpoints = {

@@ -9,7 +9,7 @@ import { readReported } from "../../ceph/placement/read-reported.ts";
 import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
 import { planDomains } from "../../ceph/plan/class-domains.ts";
 import { crushSettings, type DomainSpec, parseDomainSpec } from "../../ceph/plan/crush-spec.ts";
-import { isNarrower, twoHostRule } from "../../ceph/plan/failure-domain.ts";
+import { type CrushStep, isNarrower, twoHostRule } from "../../ceph/plan/failure-domain.ts";
 import { isOurRack } from "../../ceph/plan/topology.ts";
 import {
   type CrushChange,
@@ -20,9 +20,9 @@ import {
 import { type CrushState, leavingOsds, readCrush, stayingOsds } from "../../control/crush/crush-facts.ts";
 import { defaultRuleName } from "../../control/crush/pool-layout.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { PeerId } from "../../ids/ids.ts";
+import { shellWord } from "../../ids/shell-word.ts";
 import { defineJob, type JobKind } from "../../node/define-job.ts";
-import { namedMembers } from "../../node/member/cluster-report.ts";
+import { type NamedMember, namedMembers, namesByHandle } from "../../node/member/cluster-report.ts";
 import { expectedRoles, readMetadataServers } from "../../node/member/expected-roles.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type {
@@ -45,7 +45,7 @@ import {
   type ZoneReply,
   zoneRequest,
 } from "./contract.ts";
-import { pendingMoves, zoneOf } from "./pending-moves.ts";
+import { afterMoves, pendingMoves, zoneOf } from "./pending-moves.ts";
 
 /** Milliseconds for each command of a job, which asks Ceph what would move. */
 const callMs = 30_000;
@@ -125,7 +125,7 @@ async function setZone(
   call: CallOptions,
 ): Promise<ZoneReply> {
   const { id, name, handle } = resolveNode(node, namedMembers(cluster));
-  const { moved, obstacles, outlook } = await zoneMoves(cluster, { id, handle, zone }, call);
+  const { moved, obstacles, outlook, racks } = await zoneMoves(cluster, { id, name, handle, zone }, call);
   refuseObstacles(`the zone of ${name} cannot be changed`, obstacles);
   if (outlook?.losses !== undefined && !consent) {
     const message = `with this change of the zone of ${name}, ${summarize(outlook.losses)}`;
@@ -135,11 +135,23 @@ async function setZone(
       hint,
     });
   }
-  requireConsent(cluster, moved, { consent, dryRun });
-  if (dryRun) return { name, zone, moved, ...(outlook && { outlook }) };
+  const allowed = requireConsent(cluster, moved, { consent, dryRun });
+  const zones = [
+    ...new Set(namedMembers(cluster).flatMap((member) => zoneOf(cluster, member.id) ?? [])),
+  ].sort();
+  const next = racks && { ...racks.step, moved: racks.moved, needsConsent: racks.moved.bytes > allowed };
+  const reply = {
+    ...{ name, zone, moved },
+    ...(zone !== null && !zones.includes(zone) && { existingZones: zones }),
+    ...(next && { next }),
+  };
+  if (dryRun) {
+    const final = racks && !next?.needsConsent ? racks.outlook : undefined;
+    return { ...reply, ...(outlook && { outlook: { ...outlook, ...final } }) };
+  }
   cluster.document.setLabels(id, { zone });
   cluster.wake("zone");
-  return { name, zone, moved };
+  return reply;
 }
 
 /** Zones are known here; where hosts lie now only Ceph can say, and does not have to. */
@@ -161,6 +173,11 @@ interface Estimate {
   readonly outlook?: Outlook;
 }
 
+/** The change to racks that follows a change of zones, estimated together with that change. */
+interface RackStep extends Required<Estimate> {
+  readonly step: CrushStep;
+}
+
 const nothing: Estimate = { moved: { copies: 0, bytes: 0, pools: [] }, obstacles: [] };
 
 async function plan(
@@ -177,7 +194,7 @@ async function plan(
   const { defaultRule } = state;
   const osds = stayingOsds(state.osds, cluster.document.view().removals);
   const { current, next, reasons } = planDomains(
-    { ...state, osds, spec, stableMs: Number.POSITIVE_INFINITY },
+    { ...state, osds, spec, names: namesByHandle(cluster), stableMs: Number.POSITIVE_INFINITY },
     { settleMs: 0 },
   );
   const report = { current, defaultRule, ...asked, reasons };
@@ -203,12 +220,12 @@ async function releasedHosts(
   return pendingMoves(cluster, { buckets: tree.buckets }).filter(({ rack }) => rack === null);
 }
 
-/** What is to move when a host goes to a zone, with whatever else is due. */
+/** What is to move when a host goes to a zone, with whatever else is due. Throws OSD_NEEDED if the host needs a zone. */
 async function zoneMoves(
   cluster: KnowsMembers & HasClocks & PredictsPlacement & RunsCephCommands,
-  { id, handle, zone }: { readonly id: PeerId; readonly handle: string; readonly zone: string | null },
+  { id, name, handle, zone }: Pick<NamedMember, "id" | "name" | "handle"> & { readonly zone: string | null },
   call: CallOptions,
-): Promise<Estimate> {
+): Promise<Estimate & { readonly racks?: RackStep | undefined }> {
   const tree = await cluster.deps.cephNode.commands?.osdTree(call);
   if (tree === undefined) return nothing;
   if (!tree.osds.some(({ host }) => host !== null)) return nothing;
@@ -218,15 +235,38 @@ async function zoneMoves(
   const moves = pendingMoves(cluster, { buckets: tree.buckets, needsRacks }, [[handle, zone]]);
   const isInRack = tree.osds.some(({ host, rack }) => host === handle && isOurRack(rack ?? ""));
   if (zone === null && needsRacks && isInRack) {
-    const first = "microceph cluster failure-domain set host --confirm-failure-domain-downgrade";
-    const obstacle = `replicas are spread over racks, so every host with disks needs a zone; set another zone, or first run \`${first}\``;
-    return { ...nothing, obstacles: [obstacle] };
+    const message = `the zone of ${name} cannot be removed: replicas are spread over racks, so every host with disks needs a zone`;
+    const hint = `Nothing was changed. Choose another zone with \`microceph cluster zone set ${shellWord(name)} ZONE\`, or first run: microceph cluster failure-domain set host --confirm-failure-domain-downgrade`;
+    throw new MicrocephError("OSD_NEEDED", message, { hint });
   }
   const { needed } = await readMetadataServers(commandsOf(cluster), maps, call);
   const roles = expectedRoles(cluster, needed, { zone: { peer: id, zone } });
   // The zone of a member without disks concerns only its daemons, so no manager has to report the usage.
   const movesData = moves.some(({ bucket }) => tree.osds.some(({ host }) => host === bucket));
-  return estimate(cluster, { moves, domain: null, roles }, call, movesData ? undefined : maps);
+  const change = { moves, domain: null, roles };
+  const moving = await estimate(cluster, change, call, movesData ? undefined : maps);
+  if (!movesData || moving.obstacles.length > 0) return moving;
+  return { ...moving, racks: await rackStep(cluster, change, call) };
+}
+
+/** Asks the leader's planner whether it will spread replicas over racks once the hosts have moved. */
+async function rackStep(
+  cluster: ReadsDocument & HasClocks & PredictsPlacement & RunsCephCommands,
+  change: CrushChange,
+  call: CallOptions,
+): Promise<RackStep | undefined> {
+  const state = await readCrush(commandsOf(cluster), call);
+  if (typeof state === "string") return undefined;
+  const { settings, removals } = cluster.document.view();
+  const spec = parseDomainSpec(settings[crushSettings.spec]);
+  const osds = afterMoves(stayingOsds(state.osds, removals), change.moves);
+  const { next: step } = planDomains(
+    { ...state, osds, spec, stableMs: Number.POSITIVE_INFINITY },
+    { settleMs: 0 },
+  );
+  if (step?.to !== "rack" || step.from === "rack") return undefined;
+  const estimated = await estimate(cluster, { ...change, domain: step }, call);
+  return estimated.obstacles.length > 0 ? undefined : { ...estimated, step };
 }
 
 async function estimate(

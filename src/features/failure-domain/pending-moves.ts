@@ -7,6 +7,17 @@ export function zoneOf(cluster: ReadsDocument, peer: PeerId): string | null {
   return cluster.document.view().labels[peer]?.zone ?? null;
 }
 
+/** The OSDs with the racks that they have after these moves. */
+export function afterMoves<T extends { readonly host: string; readonly rack: string | null }>(
+  osds: readonly T[],
+  moves: readonly Placement[],
+): T[] {
+  return osds.map((osd) => {
+    const move = moves.find(({ bucket }) => bucket === osd.host);
+    return move === undefined ? osd : { ...osd, rack: move.rack };
+  });
+}
+
 /** The hosts that the leader has yet to move to the racks of their zones. `changed` overrides the zones of some hosts. */
 export function pendingMoves(
   cluster: KnowsMembers,

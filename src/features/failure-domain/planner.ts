@@ -117,13 +117,14 @@ export function crushPlanner(
   type Plan = (state: CrushState, settleMs: number, call: CallOptions) => Promise<readonly Proposal[]>;
 
   const topology: Plan = async (state, settleMs, call) => {
-    const { members, former } = deps.zones();
+    const { members, former, names } = deps.zones();
     const { buckets } = state.tree;
     const seen = JSON.stringify([buckets, [...members]]);
     const plan = planTopology(
       {
         buckets,
         zones: members,
+        names,
         formerHosts: former,
         needsRacks: needsRacks(state),
         stableMs: steadyTree.forMs(seen, deps.now()),
@@ -161,6 +162,7 @@ export function crushPlanner(
         ...state,
         spec,
         osds,
+        names: deps.zones().names,
         ...confirmedRemoval(state, spec, removals),
         stableMs: steadyHosts.forMs(places, deps.now()),
       },

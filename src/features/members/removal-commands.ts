@@ -74,7 +74,8 @@ async function remove(session: Session, node: string, options: RemoveOptions): P
   };
   const plan = await session.client.planRemoval(request);
   if (options.dryRun) {
-    await session.print(plan, (clean) => planText(clean) + outlookText(clean.outlook));
+    const verdict = plan.refused ? "" : "Dry run: nothing was changed.\n";
+    await session.print(plan, (clean) => planText(clean) + outlookText(clean.outlook) + verdict);
     // It ends as the removal would.
     return refuse(plan.refused);
   }

@@ -4,7 +4,7 @@ import type { NewEvent } from "./event-log.ts";
 export interface CephSnapshot {
   readonly osds: ReadonlyMap<
     number,
-    { readonly up: boolean; readonly in: boolean; readonly host: string | null }
+    { readonly up: boolean; readonly in: boolean; readonly host: string | null; readonly awaitsZone?: true }
   >;
   /** Names of the monitors in quorum. */
   readonly quorum: readonly string[];

@@ -151,6 +151,11 @@ export function isAlive(runtime: KnowsMembers, peer: PeerId): boolean {
   return presenceOf(runtime, peer) === "alive";
 }
 
+/** The names of the members, by the names that Ceph knows them by. */
+export function namesByHandle(runtime: KnowsMembers): Map<string, string> {
+  return new Map(namedMembers(runtime).map(({ handle, name }) => [handle, name]));
+}
+
 /** OSDs of all members, as each says of itself and Ceph of them. */
 export function configuredDisks(runtime: KnowsMembers & Pick<MemberContext, "cephView">): ConfiguredDisk[] {
   const { nodes, labels, removals } = runtime.document.view();
@@ -171,6 +176,7 @@ export function configuredDisks(runtime: KnowsMembers & Pick<MemberContext, "cep
           return {
             ...{ osd, path, location },
             ...(encrypted && { encrypted }),
+            ...(seen?.get(osd)?.awaitsZone && { awaitsZone: true }),
             ...(unencrypted && { unencrypted: [...unencrypted] }),
             ...osdState({ said, host: location, alive, leaving, seen: seen === null ? null : seen.get(osd) }),
           };

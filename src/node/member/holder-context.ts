@@ -3,6 +3,7 @@ import { leavingOsds } from "../../control/crush/crush-facts.ts";
 import { newSubnets } from "../address-history.ts";
 import { addressIn } from "../interface-facts.ts";
 import { fsidOf, lostForGood, networksOf } from "./cluster-facts.ts";
+import { namesByHandle } from "./cluster-report.ts";
 import { fileSystemCount } from "./expected-roles.ts";
 import { isMaintained } from "./maintained.ts";
 import type { HolderContext, MemberContext } from "./member-context.ts";
@@ -43,7 +44,7 @@ export function holderContext(runtime: MemberContext, parts: LeaderParts): Holde
     removals: () => wantedRemovals(runtime),
     services: () => runtime.document.view().services,
     kinds: deps.cephNode.kinds,
-    zones: () => zonesOf(runtime),
+    zones: () => ({ ...zonesOf(runtime), names: namesByHandle(runtime) }),
     estimate: async (change, call) => {
       const { placement } = deps.cephNode;
       const leaving = leavingOsds(wantedRemovals(runtime));

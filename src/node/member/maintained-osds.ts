@@ -1,3 +1,4 @@
+import { shellWord } from "../../ids/shell-word.ts";
 import { namedMembers, osdsOf } from "./cluster-report.ts";
 import { isMaintained } from "./maintained.ts";
 import type { KnowsMembers } from "./member-roles.ts";
@@ -15,7 +16,8 @@ export function inMaintenance(cluster: KnowsMembers): InMaintenance {
 
 /** A further sentence for a refusal; empty if no member is in maintenance. */
 export function maintenanceNote({ members }: InMaintenance): string {
-  if (members.length === 0) return "";
+  const [first] = members;
+  if (first === undefined) return "";
   const names = members.map(({ name }) => name).join(" and ");
-  return `. A host in maintenance counts as off (${names}); to end the maintenance, run \`microceph cluster maintenance exit NODE\``;
+  return `. A host in maintenance counts as off (${names}); to end the maintenance, run \`microceph cluster maintenance exit ${members.length === 1 ? shellWord(first.name) : "NODE"}\``;
 }

@@ -1,6 +1,8 @@
 // Histories that once cost a cluster its protection. The generator reaches each of them only now and then.
 import { expect, it } from "vitest";
 import type { Capacity } from "../../../src/features/capacity/contract.ts";
+import { diskList, diskListText } from "../../../src/features/disks/disk-lists.ts";
+import type { ZoneReply } from "../../../src/features/failure-domain/contract.ts";
 import { shortfalls } from "../../life/checks.ts";
 import { type DiskTraits, Owner } from "../../life/owner.ts";
 import type { SimWorld } from "./sim-world.ts";
@@ -75,10 +77,59 @@ example("a host without a zone waits, and moves no data without consent", "a1 b1
   await owner.addDisk(await owner.join("a"), plain);
   expect(await survives()).toBe(anyRack);
   expect(await codes()).toContain("HOST_NEEDS_ZONE");
+  const listed = async (): Promise<string> => diskListText(diskList(await owner.read("disks"), [], false));
+  expect((await listed()).match(/stores no data.*ZONE/g)).toEqual([expect.stringContaining("set n4 ZONE")]);
   expect(await cluster.refusal("setZone", { node: "n4", zone: "a" })).toBe("CONSENT_NEEDED");
   await owner.setZone("n4", "a", true);
   expect(await survives()).toBe(anyRack);
   expect(await codes()).toEqual([]);
+  expect(await listed()).not.toContain("stores no data");
+});
+
+example("the third zone announces the change to racks", "a1 b1 -1", async ({ world, survives }) => {
+  const set = (zone: string, dryRun: boolean): Promise<ZoneReply> =>
+    world.request("n1", "setZone", { node: "n3", zone, dryRun, consent: true });
+  expect(Object.keys(await set("b", true))).toEqual(["name", "zone", "moved", "outlook"]);
+  const announced = { existingZones: ["a", "b"], next: { from: "host", to: "rack", needsConsent: false } };
+  const planned = await set("c", true);
+  expect(planned).toMatchObject(announced);
+  expect(planned.outlook?.pools.at(-1)).toMatchObject({ pool: "data", tolerates: { racks: 1 } });
+  expect(await set("c", false)).toMatchObject(announced);
+  expect(await survives()).toBe(anyRack);
+});
+
+example("a host without a zone that holds back racks is reported", "-1 a1 b1 -1", async (cluster) => {
+  const { owner, world, codes } = cluster;
+  expect(await codes()).toEqual([]);
+  await owner.setZone("n4", "c", true);
+  await world.settle();
+  expect(await world.reported("n1")).toContainEqual({
+    code: "HOST_NEEDS_ZONE",
+    severity: "warning",
+    text: expect.stringContaining("zone set n1 ZONE"),
+  });
+  await owner.run("renameMember", { node: "n1", name: "attic" }, []);
+  expect(await owner.read("planFailureDomain")).toMatchObject({
+    reasons: [expect.stringMatching(/^attic has no zone/)],
+  });
+  await owner.run("setFailureDomain", { level: "host" }, []);
+  expect(await codes()).toEqual([]);
+});
+
+example("refusals name the node and the next command", "a1 b1 c1 c1", async ({ owner, world }) => {
+  await expect(world.request("n1", "setZone", { node: "n3", zone: null })).rejects.toMatchObject({
+    hint: expect.stringContaining("cluster zone set n3 ZONE"),
+  });
+  await expect(
+    world.request("n1", "planDiskReplacement", { osdid: 1, path: "/dev/x" }),
+  ).rejects.toMatchObject({
+    message: "/dev/x does not exist on n1 [NOT_FOUND]",
+    hint: expect.stringContaining("--target"),
+  });
+  await owner.run("maintenance", { node: "n4", status: "maintenance" }, []);
+  await world.setPower("n4", false);
+  await world.settle();
+  await expect(world.request("n1", "removeDisk", { osdid: 3 })).rejects.toThrow("maintenance exit n4");
 });
 
 example("a host outside the racks is an error, and nothing is promised", "a1 b1 c1", async (cluster) => {

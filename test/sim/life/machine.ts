@@ -12,6 +12,7 @@ import * as disks from "../../../src/ceph/disks/disks.ts";
 import * as classes from "../../../src/ceph/disks/guessed-class.ts";
 import * as inventory from "../../../src/ceph/disks/inventory.ts";
 import * as luks from "../../../src/ceph/disks/luks.ts";
+import { MicrocephError } from "../../../src/errors/microceph-error.ts";
 import { type Handle, type OsdId, osdId, type PeerId } from "../../../src/ids/ids.ts";
 
 /** The devices of an OSD, which outlive the system of their machine. */
@@ -71,10 +72,11 @@ async function start(deps: object, osd: number): Promise<void> {
 
 /** Replaces the functions that touch devices, until `vi.restoreAllMocks()`. */
 export function simulateDevices(): void {
-  vi.spyOn(disks, "statDisk").mockImplementation(async (path) => ({
-    ...{ path, disk: path, backingFile: null },
-    bytes: Number(/(\d+)T$/.exec(path)?.[1]) * 2 ** 40,
-  }));
+  vi.spyOn(disks, "statDisk").mockImplementation(async (path) => {
+    const units = /(\d+)T$/.exec(path)?.[1];
+    if (units === undefined) throw new MicrocephError("NOT_FOUND", `${path} does not exist on this node`);
+    return { path, disk: path, backingFile: null, bytes: Number(units) * 2 ** 40 };
+  });
   vi.spyOn(inventory, "listBlockDevices").mockResolvedValue([]);
   vi.spyOn(luks, "encryptionSupport").mockResolvedValue({ supported: true });
   vi.spyOn(classes, "guessedClass").mockResolvedValue("hdd");

@@ -194,7 +194,7 @@ export class SimWorld implements World {
       const reply = await handlers[route]?.(parsed, call);
       return ((await job) ?? reply) as Reply;
     } catch (error) {
-      throw isMicrocephError(error) ? new Refusal(error.code, error.message) : error;
+      throw isMicrocephError(error) ? new Refusal(error.code, error.message, error.hint) : error;
     }
   }
 

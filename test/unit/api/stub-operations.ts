@@ -1083,7 +1083,15 @@ export class StubOperations implements Partial<Handlers> {
   }
   async setZone(input: { readonly node: string; readonly zone: string | null }) {
     this.#note("setZone", input);
-    this.jobResult = { name: input.node, zone: input.zone, moved: failureDomainStub.next.moved };
+    this.jobResult = {
+      name: input.node,
+      zone: input.zone,
+      moved: failureDomainStub.next.moved,
+      ...(input.zone === "c" && {
+        existingZones: ["a", "b"],
+        next: { ...failureDomainStub.next, from: "host", to: "rack", needsConsent: input.node === "n2" },
+      }),
+    };
     return this.#newJob("zone.set");
   }
   async deny(input: { readonly node: string }) {

@@ -318,6 +318,14 @@ describe("cluster failure-domain and zone", () => {
     });
   });
 
+  test("say that a zone is new, and that a change to racks follows", async () => {
+    await using api = await runServer();
+    const { stdout } = await run(api, "cluster zone set n1 c --dry-run");
+    expect(stdout).toContain("c is a new zone. Existing zones: a, b.\n");
+    expect(stdout).toContain("would change from host to rack automatically, which moves about 64.00 GiB");
+    expect((await run(api, "cluster zone set n2 c")).stdout).toMatch(/new zone.*set auto --yes\n$/s);
+  });
+
   test("set, unset and list zones", async () => {
     await using api = await runServer();
     expect((await run(api, "cluster zone set n1 a")).stdout).toContain("n1 is in zone a.");
@@ -1388,6 +1396,7 @@ describe("members that leave", () => {
     await using api = await runServer();
     const dry = await run(api, "cluster remove n2 --dry-run");
     expect(dry.stdout).toMatch(/^Steps to remove n2:\n {2}- its vote is taken away\nAfterwards, 2 members/);
+    expect(dry.stdout).toMatch(/\nDry run: nothing was changed.\n$/);
     expect(JSON.stringify(api.operations.calls)).not.toContain("removeMember");
     const done = await run(api, "cluster remove n2 --dead");
     expect(done.stdout).toBe("Removed n2 from the cluster.\n");
