@@ -65,8 +65,23 @@ export async function checkShortfallIsReported(owner: Owner, seen: Observation):
   if (lasting !== undefined) throw new Violation("a shortfall is not reported", lasting);
 }
 
+export type Roles = Pick<Observation, "monitors" | "managers" | "metadataServers">;
+
+/** Ceph lists only the managers and metadata servers that run, but a host that is off starts its daemons again. */
+export function rolesAfter({ off }: Owner, before: Roles, seen: Observation): Roles {
+  const hostsOf = (key: keyof Roles): string[] => [
+    ...seen[key],
+    ...before[key].filter((host) => off.has(host)),
+  ];
+  return {
+    monitors: seen.monitors,
+    managers: hostsOf("managers"),
+    metadataServers: hostsOf("metadataServers"),
+  };
+}
+
 /** A host in maintenance gets a role only if no other host could take it. */
-export function checkMaintenanceIsAvoided(owner: Owner, before: Observation, after: Observation): void {
+export function checkMaintenanceIsAvoided(owner: Owner, before: Roles, after: Roles): void {
   const roles = { mon: "monitors", mgr: "managers", mds: "metadataServers" } as const;
   for (const [daemon, key] of Object.entries(roles)) {
     const chosen = after[key].find(

@@ -1,6 +1,13 @@
 // A generated life: a cluster with random properties grows and shrinks, and is checked after every step.
 import * as fc from "fast-check";
-import { checkClaims, checkMaintenanceIsAvoided, checkShortfallIsReported, shortfalls } from "./checks.ts";
+import {
+  checkClaims,
+  checkMaintenanceIsAvoided,
+  checkShortfallIsReported,
+  type Roles,
+  rolesAfter,
+  shortfalls,
+} from "./checks.ts";
 import { list, ownerOptions, unannounced } from "./listing.ts";
 import {
   type Choice,
@@ -89,14 +96,16 @@ export async function live(life: Life, world: World, newCluster: () => World): P
     await createCluster(owner, life);
     let seen = await owner.see();
     let listing = await list(owner, seen);
+    let roles: Roles = seen;
     for (const step of [...life.growth, heal, ...life.decline, heal]) {
       const done = owner.history.length;
       owner.announced = [];
       await operations[step.name].run({ owner, seen, traits }, step);
       if (owner.history.length === done && step.name !== "heal") continue;
       await world.settle();
-      const before = { seen, listing };
+      const before = { roles, listing };
       seen = await owner.see();
+      roles = rolesAfter(owner, roles, seen);
       listing = await list(owner, seen);
       const changes = unannounced(before.listing, listing, {
         announced: owner.announced,
@@ -105,7 +114,7 @@ export async function live(life: Life, world: World, newCluster: () => World): P
       if (changes.length > 0) throw new Violation("a change was not announced", changes.join("; "));
       await checkClaims(owner, seen);
       await checkShortfallIsReported(owner, seen);
-      checkMaintenanceIsAvoided(owner, before.seen, seen);
+      checkMaintenanceIsAvoided(owner, before.roles, roles);
       if (shortfalls(owner, seen).length === 0) owner.acceptsFewerCopies = false;
       if (seen.metadataServers.length >= seen.fileSystems) owner.acceptsOfflineFileSystem = false;
       if (step === heal) await compareWithNewCluster(owner, seen, newCluster);
