@@ -1,5 +1,6 @@
 import { isMicrocephError } from "../../errors/microceph-error.ts";
 import type { OsdId } from "../../ids/ids.ts";
+import { isCephsOwn } from "../plan/pool-profile.ts";
 import type { CallOptions, CephCommands, PlacementGroup } from "./commands.ts";
 
 /**
@@ -9,7 +10,7 @@ import type { CallOptions, CephCommands, PlacementGroup } from "./commands.ts";
  */
 export async function wholeWithout(
   osd: OsdId,
-  ceph: Pick<CephCommands, "placementGroups" | "status">,
+  ceph: Pick<CephCommands, "placementGroups" | "pools" | "status">,
   call?: CallOptions,
 ): Promise<boolean | null> {
   const groups = await ceph.placementGroups(call);
@@ -18,7 +19,12 @@ export async function wholeWithout(
   if (groups.some(({ acting }) => acting.includes(osd))) return null;
   if (groups.some(({ state }) => /\b(stale|unknown|creating|peering|activating)\b/.test(state))) return null;
   if ((await ceph.status(call)).pgs.unfound > 0) return false;
-  return groups.every(({ state }) => /^active\b/.test(state));
+  const inactive = groups.filter(({ state }) => !/^active\b/.test(state));
+  if (inactive.length === 0) return true;
+  // A peered group has a complete replica, but fewer than `min_size`. Ceph's own pool can stay in that state for good
+  // while the user's pools with fewer replicas are served, and no client waits for that pool.
+  const own = (await ceph.pools(call)).filter(({ name, applications }) => isCephsOwn(name, applications));
+  return inactive.every(({ pool, state }) => /\bpeered\b/.test(state) && own.some(({ id }) => id === pool));
 }
 
 /**

@@ -4,6 +4,7 @@ import type { Capacity } from "../../../src/features/capacity/contract.ts";
 import { diskList, diskListText } from "../../../src/features/disks/disk-lists.ts";
 import type { ZoneReply } from "../../../src/features/failure-domain/contract.ts";
 import { shortfalls } from "../../life/checks.ts";
+import { live, type Step } from "../../life/life.ts";
 import { type DiskTraits, Owner } from "../../life/owner.ts";
 import type { SimWorld } from "./sim-world.ts";
 import { useSimulatedDevices, withClusters } from "./simulate.ts";
@@ -271,6 +272,39 @@ example("a host in maintenance is chosen last, and counted as off", "-1 -1 -1 -0
   expect(await refusal("replaceDisk", { osdid: 1, path: await world.installDisk("n1", plain) })).toBe(
     "OSD_NEEDED",
   );
+});
+
+it("a host that returns during its maintenance has not been chosen for the daemons that it kept", () =>
+  withClusters(async (newCluster) => {
+    const names = ["addHost", "switchMaintenance", "switchPower", "switchPower"] as const;
+    const growth = names.map((name): Step => ({ name, first: 2, second: 0, confirms: false }));
+    const without = { hasClasses: false, hasDbDevices: false, hasEncryption: false, isFull: false };
+    const traits = { racks: 0, disksPerHost: 1, mostHosts: 4, ...without };
+    const { history } = await live(
+      { traits, storageHosts: 3, growth, decline: [] },
+      newCluster(),
+      newCluster,
+    );
+    expect(history.slice(-4, -1)).toEqual([
+      'n1: maintenance {"node":"n3","status":"maintenance"}',
+      "n3 is switched off",
+      "n3 is switched on",
+    ]);
+  }));
+
+example("Ceph's own pool does not hold up the removal of a dead host", "-1 -1 -1 -0 -0", async (cluster) => {
+  const { owner, world } = cluster;
+  await owner.run("setReplicas", { pools: ["data"], size: 2 }, []);
+  for (const node of ["n3", "n2"]) {
+    await world.settle();
+    await owner.setPower(node, false);
+    expect(await cluster.refusal("removeMember", { node, dead: true })).toBeNull();
+    owner.forget(node);
+  }
+  expect(await owner.see()).toMatchObject({
+    osds: [{ host: "n1" }],
+    pools: [{ name: ".mgr", minSize: 2 }, { name: "data" }],
+  });
 });
 
 example(

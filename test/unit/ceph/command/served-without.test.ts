@@ -10,6 +10,10 @@ const pools = [
   { id: 1, minSize: 2 },
   { id: 2, minSize: 1 },
 ];
+const namedPools = [
+  { id: 1, name: "data", applications: ["rbd"] },
+  { id: 2, name: ".mgr", applications: ["mgr"] },
+] as unknown as Pool[];
 
 it.each([
   [
@@ -98,6 +102,24 @@ it.each<[string, readonly [string, readonly number[]][], number, boolean | null]
   const ceph = {
     placementGroups: async () => groups.map(([state, acting]) => ({ pool: 1, state, acting })),
     status: async () => ({ pgs: { unfound } }) as CephStatus,
+    pools: async () => namedPools,
+  };
+  expect(await wholeWithout(osdId(1), ceph)).toBe(expected);
+});
+
+it.each([
+  ["undersized+degraded+peered", true],
+  ["recovery_unfound+undersized+degraded+peered", false],
+  ["stale+undersized+degraded+peered", null],
+  ["down", false],
+])("if Ceph's own pool is %s, the verdict on an OSD that is down is %s", async (state, expected) => {
+  const ceph = {
+    placementGroups: async () => [
+      { pool: 1, state: "active+undersized+degraded", acting: [0] },
+      { pool: 2, state, acting: [0] },
+    ],
+    status: async () => ({ pgs: { unfound: 0 } }) as CephStatus,
+    pools: async () => namedPools,
   };
   expect(await wholeWithout(osdId(1), ceph)).toBe(expected);
 });
