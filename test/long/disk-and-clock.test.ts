@@ -173,7 +173,7 @@ labSuite("three hosts with small disks and clocks of their own", () => {
     expect(wrong.filter((seen) => /n[123] (suspect|failed)/.test(seen))).toEqual([]);
     expect((await cluster.holder("n1")).epoch).toBe(epoch);
     for (const node of trio) await lab.clock(node, 0);
-    // To a leader whose clock was a day behind, the period was too long. It was shortened, so it has now ended.
+    // To voters whose clocks were a day behind, the period was too long. It was shortened, so it has now ended.
     expect((await lab.mesh(ahead)).cluster?.admission.mode).toBe("approve");
     await whole((await lab.status()).nodes.map(({ name }) => name));
     // It may have been ended before its Ceph client was made: that is one of its first works now.
@@ -213,5 +213,21 @@ labSuite("three hosts with small disks and clocks of their own", () => {
       },
       { ...minutes(3), everyMs: 3000 },
     );
+  });
+
+  it("keep automatic admission ended when all clocks fall back", async () => {
+    const nodes = (await lab.status()).nodes.map(({ name }) => name);
+    const { name: leader } = await cluster.holder("n1");
+    await cluster.run(leader, "mesh", "admission", "auto", "--for", "2h");
+    const modeOn = async (node: string): Promise<unknown> => (await lab.mesh(node)).cluster?.admission.mode;
+    const [witness = ""] = othersThan(leader);
+    await lab.waitFor("the new period", async () => (await modeOn(witness)) === "auto", minutes(1));
+    // The clock of the witness stays right, so it sees the end only if the end is stored.
+    for (const node of nodes) if (node !== witness) await lab.clock(node, 3 * hour);
+    await lab.waitFor("the stored end", async () => (await modeOn(witness)) === "approve", minutes(1));
+    for (const offset of [-30 * day, 0]) {
+      for (const node of nodes) await lab.clock(node, offset);
+      for (const node of nodes) expect(await modeOn(node), `${node} at ${offset}`).toBe("approve");
+    }
   });
 });

@@ -96,7 +96,7 @@ function secretOf({ options }: Pick<MemberContext, "options">, name: string, exp
   return createHash("sha256").update(signature).digest().subarray(0, 24).toString("base64url");
 }
 
-/** Milliseconds for which a token is listed after its end. */
+/** Milliseconds for which a token that has admitted a node is listed after its end. */
 const keptMs = 30 * 86_400_000;
 
 function forgetOld(document: DocumentStore, now: number): void {

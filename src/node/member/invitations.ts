@@ -7,22 +7,30 @@ import type { ReadsJournal } from "./member-roles.ts";
  * them. A member can compute its tokens again from its own key, and would come back by one under another identity.
  */
 export function withdrawInvitations(
-  { document, journal }: ReadsJournal & Pick<MemberContext, "document">,
+  member: ReadsJournal & Pick<MemberContext, "document">,
   isVoid: (author: PeerId) => boolean,
 ): void {
+  const { document } = member;
   const { tokens, approvals } = document.view();
-  const hasJoined = (peer: PeerId): boolean => journal.members().has(peer) || journal.tombstones().has(peer);
   for (const [id, words] of Object.entries(tokens)) {
     if (!words.some(({ by }) => isVoid(by))) continue;
-    if (!words.some(({ used }) => used !== null && hasJoined(used.peer))) document.setToken(id, null);
+    if (!words.some(({ used }) => used !== null && hasJoined(member, used.peer))) document.setToken(id, null);
   }
   for (const [key, { verdict, by }] of Object.entries(approvals)) {
     const peer = key as PeerId;
-    if (verdict === "approve" && isVoid(by) && !hasJoined(peer)) document.forgetApproval(peer);
+    if (verdict === "approve" && isVoid(by) && !hasJoined(member, peer)) document.forgetApproval(peer);
   }
 }
 
-/** Switch `auto` admission to `approve`. Otherwise a revoked machine could reset itself and be admitted as a new node. */
+/** Whether a node is a member, or was one. */
+export function hasJoined({ journal }: ReadsJournal, peer: PeerId): boolean {
+  return journal.members().has(peer) || journal.tombstones().has(peer);
+}
+
+/**
+ * Switch `auto` admission to `approve`. Otherwise a revoked machine could reset itself and be admitted as a new node.
+ * The mode is always written: `auto` may only seem to have ended by this clock, or may not have arrived here yet.
+ */
 export function endAutomaticAdmission({ document }: Pick<MemberContext, "document">): void {
-  if (document.view().admission.mode === "auto") document.setAdmission("approve", null);
+  document.setAdmission(document.view().admission.mode === "closed" ? "closed" : "approve", null);
 }

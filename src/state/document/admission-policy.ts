@@ -6,7 +6,10 @@ export type AdmissionMode = "auto" | "approve" | "closed";
 
 export interface AdmissionRequest {
   readonly mode: AdmissionMode;
-  /** RFC 3339; `auto` turns to `approve` then. null: for ever. */
+  /**
+   * RFC 3339; `auto` turns to `approve` then. null: for ever. With `approve`, the request is not the owner's: it
+   * records that a period of `auto` has ended at this time.
+   */
   readonly until: string | null;
   /** When and by which member it was requested. */
   readonly at: string;
@@ -36,7 +39,8 @@ export function foundingAdmission(foundedAt: number): { mode: AdmissionMode; unt
  * The policy at a moment (ms since the epoch), from the requests that no later request replaced: the stricter one
  * holds. Without any request nobody is admitted unasked.
  */
-export function resolveAdmission(specs: readonly AdmissionRequest[], now: number): Admission {
+export function resolveAdmission(requests: readonly AdmissionRequest[], now: number): Admission {
+  const specs = requests.filter((request) => !requests.some((other) => reopens(other, request)));
   const current = specs.map((spec) => ({ spec, mode: modeAt(spec, now) }));
   const mode = current.reduce<AdmissionMode>(
     (strictest, each) => (strictness[each.mode] > strictness[strictest] ? each.mode : strictest),
@@ -59,6 +63,17 @@ export function correctedAdmissionEnd({ mode, until, specs }: Admission, now: nu
   return ends.length === 0 ? null : new Date(Math.min(...ends, Date.parse(until))).toISOString();
 }
 
+/** The end of automatic admission, whatever the time is. Null if it has no end, or if a stricter mode is stored. */
+export function storedAdmissionEnd({ specs }: Admission): string | null {
+  return specs.every(({ mode }) => mode === "auto") ? earliest(specs) : null;
+}
+
+/** The record that a period has ended yields to an owner who has opened a new period since that end. */
+function reopens(request: AdmissionRequest, ended: AdmissionRequest): boolean {
+  if (request.mode !== "auto" || ended.mode !== "approve" || ended.until === null) return false;
+  return Date.parse(request.at) >= Date.parse(ended.until);
+}
+
 function modeAt(spec: AdmissionRequest, now: number): AdmissionMode {
   if (spec.mode === "auto" && spec.until !== null && Date.parse(spec.until) <= now) return "approve";
   return spec.mode;
@@ -74,7 +89,7 @@ function reasonOf(specs: readonly AdmissionRequest[], mode: AdmissionMode): stri
   if (specs.length === 0) return "the admission mode has not been set";
   if (specs.length > 1) return `the strictest of ${specs.length} conflicting settings applies`;
   const spec = specs[0];
-  return spec !== undefined && spec.mode !== mode
+  return spec !== undefined && mode === "approve" && spec.until !== null
     ? "the period of automatic admission has ended"
     : "as configured";
 }
