@@ -13,7 +13,7 @@ import { ensureCephFolders, unitName } from "../ceph/daemons/deps.ts";
 import { removeAsideMons, removeMon, setMonAside, startMon, storeFsid } from "../ceph/daemons/mon.ts";
 import { listLocalOsds, startOsd } from "../ceph/daemons/osd.ts";
 import { lockOsds } from "../ceph/daemons/osd-clean.ts";
-import { type OsdReport, reportOsds } from "../ceph/daemons/osd-control.ts";
+import { type OsdReport, type ProcessReport, reportOsds } from "../ceph/daemons/osd-control.ts";
 import { connectPlacement, type Placement } from "../ceph/placement/placement-model.ts";
 import { messageOf } from "../errors/microceph-error.ts";
 import { readFileIfPresent } from "../files/atomic-file.ts";
@@ -384,8 +384,8 @@ export class CephNode {
     this.#access = null;
   }
 
-  osds(): Promise<OsdReport[]> {
-    return reportOsds(this.deps);
+  osds(processes?: ReadonlyMap<string, ProcessReport>): Promise<OsdReport[]> {
+    return reportOsds(this.deps, processes);
   }
 
   async stop(): Promise<void> {

@@ -335,7 +335,8 @@ labSuite("the disks of two hosts", () => {
     if (pid !== undefined) process.kill(pid, "SIGKILL");
     const said = await osdSaid(
       failing.osd,
-      ({ state, reason = "" }) => state === "waiting" && /starts again in [0-9.]+ s; \S/.test(reason),
+      ({ state, reason = "" }) =>
+        state === "waiting" && /^(?:ended with status|killed by signal) \d+; \S/.test(reason),
     );
     expect(said.reason).not.toMatch(/is missing/);
     await lab.waitFor(

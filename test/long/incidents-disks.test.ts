@@ -152,6 +152,27 @@ labSuite("incidents of disks and settings", () => {
       `microceph disk replace ${osd} ${spare}`,
     );
     expect(incident.id).toBe(id);
+    // The time of a member's inventory is the time at which its facts last changed.
+    const published = async (): Promise<string | undefined> =>
+      ((await lab.get("n1", "/1.0/disks/inventory")) as { location: string; asOf: string }[]).find(
+        ({ location }) => location === "n2",
+      )?.asOf;
+    const afterRestarts = async (least: number): Promise<number> =>
+      lab.waitFor(
+        `${least} restarts of osd.${osd}`,
+        async () => {
+          const file = `${nodeStateDir}/supervisors/osd.${osd}/status`;
+          const { restarts } = JSON.parse(await lab.run("n2", ["cat", file])) as { restarts: number };
+          return restarts >= least ? restarts : undefined;
+        },
+        { ...minutes(2), everyMs: 1000 },
+      );
+    const restarts = await afterRestarts(4);
+    const before = await published();
+    expect(before).toBeDefined();
+    await afterRestarts(restarts + 2);
+    expect(await published()).toBe(before);
+    expect(await diskOn("n2")).toMatchObject({ state: "waiting", reason: expect.stringMatching(/label/) });
     await incidents.follow("n1", incident);
     // Ceph keeps the result of the scrub until the placement group is scrubbed again.
     await followRemaining("COPIES_DIFFER", "DAEMON_CRASHED");

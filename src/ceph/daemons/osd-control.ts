@@ -50,14 +50,26 @@ export interface OsdReport extends LocalOsd {
 
 export type OsdAction = "restart" | "stop" | "start";
 
-/** All OSDs of this node, each looked at for itself. */
-export async function reportOsds(deps: Pick<DaemonDeps, "paths" | "runner">): Promise<OsdReport[]> {
-  return Promise.all((await listLocalOsds(deps)).map((osd) => reportOsd(deps, osd)));
+/** The state of a unit's process. Without `complaint`, the last error is read from the unit's log. */
+export interface ProcessReport extends Pick<UnitStatus, "state" | "reason"> {
+  readonly complaint?: string | null;
 }
 
-async function reportOsd(deps: Pick<DaemonDeps, "paths" | "runner">, osd: LocalOsd): Promise<OsdReport> {
+/** All OSDs of this node, each looked at for itself. `processes` replaces the runner's status, by unit. */
+export async function reportOsds(
+  deps: Pick<DaemonDeps, "paths" | "runner">,
+  processes?: ReadonlyMap<string, ProcessReport>,
+): Promise<OsdReport[]> {
+  return Promise.all((await listLocalOsds(deps)).map((osd) => reportOsd(deps, osd, processes)));
+}
+
+async function reportOsd(
+  deps: Pick<DaemonDeps, "paths" | "runner">,
+  osd: LocalOsd,
+  processes: ReadonlyMap<string, ProcessReport> | undefined,
+): Promise<OsdReport> {
   const unit = unitName("osd", osd.osd);
-  const status = await deps.runner.status(unit);
+  const status: ProcessReport | undefined = processes?.get(unit) ?? (await deps.runner.status(unit));
   const state = status?.state ?? "stopped";
   const gone = await firstGone(osd);
   const notice = await readNotice(deps, osd.osd);
@@ -73,7 +85,7 @@ async function reportOsd(deps: Pick<DaemonDeps, "paths" | "runner">, osd: LocalO
       reason: "locked: waiting for the monitors, which store the OSD's encryption key",
     };
   }
-  const said = await lastComplaint(deps, unit);
+  const said = status?.complaint === undefined ? await lastComplaint(deps, unit) : status.complaint;
   const parts = [status?.reason ?? "was not started", gone === null ? null : `${gone} is missing`, said];
   return { ...osd, state, reason: parts.filter((part) => part !== null && part !== "").join("; ") };
 }

@@ -33,7 +33,7 @@ import {
 } from "./ganesha.ts";
 import { type NfsExport, nfsSettings } from "./ganesha-config.ts";
 import { type NfsProgram, nfsProgram } from "./ganesha-program.ts";
-import { missingExports } from "./missing-exports.ts";
+import { MissingExports, missingExports } from "./missing-exports.ts";
 import { nfsUser } from "./names.ts";
 import { probeNfs } from "./probe.ts";
 import { type NfsConfig, nfsFingerprint } from "./spec.ts";
@@ -52,6 +52,7 @@ const exportedBy = ({ exports }: KeptNfs): ReadonlySet<string> => new Set(export
 /** This node's NFS gateway. */
 export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
   readonly #node: LocalNode;
+  readonly #missing = new MissingExports();
   readonly #here: PlacedHere;
   readonly #sessionsMs: number;
 
@@ -268,7 +269,10 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
   }
 
   async faults(): Promise<Partial<NodeFacts>> {
-    const missing = await missingExports(this.#node, this.#node.handle);
+    const missing = this.#missing.note(
+      await missingExports(this.#node, this.#node.handle),
+      performance.now(),
+    );
     return missing.length === 0 ? {} : { missingExports: missing.slice(0, mostOfFacts.missingExports) };
   }
 

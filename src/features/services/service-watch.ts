@@ -1,4 +1,5 @@
 import type { ProbeFailure } from "../../control/services/daemon-kind.ts";
+import { StableCause } from "../../process/stable-cause.ts";
 
 /** A process that has answered before is reported once its probes have failed for this long: at the second failure. */
 const reportAfterMs = 8_000;
@@ -9,6 +10,8 @@ const startGraceMs = 120_000;
 /** How long a reported daemon gets to recover by itself before it is restarted. */
 const restartAfterMs = 60_000;
 const restartIntervalMs = 900_000;
+/** The probes of a daemon in a crash loop fail in several ways in turn. This many probes span more than one turn. */
+const probesPerTurn = 12;
 
 export interface Observation {
   /** The process that was probed; null if none runs, or if its pid says nothing about how long it needs to start. */
@@ -30,6 +33,7 @@ export class ServiceWatch {
   #restartableSince: number | null = null;
   #restartedAt = Number.NEGATIVE_INFINITY;
   #problem: string | null = null;
+  readonly #cause = new StableCause<string>(probesPerTurn);
 
   /** Why the service is reported as not answering; null while it is not. */
   get problem(): string | null {
@@ -48,6 +52,7 @@ export class ServiceWatch {
       this.#overdueSince = null;
       this.#restartableSince = null;
       this.#problem = null;
+      this.#cause.clear();
       return false;
     }
     this.#failingSince ??= probedAt;
@@ -60,7 +65,7 @@ export class ServiceWatch {
         ? failingMs >= startGraceMs || now - (this.#overdueSince ?? now) >= newProcessGraceMs
         : failingMs >= reportAfterMs;
     if (this.#problem === null && !isDue) return false;
-    this.#problem = failure.problem;
+    this.#problem = this.#cause.note(failure.problem, failure.problem);
     if (isNewProcess && failingMs < startGraceMs) return false;
     // The wait starts again after an outage of Ceph, because the daemon needs time to recover from that.
     this.#restartableSince = mayRestart && !failure.external ? (this.#restartableSince ?? now) : null;

@@ -11,6 +11,7 @@ import type {
 import { assertPortFreeOn } from "../../control/services/free-port-of.ts";
 import { PlacedHere } from "../../control/services/placed-here.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import { StableCause, withoutNumbers } from "../../process/stable-cause.ts";
 import type { NodeFacts } from "../../state/document/cluster-document.ts";
 import type { DecisionNumber } from "../../state/journal/types.ts";
 import { sharesOf } from "../shares/stored-shares.ts";
@@ -51,6 +52,7 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
   readonly #here: PlacedHere;
   #applied: string | null = null;
   #updateError: string | undefined;
+  readonly #updateCause = new StableCause<string>(3);
   /** True while the gateway runs as an earlier version started it. */
   #isOutdated = false;
   #unsafeSince: number | null = null;
@@ -135,8 +137,10 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
     try {
       await this.#apply(desired, maxConnections);
       this.#updateError = undefined;
+      this.#updateCause.clear();
     } catch (error) {
-      this.#updateError = messageOf(error).slice(0, 500);
+      const message = messageOf(error).slice(0, 500);
+      this.#updateError = this.#updateCause.note(withoutNumbers(message), message);
       throw error;
     }
   }

@@ -1,9 +1,9 @@
-import { lastComplaint } from "../../ceph/daemons/complaint.ts";
 import { type DeviceRecord, readDeviceRecords } from "../../ceph/daemons/osd-device-records.ts";
 import type { UnitStatus } from "../../ceph/runner/runner.ts";
 import type { CephNode } from "../../control/ceph-node.ts";
 import type { NodeFacts, OsdDevice } from "../../state/document/cluster-document.ts";
 import { mostOfFacts } from "../../state/document/entry-schemas.ts";
+import type { CrashLoops } from "./crash-loops.ts";
 
 export interface DaemonFacts {
   readonly facts: Pick<NodeFacts, "osds" | "services" | "failing" | "exits" | "missingExports">;
@@ -12,30 +12,31 @@ export interface DaemonFacts {
   readonly units: readonly UnitStatus[];
 }
 
-/** How long a daemon that has exited repeatedly must run before it no longer counts as failing. */
-const probationMs = 10_000;
 export const killedExit = 128 + 9;
 
 /**
  * The facts that a member publishes about its Ceph daemons. This reads about twenty files per OSD. `now` is a Unix time
  * in milliseconds.
  */
-export async function readDaemonFacts(cephNode: CephNode, now: number): Promise<DaemonFacts> {
-  const osds = await cephNode.osds();
+export async function readDaemonFacts(
+  cephNode: CephNode,
+  crashLoops: CrashLoops,
+  now: number,
+): Promise<DaemonFacts> {
   const units = await cephNode.deps.runner.list();
-  const typesOf = (some: readonly UnitStatus[]): string[] =>
-    [...new Set(some.map(({ unit }) => cephNode.kinds.typeOfUnit(unit)))].sort();
-  const services = typesOf(units);
-  const failingUnits = units.filter((unit) => isFailing(unit, now));
-  const failing = typesOf(failingUnits);
-  const exits = await Promise.all(
-    failingUnits.slice(0, mostOfFacts.exits).map(async ({ unit, lastExit }) => {
-      const kind = cephNode.kinds.typeOfUnit(unit);
-      // A killed daemon logs nothing, so its last complaint would be an old one.
-      const error = lastExit === killedExit ? "killed by signal 9" : await lastComplaint(cephNode.deps, unit);
-      return { kind, error, ...(kind === "osd" && { osd: Number(unit.slice("osd.".length)) }) };
-    }),
-  );
+  const processes = await crashLoops.note(units, now);
+  const osds = await cephNode.osds(processes);
+  const typesOf = (names: readonly string[]): string[] =>
+    [...new Set(names.map((unit) => cephNode.kinds.typeOfUnit(unit)))].sort();
+  const services = typesOf(units.map(({ unit }) => unit));
+  const failingUnits = [...processes].filter(([, { state }]) => state === "waiting");
+  const failing = typesOf(failingUnits.map(([unit]) => unit));
+  const exits = failingUnits.slice(0, mostOfFacts.exits).map(([unit, { reason, complaint = null }]) => {
+    const kind = cephNode.kinds.typeOfUnit(unit);
+    // A killed daemon logs nothing, so its last complaint would be an old one.
+    const error = reason === "killed by signal 9" ? reason : complaint;
+    return { kind, error, ...(kind === "osd" && { osd: Number(unit.slice("osd.".length)) }) };
+  });
   const devices = await Promise.all(osds.map(({ osd }) => readDeviceRecords(cephNode.deps.paths, osd)));
   const faults: Partial<NodeFacts> = {};
   for (const { kind, daemon } of cephNode.daemons.all()) {
@@ -69,12 +70,4 @@ export async function readDaemonFacts(cephNode: CephNode, now: number): Promise<
 
 function publishedDevice({ role, name, model, serial, bytes, signs = [] }: DeviceRecord): OsdDevice {
   return { role, name, model, serial, bytes, ...(signs.length > 0 && { signs }) };
-}
-
-/**
- * A daemon in a crash loop runs briefly after each restart. It still counts as failing, so that the document does not
- * change each time.
- */
-function isFailing({ state, restarts, since }: UnitStatus, now: number): boolean {
-  return state === "waiting" || (state === "running" && restarts > 1 && Math.abs(now - since) < probationMs);
 }

@@ -1,5 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { BuildPace, slowDown } from "../../ceph/daemons/build-pace.ts";
+import { lastComplaint } from "../../ceph/daemons/complaint.ts";
 import { endMgrStart } from "../../ceph/daemons/mgr.ts";
 import { listLocalOsds } from "../../ceph/daemons/osd.ts";
 import { OsdReports } from "../../ceph/daemons/osd-reports.ts";
@@ -21,6 +22,7 @@ import { publishedAddresses } from "../interface-facts.ts";
 import { fetchAccess } from "./ceph-access.ts";
 import { cephLinks } from "./ceph-links.ts";
 import { networksOf } from "./cluster-facts.ts";
+import { CrashLoops, hasStarted } from "./crash-loops.ts";
 import { type DaemonFacts, readDaemonFacts } from "./daemon-facts.ts";
 import { heldVirtualIps } from "./held-virtual-ips.ts";
 import { KillWatch } from "./kill-watch.ts";
@@ -59,6 +61,7 @@ export class MemberUpkeep {
   readonly #pace: BuildPace;
   readonly #reports: OsdReports;
   readonly #kills = new KillWatch();
+  readonly #crashLoops: CrashLoops;
   readonly #rollback: RollbackWatch;
   #stop = new AbortController();
   #daemons: DaemonFacts | null = null;
@@ -89,6 +92,11 @@ export class MemberUpkeep {
     const tasks = [fetchAccess, dropMonitor, ...upkeep].flatMap((make) => make(runtime));
     this.#rollback = new RollbackWatch(runtime);
     this.#tasks = [...tasks, this.#rollback.task].map((task) => new TaskRunner(task, log));
+    this.#crashLoops = new CrashLoops({
+      complaint: (unit) => lastComplaint(cephNode.deps, unit),
+      serves: async (unit) =>
+        !this.#failedProbes.has(cephNode.kinds.typeOfUnit(unit)) && hasStarted(cephNode.deps, unit),
+    });
     this.#pace = new BuildPace({
       quietMs: builtMs,
       isFailingOver: () => this.links.isFailingOver,
@@ -122,6 +130,8 @@ export class MemberUpkeep {
   /** While a small Ceph is built, the OSDs of this node report what became of each OSD map. */
   osdMapSeen(epoch: number | null, osds: number): void {
     if (epoch !== null && osds <= mostHurriedOsds && !this.#pace.isOver) this.#reports.mapSeen(epoch);
+    // A failing OSD may have come up.
+    if (this.#daemons?.facts.failing?.includes("osd")) this.publishFacts();
   }
 
   start(): void {
@@ -232,7 +242,7 @@ export class MemberUpkeep {
     if (!this.#daemons?.isWell || this.#daemonsAge >= daemonsEvery) {
       this.#daemons = null;
       this.#daemonsAge = 0;
-      this.#daemons = await readDaemonFacts(cephNode, now());
+      this.#daemons = await readDaemonFacts(cephNode, this.#crashLoops, now());
     }
     const unreached = this.#runtime.presence.unreached().sort().slice(0, mostOfFacts.unreached);
     this.#virtualIps = heldVirtualIps(cephNode.deps.memory, this.#virtualIps, now());
@@ -242,7 +252,12 @@ export class MemberUpkeep {
     const networks = networksOf(this.#runtime.journal.entries());
     const slow = slowLinks(interfaces(), [networks?.publicNetwork, networks?.clusterNetwork].join());
     // After a restart, the last published budget stays until the first new one is known.
-    const memory = this.#memory ?? this.#runtime.document.view().nodes[this.#runtime.self]?.memory;
+    const published = this.#runtime.document.view().nodes[this.#runtime.self]?.memory;
+    // Each start of a failing monitor makes its target pending for a moment.
+    const isTransient =
+      this.#daemons.facts.failing?.includes("mon") &&
+      this.#memory?.daemons.some(({ source }) => source === "pending");
+    const memory = isTransient ? published : (this.#memory ?? published);
     const facts: NodeFacts = {
       name: settings.name,
       addresses: publishedAddresses(interfaces(), this.#runtime.publicNetwork()),

@@ -1,8 +1,7 @@
 import type { DeviceRecord } from "../../../ceph/daemons/osd-device-records.ts";
-import { counted } from "../../../ids/counted.ts";
 import { printable } from "./identify.ts";
 import type { IoError } from "./io-errors.ts";
-import type { SmartReport } from "./smart.ts";
+import { roughly, type SmartReport } from "./smart.ts";
 
 /** A loose cable causes I/O errors too, so they are forgotten after a day without any. */
 const ioErrorMemoryMs = 86_400_000;
@@ -24,7 +23,7 @@ export function withSmart(
   const grown = report.defects - baseline;
   const signs = [
     ...report.signs,
-    ...(grown >= suspiciousNewDefects ? [`SMART reports ${grown} new defects.`] : []),
+    ...(grown >= suspiciousNewDefects ? [`SMART reports ${roughly(grown, "new defect")}.`] : []),
   ];
   return { ...record, model: printable(report.model ?? record.model), serial, smart: { signs, baseline } };
 }
@@ -43,10 +42,8 @@ export function withIoErrors(record: DeviceRecord, errors: readonly IoError[]): 
 export function withSigns(record: DeviceRecord, now: number): DeviceRecord {
   const { smart, ioErrors } = record;
   const isRecent = ioErrors !== undefined && now - ioErrors.lastAt < ioErrorMemoryMs;
-  const errors = isRecent
-    ? [
-        `The disk's OSD has logged ${counted(ioErrors.count, "I/O error")}, most recently within the past day.`,
-      ]
-    : [];
+  // Every restart on a dead disk logs more errors, so the sentence has no count.
+  const logged = ioErrors?.count === 1 ? "an I/O error" : "repeated I/O errors";
+  const errors = isRecent ? [`The disk's OSD has logged ${logged}, most recently within the past day.`] : [];
   return { ...record, signs: [...(smart?.signs ?? []), ...errors] };
 }

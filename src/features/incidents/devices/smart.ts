@@ -30,6 +30,11 @@ export interface SmartReport {
 /** The bit of an NVMe critical warning that only reports the temperature. */
 const temperatureWarning = 0b10;
 
+/** The counters of a dying disk keep growing. From ten on, the text changes only with the order of magnitude. */
+export function roughly(count: number, noun: string): string {
+  return count < 10 ? counted(count, noun) : `at least ${counted(10 ** (String(count).length - 1), noun)}`;
+}
+
 /** Null if the output has no verdict, as for a disk that sleeps or has no SMART. */
 export function parseSmart(output: string): SmartReport | null {
   let report: z.infer<typeof reportSchema>;
@@ -50,7 +55,7 @@ export function parseSmart(output: string): SmartReport | null {
     isFailing,
     signs: [
       ...(isFailing ? ["SMART reports that the disk is failing."] : []),
-      ...(unreadable > 0 ? [`SMART reports ${counted(unreadable, "unreadable sector")}.`] : []),
+      ...(unreadable > 0 ? [`SMART reports ${roughly(unreadable, "unreadable sector")}.`] : []),
       ...((nvme?.percentage_used ?? 0) >= 100
         ? ["SMART reports that the disk has used up its rated write endurance."]
         : []),

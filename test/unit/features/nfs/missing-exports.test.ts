@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { makeCephKey } from "../../../../src/ceph/config/keyring.ts";
 import { prepareNfs } from "../../../../src/features/nfs/ganesha.ts";
-import { missingExports } from "../../../../src/features/nfs/missing-exports.ts";
+import { MissingExports, missingExports } from "../../../../src/features/nfs/missing-exports.ts";
 import { handle } from "../../../../src/ids/ids.ts";
 import { type FakeNode, fakeNode, nothing } from "../../ceph/daemons/fake-node.ts";
 
@@ -52,4 +52,12 @@ it.each([
   await mkdir(folder, { recursive: true });
   await writeFile(join(folder, "log"), `${lines.join("\n")}\n`);
   expect(await missingExports(fake.deps, self)).toEqual(missing);
+});
+
+it("keeps a missing export through a retry, and drops it once the log no longer lists it", () => {
+  const list = new MissingExports();
+  expect(list.note(["/a", "/b"], 0)).toEqual(["/a", "/b"]);
+  expect(list.note([], 10_000)).toEqual(["/a", "/b"]);
+  expect(list.note(["/a"], 10_400)).toEqual(["/a", "/b"]);
+  expect(list.note(["/a"], 20_000)).toEqual(["/a"]);
 });

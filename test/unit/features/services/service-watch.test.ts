@@ -75,3 +75,15 @@ it("does not restart a daemon for a cause outside it", () => {
     restarts: [],
   });
 });
+
+it("reports one problem through the turns of a crash loop, and another problem once that one lasts", () => {
+  const watch = new ServiceWatch();
+  const problemAt = (second: number, problem: string): string | null => {
+    watch.observe({ ...hangs, pid: second, failure: { problem } }, second * 1000);
+    return watch.problem;
+  };
+  const turns = Array.from({ length: 60 }, (_, n) => problemAt(n * 10, n % 4 === 3 ? "refuses" : "is down"));
+  const lasting = turns.at(-1) === "refuses" ? "is down" : "refuses";
+  expect(new Set(turns.slice(4)).size).toBe(1);
+  expect(Array.from({ length: 12 }, (_, n) => problemAt(600 + n * 10, lasting)).at(-1)).toBe(lasting);
+});

@@ -21,7 +21,7 @@ const access = {
 };
 
 let facts: Parameters<MemberContext["document"]["setFacts"]>[0][];
-let units: { unit: string; state: string; restarts: number; since: number }[];
+let units: { unit: string; state: string; reason: string; restarts: number; since: number }[];
 let address: string;
 let entries: { kind: string; state: string }[];
 let connected: PeerId[];
@@ -223,7 +223,7 @@ afterEach(() => {
 const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 describe("what a member says of its daemons", () => {
-  const gateway = { unit: "rgw.n1", state: "running", restarts: 0, since: 0 };
+  const gateway = { unit: "rgw.n1", state: "running", reason: "", restarts: 0, since: 0 };
   const saidAfter = async (ms: number): Promise<(typeof facts)[number] | undefined> => {
     vi.advanceTimersByTime(ms);
     await settle();
@@ -262,6 +262,22 @@ describe("what a member says of its daemons", () => {
     }
     units = [{ ...gateway, restarts: 2, since: -10_000 }];
     expect((await saidAfter(10_000))?.failing).toEqual([]);
+  });
+
+  it("stays the same while the attempts of a crash loop take longer than the usual probation", async () => {
+    upkeep.start();
+    const turns = [
+      { unit: "mds.n1", state: "running", restarts: 1, since: -90_000 },
+      { unit: "mds.n1", state: "waiting", restarts: 1, since: -60_000 },
+      { unit: "mds.n1", state: "running", restarts: 2, since: -55_000 },
+      { unit: "mds.n1", state: "waiting", restarts: 2, since: -25_000 },
+      { unit: "mds.n1", state: "running", restarts: 3, since: -20_000 },
+    ];
+    for (const turn of turns) {
+      units = [{ ...gateway, ...turn }];
+      await upkeep.settleFacts();
+    }
+    expect(facts.at(-1)?.failing).toEqual(["mds"]);
   });
 });
 

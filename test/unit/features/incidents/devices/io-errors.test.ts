@@ -20,8 +20,14 @@ it("finds the errors of each device, but not their repetition in a crash dump", 
 
 it("counts an error once although the log is read again, and forgets it after a day", () => {
   const counted = withIoErrors(withIoErrors(record, ioErrorsIn(log)), ioErrorsIn(log));
+  expect(counted.ioErrors?.count).toBe(2);
   expect(withSigns(counted, Date.parse("2026-11-23T09:00:00Z")).signs).toEqual([
-    expect.stringContaining("2 I/O errors"),
+    expect.stringContaining("repeated I/O errors"),
   ]);
   expect(withSigns(counted, Date.parse("2026-11-23T11:00:00Z")).signs).toEqual([]);
+});
+
+it("publishes the same sign while the errors continue", () => {
+  const signs = (count: number) => withSigns({ ...record, ioErrors: { count, lastAt: 0 } }, 0).signs;
+  expect(signs(5000)).toEqual(signs(2));
 });

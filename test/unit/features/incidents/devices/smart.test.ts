@@ -50,7 +50,7 @@ it("counts only the defects that are new, and keeps the verdict while the disk s
   const first = withSmart(found, undefined, reporting(40));
   expect(first).toMatchObject({ model: "EXAMPLE HD4000", serial: "EX-0001", smart: { signs: [] } });
   const later = withSmart({ ...first, ...found }, first, reporting(52));
-  expect(later.smart?.signs).toEqual(["SMART reports 12 new defects."]);
+  expect(later.smart?.signs).toEqual(["SMART reports at least 10 new defects."]);
   expect(withSmart({ ...later, ...found }, later, null)).toEqual(later);
 });
 
