@@ -167,6 +167,12 @@ labSuite("incidents of disks and settings", () => {
         },
         { ...minutes(2), everyMs: 1000 },
       );
+    // The first attempts are reported with the last error of the process that was killed.
+    await lab.waitFor(
+      "the lasting cause",
+      async () => /label/.test((await diskOn("n2")).reason ?? ""),
+      minutes(1),
+    );
     const restarts = await afterRestarts(4);
     const before = await published();
     expect(before).toBeDefined();
