@@ -17,13 +17,14 @@ import type { NodeIdentity } from "../mesh/identity/node-identity.ts";
 import type { InterfaceFact } from "../mesh/membership/cidr.ts";
 import type { Membership } from "../mesh/membership/membership.ts";
 import { runProgram } from "../process/run-program.ts";
-import { warmUpDocument } from "../state/document/durable-document.ts";
+import { warmUpDocument } from "../state/document/automerge-map.ts";
 import type { LocalStore } from "../state/store/local-store.ts";
 import { productVersion } from "../version/version.ts";
 import { CephRuntime } from "./ceph-runtime.ts";
+import type { DaemonHost } from "./daemon-host.ts";
 import type { DuplicateGuard } from "./duplicates/duplicate-guard.ts";
 import type { EventLog } from "./events/event-log.ts";
-import { kindsOf } from "./feature.ts";
+import { entriesOf, kindsOf } from "./feature.ts";
 import { InstanceLock } from "./instance-lock.ts";
 import { recentInterfaceFacts } from "./interface-facts.ts";
 import type { Jobs } from "./jobs.ts";
@@ -77,11 +78,7 @@ export class Daemon implements NodeContext {
   #starting: Promise<void> | null = null;
   #stopping: Promise<void> | null = null;
 
-  /** `onReset` stops this daemon, and starts another one in its place. */
-  constructor(
-    settings: DaemonSettings,
-    deps: { readonly log: Logger; readonly onReset: () => Promise<Daemon> },
-  ) {
+  constructor(settings: DaemonSettings, deps: DaemonHost<Daemon>) {
     this.settings = settings;
     this.#interfaces = recentInterfaceFacts(settings.interfaces, () => this.steadyNow());
     this.log = deps.log;
@@ -99,6 +96,8 @@ export class Daemon implements NodeContext {
           sights,
           interfaces: () => this.#interfaces(),
           inject: async (request) => ({ ...(await api.inject(request)) }),
+          restartIfIdle: deps.restartIfIdle,
+          entries: entriesOf(features),
           upkeep: [...features.flatMap(({ upkeep = [] }) => upkeep), this.#residents.upkeep],
           decisions: features.flatMap(({ decisions = [] }) => decisions),
         };

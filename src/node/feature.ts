@@ -4,11 +4,14 @@ import type { MeshStatus } from "../api/contract/mesh-status.ts";
 import { KindRegistry } from "../control/services/registry.ts";
 import type { ServiceKind } from "../control/services/service-kind.ts";
 import type { Endpoints } from "../features/routes.ts";
+import type { EntryKind } from "../state/document/entry-kind.ts";
 import type { Call, HandlersOf } from "./call.ts";
 import type { JobKind } from "./define-job.ts";
+import { firstMonitorEntry } from "./member/genesis.ts";
 import type { Decisions } from "./member/member-context.ts";
 import type { Upkeep } from "./member/upkeep-task.ts";
 import type { NodeContext, ResidentKind } from "./node-context.ts";
+import { countedEntry, countedTypes, serviceEntry } from "./services/service-entries.ts";
 import type { IncidentSummary } from "./shown-health.ts";
 
 /** The daemon's side of one capability. */
@@ -24,6 +27,8 @@ export interface AnyFeature {
   readonly guards?: Guards;
   /** The kinds of daemons that the feature runs. */
   readonly services?: readonly ServiceKind[];
+  /** The kinds of entries that the feature stores in the document, apart from the desired state of its `services`. */
+  readonly entries?: readonly EntryKind[];
   /** The jobs that the feature starts, and that resume after a crash. */
   readonly jobs?: readonly JobKind<never>[];
   /** The components that run on every node for as long as the daemon does. */
@@ -59,4 +64,12 @@ export function endpointsOf(features: readonly AnyFeature[]): Endpoints {
 
 export function kindsOf(features: readonly AnyFeature[]): KindRegistry {
   return new KindRegistry(features.flatMap(({ services = [] }) => services));
+}
+
+export function entriesOf(features: readonly AnyFeature[]): EntryKind[] {
+  return [
+    firstMonitorEntry,
+    ...countedTypes.map(countedEntry),
+    ...features.flatMap(({ entries = [], services = [] }) => [...entries, ...services.map(serviceEntry)]),
+  ];
 }

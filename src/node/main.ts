@@ -50,18 +50,33 @@ async function main(): Promise<void> {
   const problem = interfaceProblem(settings.interfaces);
   if (problem !== null) log.warn({ problem }, "a configured interface is not usable");
   await makeStateDir(settings.stateDir);
-  let daemon = new Daemon(settings, { log, onReset });
+  let daemon = new Daemon(settings, { log, onReset, restartIfIdle });
 
   /** A node that was reset is another one: nothing of the former is left in memory either. */
   async function onReset(): Promise<Daemon> {
     await daemon.stop().catch(fail);
-    daemon = new Daemon(settings, { log, onReset });
+    daemon = new Daemon(settings, { log, onReset, restartIfIdle });
     await daemon.start().catch(fail);
     return daemon;
   }
 
+  /** The new process keeps this one's ID, so that a restart needs no service manager. */
+  function restartIfIdle(reason: string): void {
+    if (daemon.jobs.list().some(({ state }) => state === "running")) return;
+    log.info(`restarting ${reason}`);
+    const args = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
+    daemon
+      .stop()
+      .then(
+        () => log.flush(() => (isStopping ? process.exit(0) : process.execve?.(process.execPath, args))),
+        fail,
+      );
+  }
+
+  let isStopping = false;
   const stop = (signal: string): void => {
     log.info({ signal }, "stopping");
+    isStopping = true;
     daemon.stop().then(() => process.exit(0), fail);
   };
   process.on("SIGTERM", stop);

@@ -31,7 +31,10 @@ interface LifeDeps {
   readonly node: NodeContext;
   readonly cephNode: (handle: Handle) => CephNode;
   /** What a member has of the daemon beside the node's context. */
-  readonly cluster: () => Pick<ClusterDeps, "sights" | "interfaces" | "inject" | "upkeep" | "decisions">;
+  readonly cluster: () => Pick<
+    ClusterDeps,
+    "sights" | "interfaces" | "inject" | "restartIfIdle" | "entries" | "upkeep" | "decisions"
+  >;
   readonly lookForPrograms: () => Promise<void>;
   readonly checkSoleMonitor: () => Promise<void>;
   readonly announce: () => void;

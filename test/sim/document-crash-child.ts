@@ -19,6 +19,11 @@ const document = new DocumentStore(
 document.open();
 for (let n = Number(from); ; n += 1) {
   document.setSettings({ n: `${n}`, [`k${n % 50}`]: `${n}`.repeat(40) });
+  // The kill also hits the conversion, and compactions.
+  if (n >= 200 && n % 7 === 0) {
+    if (document.replica.hasVersions) document.replica.compact();
+    else await document.replica.convert(new AbortController().signal);
+  }
   store.put("n", n);
   writeSync(1, `${n}\n`);
 }

@@ -80,3 +80,15 @@ test(`kill -9 at any moment loses no acknowledged write (seed ${seed})`, { timeo
   expect(acknowledged + 1).toBeGreaterThanOrEqual(expected);
   expect(expected).toBeGreaterThan(256);
 });
+
+test("an abort of Automerge ends the process, and leaves the stored document whole", async () => {
+  const node = nodes.add();
+  node.close();
+  const program = fileURLToPath(new URL("document-abort-child.ts", import.meta.url));
+  const process_ = spawn(process.execPath, ["--wasm-max-mem-pages=512", program, node.path, cluster], {
+    stdio: "ignore",
+  });
+  expect(await once(process_, "close")).toEqual([75, null]);
+  node.restart();
+  expect([node.document.refetching, node.document.view().settings]).toEqual([false, { before: "1" }]);
+}, 60_000);

@@ -42,6 +42,13 @@ describe("documents on a bad network", () => {
           network.partition((a, b) => sides[a] !== sides[b]);
         },
         heal: () => network.heal(),
+        compact: () => {
+          const { replica } = pick(network.members.filter((each) => each.up)).node.document;
+          // Every second seed stays in the first epoch.
+          if (seed % 2 === 0) return;
+          if (replica.hasVersions) replica.compact();
+          else void replica.convert(new AbortController().signal);
+        },
         crash: () => {
           const up = network.members.filter((each) => each.up);
           if (up.length > 1) network.crash(pick(up));
@@ -59,6 +66,7 @@ describe("documents on a bad network", () => {
         "contend",
         "split",
         "heal",
+        "compact",
         "crash",
         "restart",
         "restart",

@@ -1,9 +1,10 @@
 import { refusedError } from "../../src/ceph/command/words.ts";
-import { share, shareKey } from "../../src/features/shares/stored-shares.ts";
+import { share } from "../../src/features/shares/share-schema.ts";
 import { setPolicy } from "../../src/features/snapshots/policies.ts";
 import { Scheduler } from "../../src/features/snapshots/scheduler.ts";
 import type { Json } from "../../src/ids/json.ts";
 import { commandsOf } from "../../src/node/runtime-of.ts";
+import { shareKey } from "./entry-keys.ts";
 import { partialMember } from "./partial-member.ts";
 
 export const signal = new AbortController().signal;

@@ -4,7 +4,7 @@ import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 
 const peers = z.array(z.custom<PeerId>(isPeerId)).max(1000);
-const schema = z.object({ targets: peers, off: peers });
+export const countedSchema = z.object({ targets: peers, off: peers });
 
 /**
  * The members on which the operator has enabled or disabled a monitor, manager or metadata server. Both lists are empty
@@ -14,5 +14,5 @@ export function countedSpec(
   type: CountedDaemon | "mon",
   services: Readonly<Record<string, Json>>,
 ): CountedSpec {
-  return schema.safeParse(services[type]).data ?? { targets: [], off: [] };
+  return countedSchema.safeParse(services[type]).data ?? { targets: [], off: [] };
 }

@@ -35,6 +35,8 @@ export interface ServiceKind<
   Local extends LocalDaemon<Config> = LocalDaemon<Config>,
 > extends DaemonKind<Config, Local> {
   readonly spec: z.ZodType<Spec>;
+  /** Groups of the spec's properties that a merge must take from one edit. `placement` extends the built-in group. */
+  readonly linkedProperties?: Readonly<Record<string, readonly string[]>>;
   /** Every service can be probed. */
   daemon(node: LocalNode): Local & Required<Pick<LocalDaemon, "probe">>;
   /** A sentence that says what users lose while no daemon of this kind serves. */

@@ -14,6 +14,7 @@ import { namedMembers, osdHosts } from "../../node/member/cluster-report.ts";
 import type { KnowsMembers, KnowsServices, RunsCephCommands } from "../../node/member/member-roles.ts";
 import { finishOn } from "../../node/member-job.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
+import { countedEntry } from "../../node/services/service-entries.ts";
 import { enableOrchestrator } from "../panels/panels.ts";
 import { untilTurn } from "../upgrade/restart-turn.ts";
 import type { TakeOverPlan } from "./contract.ts";
@@ -140,7 +141,7 @@ async function decide(
     // The running daemons are pinned, so that the planner records them and starts no others beside them.
     const targets = members.flatMap(({ id, services }) => (services.includes(type) ? id : []));
     const off = countedSpec(type, document.view().services).off.filter((peer) => !targets.includes(peer));
-    document.setService(type, { targets, off });
+    countedEntry(type).put(document, { targets, off });
   }
   const body = {
     monitors: monitors.map(({ name, addresses }) => ({

@@ -10,7 +10,7 @@ import { chooseHandle } from "../../mesh/membership/handle-choice.ts";
 import type { Handler } from "../../node/feature.ts";
 import { putRecoveryRequest } from "../../node/member/recovery.ts";
 import { voteRestored } from "../../node/member/voter-record.ts";
-import { putDocument } from "../../state/document/put-document.ts";
+import { putDocument } from "../../state/document/saved-document.ts";
 import { restoreSnapshot } from "../../state/etcd/snapshot.ts";
 import { PageHost } from "../ui/page-host.ts";
 import { unpack } from "./contents.ts";

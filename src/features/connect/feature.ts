@@ -4,13 +4,14 @@ import { clientConditions, listClients, monitorGuards } from "./client-monitors.
 import { connectClient, disconnectClient } from "./connect-client.ts";
 import { connectEndpoints } from "./contract.ts";
 import { missingPoolConditions } from "./missing-pools.ts";
-import { clientRecords } from "./records.ts";
+import { clientEntry, clientRecords } from "./records.ts";
 import { shareAccessConditions } from "./share-access.ts";
 import { storageGuards } from "./storage-guards.ts";
 
 /** Outside clients: their storage, keys, setup scripts and monitor lists. */
 export const feature: Feature<typeof connectEndpoints> = {
   endpoints: connectEndpoints,
+  entries: [clientEntry],
   guards: { ...monitorGuards, ...storageGuards },
   conditions: ({ cluster }) => {
     if (cluster === null) return [];

@@ -2,10 +2,9 @@ import { z } from "zod";
 import type { Shape } from "../../api/contract/shape.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { ReadsDocument } from "../../node/member/member-roles.ts";
+import { EntryKind } from "../../state/document/entry-kind.ts";
+import { rivalsFor, wholeValue } from "../../state/document/merge-rule.ts";
 import { clientKind, clientName, clientStorage } from "./contract.ts";
-
-/** Records are services in the document. Members of earlier versions replicate unknown services and ignore them. */
-const prefix = "connect.";
 
 const storedRecord = clientStorage.extend({
   kind: clientKind,
@@ -19,9 +18,17 @@ const storedRecord = clientStorage.extend({
  * Earlier versions cannot parse this form, and refuse the client's name. If they could, they would widen the key when
  * they print its script again.
  */
-const confinedRecord = z
-  .object({ confined: storedRecord })
-  .transform(({ confined }) => ({ ...confined, confined: true }));
+const confinedRecord = z.object({ confined: storedRecord });
+
+/** Of concurrent records a confined one wins, because the other would widen the key again. */
+export const clientEntry = new EntryKind<z.output<typeof storedRecord | typeof confinedRecord>>({
+  key: "connect.",
+  schema: storedRecord.or(confinedRecord),
+  merge: wholeValue(
+    (merged, edits) => rivalsFor("value", merged, edits).find((one) => "confined" in one) ?? merged,
+  ),
+  title: (_, name) => `the connected client ${name}`,
+});
 
 /** What `microceph connect` gave to one client. It holds no secret. */
 export type ClientRecord = Shape<typeof storedRecord> & {
@@ -37,21 +44,19 @@ export const entityOf = (name: string): string => `client.connect-${name}`;
 
 /** All valid records, sorted by name. */
 export function clientRecords({ document }: ReadsDocument): ClientRecord[] {
-  return Object.entries(document.view().services)
-    .flatMap(([key, value]) => {
-      const name = key.slice(prefix.length);
-      if (!key.startsWith(prefix) || !clientName.safeParse(name).success) return [];
-      const record = storedRecord.or(confinedRecord).safeParse(value).data;
-      return record === undefined ? [] : [{ ...record, name }];
-    })
+  return [...clientEntry.all(document.view().services)]
+    .filter(([name]) => clientName.safeParse(name).success)
+    .map(([name, record]) =>
+      "confined" in record ? { ...record.confined, confined: true, name } : { ...record, name },
+    )
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 export function saveRecord({ document }: Member, { name, confined, ...record }: ClientRecord): void {
   const stored = { ...record, addresses: [...record.addresses] };
-  document.setService(`${prefix}${name}`, confined ? { confined: stored } : stored);
+  clientEntry.put(document, confined ? { confined: stored } : stored, name);
 }
 
 export function deleteRecord({ document }: Member, name: string): void {
-  document.setService(`${prefix}${name}`, null);
+  clientEntry.remove(document, name);
 }

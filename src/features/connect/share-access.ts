@@ -1,5 +1,5 @@
 import type { Condition } from "../../api/contract/health.ts";
-import type { ShareSettings } from "../shares/stored-shares.ts";
+import type { ShareSettings } from "../shares/share-schema.ts";
 import { info, warning } from "../status/condition.ts";
 import type { ClientRecord } from "./records.ts";
 

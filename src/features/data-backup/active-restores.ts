@@ -2,12 +2,16 @@ import { z } from "zod";
 import { time } from "../../api/contract/shape.ts";
 import type { DesiredServices } from "../../control/services/daemon-kind.ts";
 import type { KnowsMembers, WritesDocument } from "../../node/member/member-roles.ts";
+import { EntryKind } from "../../state/document/entry-kind.ts";
 
 // A restore takes no lock in the repository, so that it works on full and read-only media. Its member announces it in
 // the document instead, and the runner deletes no data meanwhile. A member runs one restore at a time.
 
-const announcement = z.object({ url: z.string(), since: time });
-const keyPrefix = "backup.restoring.";
+export const restoringEntry = new EntryKind({
+  key: "backup.restoring.",
+  schema: z.object({ url: z.string(), since: time }),
+  merge: "observed",
+});
 /** A lost member never withdraws its announcement. */
 const longestRestoreMs = 7 * 86_400_000;
 
@@ -16,18 +20,17 @@ export async function announceRestore<Result>(
   { url, now }: { readonly url: string; readonly now: number },
   restore: () => Promise<Result>,
 ): Promise<Result> {
-  const key = keyPrefix + self.toLowerCase();
-  document.setService(key, { url, since: new Date(now).toISOString() });
+  const id = self.toLowerCase();
+  restoringEntry.put(document, { url, since: new Date(now).toISOString() }, id);
   try {
     return await restore();
   } finally {
-    document.setService(key, null);
+    restoringEntry.remove(document, id);
   }
 }
 
 export function isBeingRestoredFrom(services: DesiredServices, url: string, now: number): boolean {
-  return Object.entries(services).some(([key, value]) => {
-    const restore = key.startsWith(keyPrefix) ? announcement.safeParse(value).data : undefined;
-    return restore?.url === url && Math.abs(now - Date.parse(restore.since)) < longestRestoreMs;
-  });
+  return [...restoringEntry.all(services).values()].some(
+    (restore) => restore.url === url && Math.abs(now - Date.parse(restore.since)) < longestRestoreMs,
+  );
 }

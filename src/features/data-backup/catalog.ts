@@ -3,7 +3,7 @@ import { time } from "../../api/contract/shape.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { jsonIn } from "../../ids/json.ts";
 import { fileSystemName } from "../shares/names.ts";
-import { shareSettings } from "../shares/stored-shares.ts";
+import { shareSettings } from "../shares/share-schema.ts";
 import { account } from "../users/accounts.ts";
 import { type SourceFailure, sourceFailure } from "./contract.ts";
 import type { Repository } from "./repository.ts";

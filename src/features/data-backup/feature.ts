@@ -1,9 +1,11 @@
 import type { Feature } from "../../node/feature.ts";
+import { restoringEntry } from "./active-restores.ts";
 import { dataBackupEndpoints } from "./contract.ts";
 import { backupJob, restoreJob, verifyJob } from "./jobs.ts";
 import { BackupTurns } from "./operations.ts";
 import { passphraseJob } from "./passphrase.ts";
 import { probeTargets } from "./probe.ts";
+import { restoredEntry } from "./protection.ts";
 import { relayJob } from "./relay.ts";
 import {
   listBackups,
@@ -15,12 +17,13 @@ import {
 } from "./requests.ts";
 import { reconcileBackups } from "./runner.ts";
 import { backupConditions } from "./schedule.ts";
-import { targetsIn } from "./stored-targets.ts";
+import { removedEntry, runnerEntry, settingsEntry, stateEntry, targetsIn } from "./stored-targets.ts";
 import { addTarget, changePlan, offlineRunner, removeTarget, targetRow } from "./targets.ts";
 
 /** Backups of the cluster's data to a place outside the cluster, by restic. */
 export const feature: Feature<typeof dataBackupEndpoints> = {
   endpoints: dataBackupEndpoints,
+  entries: [settingsEntry, runnerEntry, stateEntry, removedEntry, restoringEntry, restoredEntry],
   jobs: [backupJob, verifyJob, restoreJob, passphraseJob, relayJob],
   resident: BackupTurns,
   upkeep: (member) => [...reconcileBackups(member), ...probeTargets(member)],

@@ -2,6 +2,7 @@ import { z } from "zod";
 import { time } from "../../api/contract/shape.ts";
 import type { DesiredServices } from "../../control/services/daemon-kind.ts";
 import type { WritesDocument } from "../../node/member/member-roles.ts";
+import { EntryKind } from "../../state/document/entry-kind.ts";
 import { findShare, shareId, sharesOf } from "../shares/stored-shares.ts";
 import { type Catalog, readCatalog } from "./catalog.ts";
 import type { ShareProtection } from "./contract.ts";
@@ -11,8 +12,11 @@ import { beganAt, catalogsOf, type Snapshot, tags } from "./retention.ts";
 import { initialState, type TargetState, targetsOf } from "./stored-targets.ts";
 
 /** A share that was filled from a backup. That backup protects the share, although it is older than the share. */
-const restoredShare = z.object({ createdAt: time, repositoryId: z.string(), at: time });
-const restoredKey = (share: string): string => `backup.restored.${shareId(share)}`;
+export const restoredEntry = new EntryKind({
+  key: "backup.restored.",
+  schema: z.object({ createdAt: time, repositoryId: z.string(), at: time }),
+  merge: "observed",
+});
 
 /** @param origin the repository that the share's files came from, and when they had been backed up */
 export function recordRestoredShare(
@@ -21,7 +25,8 @@ export function recordRestoredShare(
   origin: { readonly repositoryId: string; readonly at: string },
 ): void {
   const share = findShare(document.view().services, name);
-  if (share !== undefined) document.setService(restoredKey(name), { ...origin, createdAt: share.createdAt });
+  if (share !== undefined)
+    restoredEntry.put(document, { ...origin, createdAt: share.createdAt }, shareId(name));
 }
 
 /** When the files of each share in a backup were read, by the share's ID. */
@@ -73,7 +78,7 @@ export function protectionOf(services: DesiredServices): { backups?: ShareProtec
       .flatMap(({ state }) => new Map(Object.entries(state.shares)).get(shareId(name)) ?? [])
       // An earlier time belongs to a removed share with the same name.
       .filter((at) => at >= createdAt);
-    const restored = restoredShare.safeParse(services[restoredKey(name)]).data;
+    const restored = restoredEntry.get(services, shareId(name));
     if (restored?.createdAt === createdAt && intact.some((one) => one.repositoryId === restored.repositoryId))
       times.push(restored.at);
     return { share: name, protected_at: times.sort().at(-1) ?? null };

@@ -2,7 +2,7 @@ import { z } from "zod";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { formatBytes } from "../../ids/byte-size.ts";
 import type { CephWork } from "../../node/define-job.ts";
-import { accountKey, accountsOf, passwordKey, uidFor } from "../users/accounts.ts";
+import { accountEntry, accountsOf, passwordKey, uidFor } from "../users/accounts.ts";
 import { restoreBucket, restoreS3User } from "./bucket-sources.ts";
 import {
   type Catalog,
@@ -223,6 +223,6 @@ async function restoreUser(
   const accounts = accountsOf(cluster.document.view().services);
   if (accounts.some((one) => one.name === name)) return { skipped: "the user already exists" };
   await ceph.setSecret(passwordKey(name), hash, { deadlineMs: 30_000, signal });
-  cluster.document.setService(accountKey(name), { ...account, uid: uidFor(name, [...accounts, account]) });
+  accountEntry.put(cluster.document, { ...account, uid: uidFor(name, [...accounts, account]) });
   return { to: `user:${name}` };
 }

@@ -63,8 +63,12 @@ export function extendedRule(keep: string, snapshots: readonly Snapshot[], host:
   const newest = catalogsOf(snapshots).find((one) => one.host === host);
   const tag = newest?.tags.find((one) => one.startsWith(tags.keep(""))) ?? "";
   const earlier = tag.slice(tags.keep("").length).replaceAll("+", ",");
-  if (!keepRule.pattern.test(earlier)) return keep;
-  const parts = `${keep},${earlier}`.split(",");
+  return keepRule.pattern.test(earlier) ? longerRule(keep, earlier) : keep;
+}
+
+/** The shortest retention rule that keeps every backup that one of the two rules keeps. */
+export function longerRule(a: string, b: string): string {
+  const parts = `${a},${b}`.split(",");
   return Object.keys(periodOf)
     .flatMap((unit) => {
       const counts = parts.filter((part) => unitOf(part) === unit).map((part) => Number.parseInt(part, 10));

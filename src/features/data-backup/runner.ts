@@ -12,7 +12,7 @@ import type { Upkeep } from "../../node/member/upkeep-task.ts";
 import { askMember, readFrom } from "../../node/member-job.ts";
 import { routes } from "./routes.ts";
 import { dueOperation } from "./schedule.ts";
-import { runnerKey, type Target, targetsIn } from "./stored-targets.ts";
+import { runnerEntry, type Target, targetsIn } from "./stored-targets.ts";
 
 // One member, the runner, writes to a target. A directory is reached only by its own member. For a server, the leader
 // takes the role over when the runner has failed, and a runner that is cut off stops before that.
@@ -77,7 +77,7 @@ export function takeOverTargets(
     const since = unfitSince.get(id) ?? cluster.deps.steadyNow();
     if (kind === "directory" || isFit(runner)) unfitSince.delete(id);
     else if (cluster.deps.steadyNow() - since < takeoverMs) unfitSince.set(id, since);
-    else cluster.document.setService(runnerKey(id), { node: cluster.self });
+    else runnerEntry.put(cluster.document, { node: cluster.self }, id);
   }
 }
 

@@ -4,7 +4,10 @@ import type { DesiredServices } from "../../control/services/daemon-kind.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { KnowsMembers, ReadsDocument, WritesDocument } from "../../node/member/member-roles.ts";
+import { EntryKind } from "../../state/document/entry-kind.ts";
+import { type Fields, type MergeRule, rivalsFor } from "../../state/document/merge-rule.ts";
 import { type BackupPlan, backupPlan, operation, outcome, targetName } from "./contract.ts";
+import { longerRule } from "./retention.ts";
 
 // A target has three entries in the document, so that each entry has one kind of writer: the operator writes the
 // settings, the leader chooses the runner, and the runner writes the state.
@@ -66,29 +69,60 @@ export const defaultPlan: BackupPlan = {
   verify_every_seconds: 7 * 86_400,
 };
 
-export const settingsKey = (name: string): string => `backup.target.${name}`;
-export const runnerKey = (id: string): string => `backup.runner.${id}`;
-export const stateKey = (id: string): string => `backup.state.${id}`;
+/** Each part of the plan is a field. Of two edits of a part, the one that protects more data wins. */
+const settingsMerge: MergeRule<TargetSettings> = {
+  split: ({ plan, ...repository }) => ({ ...plan, repository }) as unknown as Fields,
+  join: ({ repository, ...plan }) => ({ ...(repository as object), plan }) as unknown as TargetSettings,
+  restrict: (merged, edits) => {
+    const plans = (field: keyof BackupPlan): BackupPlan[] =>
+      rivalsFor(field, merged, edits).map(({ plan }) => plan);
+    const keep = plans("keep")
+      .map((plan) => plan.keep)
+      .reduce(longerRule);
+    const exclude = merged.plan.exclude.filter((one) =>
+      plans("exclude").every((plan) => plan.exclude.includes(one)),
+    );
+    return { ...merged, plan: { ...merged.plan, keep, exclude } };
+  },
+};
 
-/** What a removed target leaves behind, for the case that its repository is added again. */
-export const removedKey = (repositoryId: string): string => `backup.removed.${repositoryId}`;
-export const removedTarget = z.object({
-  plan: backupPlan,
-  checks: targetState.pick({ damage: true, passedChecks: true }),
+export const settingsEntry = new EntryKind<TargetSettings>({
+  key: "backup.target.",
+  schema: targetSettings,
+  merge: settingsMerge,
+  title: ({ name }) => `the backup target ${name}`,
+  idOf: ({ name }) => name,
+});
+export const runnerEntry = new EntryKind({
+  key: "backup.runner.",
+  schema: z.object({ node: peer }),
+  merge: "observed",
+});
+export const stateEntry = new EntryKind<TargetState>({
+  key: "backup.state.",
+  schema: targetState,
+  merge: "observed",
 });
 
-/** The targets in the document, sorted by name. Entries that cannot be parsed are skipped. */
+/** What a removed target leaves behind, for the case that its repository is added again. The ID is the repository's. */
+export const removedEntry = new EntryKind<{
+  plan: BackupPlan;
+  checks: Pick<TargetState, "damage" | "passedChecks">;
+}>({
+  key: "backup.removed.",
+  schema: z.object({ plan: backupPlan, checks: targetState.pick({ damage: true, passedChecks: true }) }),
+  merge: "observed",
+});
+
+/** The targets in the document, sorted by name. */
 export function targetsOf(services: DesiredServices): Target[] {
-  return Object.keys(services)
-    .filter((key) => key.startsWith(settingsKey("")))
-    .sort()
-    .flatMap((key): Target[] => {
-      const settings = targetSettings.safeParse(services[key]).data;
-      if (settings === undefined || key !== settingsKey(settings.name)) return [];
-      const runner = z.object({ node: peer }).safeParse(services[runnerKey(settings.id)]).data?.node ?? null;
-      const state = targetState.safeParse(services[stateKey(settings.id)]).data ?? initialState;
-      return [{ ...settings, runner, state }];
-    });
+  return [...settingsEntry.all(services).values()]
+    .sort((a, b) => (a.name < b.name ? -1 : 1))
+    .map((settings) => ({
+      ...settings,
+      runner: runnerEntry.get(services, settings.id)?.node ?? null,
+      state: stateEntry.get(services, settings.id) ?? initialState,
+    }));
 }
 
 export function targetsIn(cluster: ReadsDocument): Target[] {
@@ -103,7 +137,7 @@ export function changeState(
 ): void {
   const target = targetsIn(cluster).find((one) => one.id === id);
   if (target?.runner !== cluster.self) return;
-  cluster.document.setService(stateKey(id), { ...target.state, ...change(target.state) });
+  stateEntry.put(cluster.document, { ...target.state, ...change(target.state) }, id);
 }
 
 /** With an `id`, a later target of the same name does not count. Throws NOT_FOUND. */

@@ -1,7 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
 import type { Call } from "../../node/call.ts";
 import { isAlive, namedMembers, presenceOf } from "../../node/member/cluster-report.ts";
 import type { KnowsMembers, WritesDocument } from "../../node/member/member-roles.ts";
@@ -24,11 +23,10 @@ import { chooseRunner } from "./runner.ts";
 import { nextBackupAt } from "./schedule.ts";
 import {
   defaultPlan,
-  removedKey,
-  removedTarget,
-  runnerKey,
-  settingsKey,
-  stateKey,
+  removedEntry,
+  runnerEntry,
+  settingsEntry,
+  stateEntry,
   type Target,
   type TargetSettings,
   targetNamed,
@@ -69,20 +67,14 @@ export function targetRow(cluster: KnowsMembers, target: Target, now: number): B
   };
 }
 
-const planJson = (plan: BackupPlan): Json => ({ ...plan, exclude: [...plan.exclude] });
-
 function storeSettings(cluster: Pick<WritesDocument, "document">, target: TargetSettings): void {
   const { name, id, kind, url, repositoryId, addedAt, plan } = target;
-  const stored: Json = {
-    name,
-    id,
-    kind,
-    url,
+  settingsEntry.put(cluster.document, {
+    ...{ name, id, kind, url },
     ...(repositoryId !== undefined && { repositoryId }),
     addedAt,
-    plan: planJson(plan),
-  };
-  cluster.document.setService(settingsKey(name), stored);
+    plan,
+  });
 }
 
 /** The target that a repeated request refers to. Throws NAME_TAKEN. */
@@ -163,9 +155,9 @@ export async function addTarget(
   await storeSecrets(call, id, { ...given, host_keys: hostKeys });
   if (existing === undefined) {
     // The default plan could delete years of backups, and a check of one tenth would probably miss known damage.
-    const removed = removedTarget.safeParse(cluster.document.view().services[removedKey(repositoryId)]).data;
-    cluster.document.setService(runnerKey(id), { node: runner });
-    cluster.document.setService(stateKey(id), { ...state, ...removed?.checks });
+    const removed = removedEntry.get(cluster.document.view().services, repositoryId);
+    stateEntry.put(cluster.document, { ...state, ...removed?.checks }, id);
+    runnerEntry.put(cluster.document, { node: runner }, id);
     const addedAt = new Date(daemon.now()).toISOString();
     const plan = before?.plan ?? defaultPlan;
     storeSettings(cluster, {
@@ -177,7 +169,7 @@ export async function addTarget(
       addedAt,
       plan: removed?.plan ?? { ...plan, keep: extendedRule(plan.keep, snapshots, hostOf(cluster)) },
     });
-    if (removed !== undefined) cluster.document.setService(removedKey(repositoryId), null);
+    if (removed !== undefined) removedEntry.remove(cluster.document, repositoryId);
   }
   return { ...targetRow(cluster, targetNamed(cluster, name), daemon.now()), created };
 }
@@ -189,13 +181,12 @@ export async function removeTarget(
 ): Promise<void> {
   const { id, repositoryId, plan, state } = targetNamed(call.cluster, name);
   await removeSecrets(call, id);
-  if (repositoryId !== undefined)
-    call.cluster.document.setService(removedKey(repositoryId), {
-      plan: planJson(plan),
-      checks: { damage: state.damage, passedChecks: state.passedChecks },
-    });
-  for (const key of [settingsKey(name), runnerKey(id), stateKey(id)])
-    call.cluster.document.setService(key, null);
+  const { document } = call.cluster;
+  const checks = { damage: state.damage, passedChecks: state.passedChecks };
+  if (repositoryId !== undefined) removedEntry.put(document, { plan, checks }, repositoryId);
+  settingsEntry.remove(document, name);
+  runnerEntry.remove(document, id);
+  stateEntry.remove(document, id);
 }
 
 export function changePlan(

@@ -2,14 +2,14 @@ import type { CallOptions } from "../../ceph/command/commands.ts";
 import { isGuest } from "../../control/monitors/origin.ts";
 import { isMicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
 import { isAlive, namedMembers, osdHosts } from "../../node/member/cluster-report.ts";
 import { expelledBy } from "../../node/member/expulsions.ts";
 import { maintainedOf } from "../../node/member/maintained.ts";
 import type { KnowsMembers, KnowsServices, WritesDocument } from "../../node/member/member-roles.ts";
 import { isCondemned } from "../../node/member/returned-members.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
-import { pinnableTypes } from "../members/host-settings.ts";
+import { countedEntry, countedTypes, serviceEntry } from "../../node/services/service-entries.ts";
+import type { EntryKind } from "../../state/document/entry-kind.ts";
 import { budgetSetting } from "../memory/budget-setting.ts";
 import { type HostCluster, placeHost, planHostPlace } from "./host-place.ts";
 
@@ -46,11 +46,15 @@ export function inheritSettings(
     document.setSetting(budgetSetting(cluster.handle), budget);
   }
   const isRevoked = isCondemned(cluster, former) || expelledBy(journal.entries()).has(former);
-  for (const type of isRevoked ? [] : pinnableTypes(cluster)) {
+  const pins: EntryKind[] = [
+    ...countedTypes.map(countedEntry),
+    ...cluster.deps.cephNode.kinds.services.map(serviceEntry),
+  ];
+  for (const entry of isRevoked ? [] : pins) {
     // A desired state names members by their ID, both in its lists and as the keys of per-member options.
-    const text = JSON.stringify(services[type] ?? null);
+    const text = JSON.stringify(services[entry.keyOf()] ?? null);
     if (!text.includes(former) || text.includes(self)) continue;
-    document.setService(type, JSON.parse(text.replaceAll(former, self)) as Json);
+    entry.put(document, JSON.parse(text.replaceAll(former, self)));
   }
   cluster.wake("disks adopted");
 }

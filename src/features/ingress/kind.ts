@@ -22,6 +22,7 @@ export const ingressKind: ServiceKind<IngressSpec, IngressConfig, LocalIngress> 
   title: "ingress",
   outage: "Nothing answers at the virtual IP.",
   spec: ingressSpec,
+  linkedProperties: { "virtual IP": ["vip", "prefix"], ports: ["port", "tlsPort", "nfsPort"] },
   config: ingressConfig,
   packages: [{ name: "haproxy" }, { name: "keepalived" }],
   defaultCount: defaultHolders,

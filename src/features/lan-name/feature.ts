@@ -3,11 +3,12 @@ import { Announcer } from "./announcer.ts";
 import { nameEndpoints } from "./contract.ts";
 import { conflictConditions, nameReport } from "./report.ts";
 import { setName } from "./set-name.ts";
-import { lanNameOf, putNameSpec } from "./spec.ts";
+import { lanNameOf, nameEntry, putNameSpec, renameEntry } from "./spec.ts";
 
 /** The cluster's name on the local network, and the announcements of its services (docs/design/name.md). */
 export const feature: Feature<typeof nameEndpoints> = {
   endpoints: nameEndpoints,
+  entries: [nameEntry, renameEntry],
   resident: Announcer,
   conditions: ({ cluster }) => (cluster === null ? [] : conflictConditions(lanNameOf(cluster))),
   handlers: {

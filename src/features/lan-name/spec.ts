@@ -1,11 +1,9 @@
 import { z } from "zod";
 import { foundingOf } from "../../node/member/cluster-facts.ts";
 import type { ReadsDocument, ReadsJournal, WritesDocument } from "../../node/member/member-roles.ts";
+import { EntryKind } from "../../state/document/entry-kind.ts";
+import { byProperty } from "../../state/document/merge-rule.ts";
 import { domainName, hostLabel, maxNameLength } from "./contract.ts";
-
-const specKey = "lan-name";
-/** The announcing member writes this entry, so it is separate from the entry that the operator writes. */
-const renameKey = "lan-name.renamed";
 
 const nameSpec = z.object({
   enabled: z.boolean(),
@@ -15,7 +13,16 @@ const nameSpec = z.object({
 });
 export type NameSpec = z.infer<typeof nameSpec>;
 
+export const nameEntry = new EntryKind<NameSpec>({
+  key: "lan-name",
+  schema: nameSpec,
+  merge: byProperty(),
+  title: () => "the cluster's name on the local network",
+});
+
 const rename = z.object({ from: hostLabel, to: hostLabel });
+/** The announcing member writes this entry, so it is separate from the entry that the operator writes. */
+export const renameEntry = new EntryKind({ key: "lan-name.renamed", schema: rename, merge: "observed" });
 
 export interface LanName extends NameSpec {
   /** The label that the cluster should have. */
@@ -30,11 +37,11 @@ export interface LanName extends NameSpec {
 export function lanNameOf(member: ReadsDocument & ReadsJournal): LanName {
   const { services } = member.document.view();
   const founding = foundingOf(member.journal.entries());
-  const stored = services[specKey] === undefined ? undefined : nameSpec.safeParse(services[specKey]).data;
-  const isOnByDefault = services[specKey] === undefined && founding?.announcesName === true;
+  const stored = nameEntry.get(services);
+  const isOnByDefault = services[nameEntry.keyOf()] === undefined && founding?.announcesName === true;
   const spec = stored ?? { enabled: isOnByDefault, name: null, domain: null };
   const requested = spec.name ?? defaultLabel(founding?.name ?? "", memberLabels(member));
-  const renamed = services[renameKey] === undefined ? undefined : rename.safeParse(services[renameKey]).data;
+  const renamed = renameEntry.get(services);
   const label = renamed?.from === requested ? renamed.to : requested;
   return { ...spec, requested, label, isConfigured: stored !== undefined };
 }
@@ -65,7 +72,7 @@ export function memberLabels({ document, journal }: ReadsDocument & ReadsJournal
 }
 
 export function putNameSpec({ document }: Pick<WritesDocument, "document">, spec: NameSpec): void {
-  document.setService(specKey, { enabled: spec.enabled, name: spec.name, domain: spec.domain });
+  nameEntry.put(document, { enabled: spec.enabled, name: spec.name, domain: spec.domain });
 }
 
 /** Stores the name that a conflict has led to, so that it survives a failover (RFC 6762 section 9). Null forgets it. */
@@ -73,6 +80,6 @@ export function putRename(
   { document }: Pick<WritesDocument, "document">,
   renamed: z.infer<typeof rename> | null,
 ): void {
-  if (renamed !== null || document.view().services[renameKey] !== undefined)
-    document.setService(renameKey, renamed);
+  if (renamed !== null || document.view().services[renameEntry.keyOf()] !== undefined)
+    renameEntry.put(document, renamed);
 }

@@ -3,22 +3,14 @@ import type { Planner } from "../../control/engine/controller.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import { hasJoined } from "../../node/member/invitations.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
-import type {
-  CallsMembers,
-  HasClocks,
-  ReadsJournal,
-  UsesLocalStore,
-  WritesLog,
-} from "../../node/member/member-roles.ts";
+import type { CallsMembers, HasClocks, ReadsJournal, WritesLog } from "../../node/member/member-roles.ts";
 import { readFrom } from "../../node/member-job.ts";
 import { correctedAdmissionEnd, storedAdmissionEnd } from "../../state/document/admission-policy.ts";
-import { approvalLifetimeMs, clockSkewMs } from "../../state/document/approval-policy.ts";
-import { dropSeenApproval, seenApprovals } from "./seen-approvals.ts";
+import { approvalLifetimeMs } from "../../state/document/approval-policy.ts";
 
 type Member = CallsMembers &
   HasClocks &
   ReadsJournal &
-  UsesLocalStore &
   WritesLog &
   Pick<MemberContext, "document" | "voters">;
 
@@ -91,17 +83,10 @@ function periodExpiry({ document }: Member): Expiry[] {
   return [{ at: Date.parse(until), store: () => document.setAdmission("approve", until) }];
 }
 
-function approvalExpiries(member: Member): Expiry[] {
-  const { document, deps } = member;
-  const { approvals } = document.view();
-  return [...seenApprovals(member)].map(([peer, approvedAt]) => ({
-    at: Date.parse(approvedAt) + approvalLifetimeMs,
-    store: (agreedTime) => {
-      // A wrong clock can hide a later approval of the same node from this member.
-      if (approvals[peer] === undefined && Math.abs(deps.now() - agreedTime) > clockSkewMs) return;
-      document.forgetApproval(peer);
-      dropSeenApproval(member, peer);
-    },
+function approvalExpiries({ document }: Member): Expiry[] {
+  return document.storedApprovals().map(([peer, approvals]) => ({
+    at: Math.max(...approvals.map(({ at }) => Date.parse(at))) + approvalLifetimeMs,
+    store: () => document.forgetApproval(peer),
   }));
 }
 

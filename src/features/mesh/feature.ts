@@ -9,7 +9,6 @@ import { parsePeer } from "../../node/static-peers.ts";
 import { warning } from "../status/condition.ts";
 import { admissionPeriodPlanner } from "./admission-period.ts";
 import { meshEndpoints, type NamedNodes } from "./contract.ts";
-import { recordApprovals } from "./seen-approvals.ts";
 import { settingsConditions } from "./settings-conditions.ts";
 
 const dayMs = 86_400_000;
@@ -22,7 +21,6 @@ export const feature: Feature<typeof meshEndpoints> = {
     ...settingsConditions(settings),
   ],
   decisions: (member) => ({ planners: { admissionPeriod: admissionPeriodPlanner(member) } }),
-  upkeep: recordApprovals,
   handlers: {
     mesh: (_, { daemon }) => meshStatusOf(daemon),
     approve: ({ nodes, all }, { cluster }) => {

@@ -14,11 +14,13 @@ import {
   refuseExported,
   removeExport,
 } from "./nfs.ts";
+import { exportEntry } from "./stored-exports.ts";
 import { nfsUpkeep } from "./upkeep.ts";
 
 /** The NFS gateways and their exports. */
 export const feature: Feature<typeof nfsEndpoints> = {
   endpoints: nfsEndpoints,
+  entries: [exportEntry],
   services: [nfsKind],
   conditions: ({ cluster }, { members }) =>
     cluster === null

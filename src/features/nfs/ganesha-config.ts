@@ -28,6 +28,8 @@ export const nfsExport = z.object({
   squash: nfsSquash,
   /** If the list is empty, every client that reaches the gateway may mount the export. */
   clients: z.array(nfsClient).max(64),
+  /** Set if the export belongs to a share, and so must not outlive it. */
+  ofShare: z.literal(true).exactOptional(),
 });
 export type NfsExport = z.infer<typeof nfsExport>;
 

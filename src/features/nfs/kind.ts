@@ -17,6 +17,7 @@ export const nfsKind: ServiceKind<NfsSpec, NfsConfig, LocalNfsGateway> = {
   title: "NFS gateway",
   outage: "All NFS shares are offline.",
   spec: nfsSpec,
+  linkedProperties: { placement: ["binds", "others", "followsVip"] },
   config: nfsConfig,
   packages: [
     { name: "nfs-ganesha", binary: "ganesha.nfsd" },

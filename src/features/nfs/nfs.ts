@@ -7,7 +7,6 @@ import { isRefusal } from "../../ceph/command/words.ts";
 import type { ClusterState } from "../../control/services/daemon-kind.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import type {
   KnowsMembers,
@@ -33,11 +32,12 @@ import { nfsBinds } from "./nfs-binds.ts";
 import { clustersById, clustersOf, withCluster } from "./nfs-clusters.ts";
 import { defaultNfsPort, isBehindVirtualIp, refuseVirtualPort } from "./spec.ts";
 import {
+  exportEntry,
   exportId,
-  exportKey,
   exportsOf,
   hiddenExports,
   refuseHiddenClients,
+  removeStoredExport,
   shownExports,
 } from "./stored-exports.ts";
 
@@ -166,7 +166,7 @@ export function listExports(cluster: ReadsDocument): NfsExportRow[] {
  */
 export async function createExport(
   cluster: WritesDocument & KnowsServices & RunsCephCommands,
-  request: Shape<typeof nfsExportRequest>,
+  request: Shape<typeof nfsExportRequest> & Pick<NfsExport, "ofShare">,
   signal: AbortSignal,
 ): Promise<NfsExportRow> {
   const { pseudo_path: pseudo, fs, path, read_only: readOnly, squash } = request;
@@ -195,7 +195,7 @@ export async function createExport(
     );
   }
   if (same === undefined) await checkDirectory(commandsOf(cluster), known, path, signal);
-  cluster.document.setService(exportKey(pseudo), created as unknown as Json);
+  exportEntry.put(cluster.document, { ...created, ...(request.ofShare && { ofShare: true }) });
   return rowOf(created);
 }
 
@@ -234,7 +234,7 @@ export function removeExport(cluster: WritesDocument, pseudo: string): NfsExport
     throw new MicrocephError("NOT_FOUND", `there is no NFS export ${pseudo}`, {
       hint: "Run `microceph nfs export list` to see the exports.",
     });
-  cluster.document.setService(exportKey(pseudo), null);
+  removeStoredExport(cluster.document, pseudo);
   return rowOf(one);
 }
 

@@ -2,26 +2,28 @@ import { createHash } from "node:crypto";
 import type { ClusterState } from "../../control/services/daemon-kind.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
+import { EntryKind, type WritesServices } from "../../state/document/entry-kind.ts";
+import { exportMerge } from "./export-merge.ts";
 import { type NfsExport, nfsExport } from "./ganesha-config.ts";
 import { isBehindVirtualIp } from "./spec.ts";
 
-const prefix = "nfs-export.";
+const idOf = (pseudo: string): string => createHash("sha256").update(pseudo).digest("hex").slice(0, 32);
 
-/**
- * The document key of an export. Each export has its own entry, so that two nodes never overwrite each other's exports.
- */
-export function exportKey(pseudo: string): string {
-  return `${prefix}${createHash("sha256").update(pseudo).digest("hex").slice(0, 32)}`;
+export const exportEntry = new EntryKind<NfsExport>({
+  key: "nfs-export.",
+  schema: nfsExport,
+  merge: exportMerge,
+  title: ({ pseudo }) => `the NFS export ${pseudo}`,
+  idOf: ({ pseudo }) => idOf(pseudo),
+});
+
+/** The exports in the document, sorted by their pseudo paths. */
+export function exportsOf(services: Readonly<Record<string, Json>>): NfsExport[] {
+  return [...exportEntry.all(services).values()].sort((a, b) => (a.pseudo < b.pseudo ? -1 : 1));
 }
 
-/** The exports in the document, sorted by their pseudo paths. Entries that cannot be parsed are skipped. */
-export function exportsOf(services: Readonly<Record<string, Json>>): NfsExport[] {
-  return Object.entries(services)
-    .flatMap(([name, value]): NfsExport[] => {
-      const one = nfsExport.safeParse(value).data;
-      return one !== undefined && name === exportKey(one.pseudo) ? [one] : [];
-    })
-    .sort((a, b) => (a.pseudo < b.pseudo ? -1 : 1));
+export function removeStoredExport(document: WritesServices, pseudo: string): void {
+  exportEntry.remove(document, idOf(pseudo));
 }
 
 /**

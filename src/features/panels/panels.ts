@@ -21,6 +21,7 @@ import { commandsOf } from "../../node/runtime-of.ts";
 import { activeVirtualIp } from "../../node/services/placed-report.ts";
 import { assertInstalled, managerModules, missingOn } from "../../node/services/service-packages.ts";
 import type { PanelReport } from "./contract.ts";
+import { panelEntry } from "./stored-panels.ts";
 
 type Panel = "dashboard" | "prometheus";
 type ManagerModule = Panel | "microceph" | "nfs";
@@ -110,7 +111,7 @@ export async function disablePanel(panel: Panel, request: Call): Promise<PanelRe
     deadlineMs: callTimeoutMs,
     signal: request.signal,
   });
-  request.cluster.document.setService(panel, null);
+  panelEntry(panel).remove(request.cluster.document);
   return panelReport(panel, request);
 }
 
@@ -206,7 +207,7 @@ async function enable(
   if (!wasEnabled) await ceph.run(["mgr", "module", "enable", panel], call);
   else if (before !== port) await reload(ceph, panel, call);
   // The document is written last, because the ingress forwards to the module from then on.
-  cluster.document.setService(panel, { port });
+  panelEntry(panel).put(cluster.document, { port });
   cluster.wake(panel);
   return port;
 }

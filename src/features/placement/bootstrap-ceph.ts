@@ -7,7 +7,7 @@ import { defineJob } from "../../node/define-job.ts";
 import { addressIn } from "../../node/interface-facts.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
-import { type FirstMonitor, firstMonitorService } from "../../node/member/genesis.ts";
+import { type FirstMonitor, firstMonitorEntry } from "../../node/member/genesis.ts";
 import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import type { NodeContext } from "../../node/node-context.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
@@ -58,7 +58,7 @@ export const bootstrapCephJob = defineJob({
     if (isDeferred(journal.entries())) {
       const zone = request.availability_zone;
       if (zone !== undefined) document.setLabels(self, { zone });
-      document.setService(firstMonitorService, firstMonitorHere(daemon, request));
+      firstMonitorEntry.put(document, firstMonitorHere(daemon, request));
       const wait = new DecisionWait(daemon, tools, "the bootstrap");
       while (isDeferred(journal.entries())) await wait.next();
       refuseRival(cluster);

@@ -5,7 +5,7 @@ import type { Feature } from "../../node/feature.ts";
 import { warning } from "../status/condition.ts";
 import { bootstrapCephJob, checkCephBootstrap } from "./bootstrap-ceph.ts";
 import { placementEndpoints } from "./contract.ts";
-import { applyPolicy, placementJob, placementStatus, policyService, requireStorageRole } from "./policy.ts";
+import { applyPolicy, placementEntry, placementJob, placementStatus, requireStorageRole } from "./policy.ts";
 
 function requireCeph(_request: unknown, { cluster }: Call): void {
   if (isDeferred(cluster.journal.entries())) throw new MicrocephError("NOT_READY", deferredText);
@@ -14,6 +14,7 @@ function requireCeph(_request: unknown, { cluster }: Call): void {
 /** For an orchestrator such as the Juju charm: members first, Ceph later, and each member's roles in one document. */
 export const feature: Feature<typeof placementEndpoints> = {
   endpoints: placementEndpoints,
+  entries: [placementEntry],
   jobs: [bootstrapCephJob, placementJob],
   conditions: ({ cluster }) =>
     isDeferred(cluster?.journal.entries() ?? []) ? [warning("CEPH_DEFERRED", deferredText)] : [],
@@ -42,7 +43,7 @@ export const feature: Feature<typeof placementEndpoints> = {
     setPlacement: (policy, { cluster, start }) =>
       start(placementJob, { waits: applyPolicy(cluster, policy) }),
     clearPlacement: (_, { cluster }) => {
-      cluster.document.setService(policyService, null);
+      placementEntry.remove(cluster.document);
       return placementStatus(cluster);
     },
   },

@@ -5,7 +5,6 @@ import { bootstrapOf } from "../../control/monitors/origin.ts";
 import { countedSpec } from "../../control/services/counted-spec.ts";
 import { placedDaemons } from "../../control/services/placed-daemons.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { Json } from "../../ids/json.ts";
 import { defineJob } from "../../node/define-job.ts";
 import { fsidOf } from "../../node/member/cluster-facts.ts";
 import { type NamedMember, namedMembers } from "../../node/member/cluster-report.ts";
@@ -16,15 +15,22 @@ import {
   followCounted,
   followedCounted,
 } from "../../node/services/counted-services.ts";
+import { countedEntry } from "../../node/services/service-entries.ts";
+import { EntryKind } from "../../state/document/entry-kind.ts";
+import { wholeValue } from "../../state/document/merge-rule.ts";
 import { identityOf } from "../nfs/placement.ts";
 import { type PlacementPolicy, type PlacementStatus, placementPolicy } from "./contract.ts";
 import { controlDaemons, planControl } from "./control-plan.ts";
 
-/** The name under which the document stores the policy. */
-export const policyService = "placement";
+export const placementEntry = new EntryKind<PlacementPolicy>({
+  key: "placement",
+  schema: placementPolicy,
+  merge: wholeValue(),
+  title: () => "the placement policy",
+});
 
 function policyOf({ document }: ReadsDocument): PlacementPolicy | undefined {
-  return placementPolicy.safeParse(document.view().services[policyService]).data;
+  return placementEntry.get(document.view().services);
 }
 
 function rolesOf(policy: PlacementPolicy | undefined, { name, handle }: NamedMember) {
@@ -69,8 +75,8 @@ export function applyPolicy(
   const { services } = document.view();
   const types = members.some(({ control }) => control !== null) ? controlDaemons : [];
   const plans = types.map((type) => ({ type, ...planControl(type, members, countedSpec(type, services)) }));
-  document.setService(policyService, policy as Json);
-  for (const { type, spec } of plans) document.setService(type, spec);
+  placementEntry.put(document, policy);
+  for (const { type, spec } of plans) countedEntry(type).put(document, spec);
   cluster.wake("placement");
   return plans.flatMap(({ waits }) => waits);
 }

@@ -13,7 +13,7 @@ import {
   listFileReplication,
 } from "./file-replication.ts";
 import { fileMirrorKind, imageMirrorKind } from "./kinds.ts";
-import { exportCluster, importRemote, listRemotes } from "./remotes.ts";
+import { exportCluster, importEntry, importRemote, listRemotes } from "./remotes.ts";
 import { demoteSiteJob, promoteSiteJob, removeRemote, startTurn } from "./replicated-site.ts";
 import {
   configureReplication,
@@ -35,6 +35,7 @@ function enableMirror(kind: ServiceKind): Handler<"enableMirror"> {
 /** Images and files that are mirrored with another site. */
 export const feature: Feature<typeof replicationEndpoints> = {
   endpoints: replicationEndpoints,
+  entries: [importEntry],
   jobs: [promoteSiteJob, demoteSiteJob],
   upkeep: followRemotes,
   services: [imageMirrorKind, fileMirrorKind],

@@ -12,6 +12,8 @@ import type { Handler } from "../../node/feature.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
 import type { ReadsDocument, RunsCephCommands, WritesDocument } from "../../node/member/member-roles.ts";
 import { commandsOf } from "../../node/runtime-of.ts";
+import { EntryKind } from "../../state/document/entry-kind.ts";
+import { wholeValue } from "../../state/document/merge-rule.ts";
 import { type RemoteRow, siteName } from "./contract.ts";
 import { claimSiteName, releaseSiteName } from "./site-name.ts";
 
@@ -30,7 +32,12 @@ const secretPrefix = "microceph/remote/";
 /** The manager that mirrors files takes a name without another dot. */
 const entityPrefix = "client.remote-";
 /** In the document: a value that changes with each import, so that members write their files again. */
-const importPrefix = "remote.";
+export const importEntry = new EntryKind<string>({
+  key: "remote.",
+  schema: z.string(),
+  merge: wholeValue(),
+  title: (_, name) => `the remote site ${name}`,
+});
 
 /** How a site is reached. A token is this in JSON, in base64. */
 const access = z.object({
@@ -119,7 +126,7 @@ export const importRemote: Handler<"importRemote"> = async (
     throw new MicrocephError("USAGE", "a different cluster responds at the addresses in the token");
   await claimSiteName(ceph, local_name, call);
   await ceph.setSecret(`${secretPrefix}${name}`, encoded(remote), call);
-  cluster.document.setService(`${importPrefix}${name}`, randomUUID());
+  importEntry.put(cluster.document, randomUUID(), name);
   await writeRemoteFiles(cluster, name, signal);
   const exported = await exportedTo(ceph, call);
   return { name, local_name, imported: true, exported: exported.includes(name) };
@@ -128,10 +135,7 @@ export const importRemote: Handler<"importRemote"> = async (
 /** The last import of each site, by its name. */
 export function importsOf({ document }: ReadsDocument): Record<string, Json> {
   return Object.fromEntries(
-    Object.entries(document.view().services).flatMap(([key, value]) => {
-      const name = key.slice(importPrefix.length);
-      return key.startsWith(importPrefix) && siteName.safeParse(name).success ? [[name, value]] : [];
-    }),
+    [...importEntry.all(document.view().services)].filter(([name]) => siteName.safeParse(name).success),
   );
 }
 
@@ -218,7 +222,7 @@ export async function forgetRemote(
 ): Promise<void> {
   const ceph = commandsOf(cluster);
   // What lists the site goes last, so that a removal that was cut short can be asked for again.
-  cluster.document.setService(`${importPrefix}${name}`, null);
+  importEntry.remove(cluster.document, name);
   await removeRemoteConfs(cluster.deps.cephNode.deps.paths, Object.keys(importsOf(cluster)));
   if (!(await isOtherClient(ceph, name, call))) await ceph.authRemove(`client.${name}`, call);
   const localName = (await readRemote(ceph, name, call))?.importer;

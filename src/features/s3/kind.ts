@@ -20,6 +20,7 @@ export const s3Kind: ServiceKind<GatewaySpec, GatewayConfig> = {
   title: "S3 gateway",
   outage: "All S3 buckets are offline.",
   spec: gatewaySpec,
+  linkedProperties: { "ports and certificates": ["port", "tls", "certificates"] },
   config: gatewayConfig,
   packages: [{ name: "radosgw" }],
   poolApplication: "rgw",

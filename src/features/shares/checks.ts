@@ -23,14 +23,8 @@ import type { CreateShareRequest, SetShareRequest } from "./contract.ts";
 import { refuseConflictingExports, refuseExposure } from "./guards.ts";
 import type { ShareRemoval } from "./jobs.ts";
 import { changedSettings, newSettings } from "./settings.ts";
-import {
-  findShare,
-  pseudoPathOf,
-  type Share,
-  type ShareSettings,
-  shareSettings,
-  sharesOf,
-} from "./stored-shares.ts";
+import { type Share, type ShareSettings, shareSettings } from "./share-schema.ts";
+import { findShare, pseudoPathOf, sharesOf } from "./stored-shares.ts";
 import { changeTimeoutMs, fileSystemsWithShares, readSubvolume, subvolumeIdentity } from "./subvolumes.ts";
 
 // Everything that can refuse a request about a share, before anything is changed.

@@ -6,13 +6,15 @@ import { refuseSecondWriter, refuseSharedFileSystem, refuseShareExport } from ".
 import { createShareJob, removeShareJob, setShareJob } from "./jobs.ts";
 import { keepReadsWorking } from "./reads-when-full.ts";
 import { reportShare, reportShares } from "./report.ts";
-import { sharesOf } from "./stored-shares.ts";
+import { keepExportsAligned } from "./share-exports.ts";
+import { shareEntry, sharesOf } from "./stored-shares.ts";
 
 /** Directories that are offered to Windows, macOS and Linux by SMB and NFS. */
 export const feature: Feature<typeof shareEndpoints> = {
   endpoints: shareEndpoints,
+  entries: [shareEntry],
   jobs: [createShareJob, setShareJob, removeShareJob],
-  upkeep: keepReadsWorking,
+  upkeep: (member) => [...keepReadsWorking(member), ...keepExportsAligned(member)],
   guards: {
     createExport: ({ pseudo_path: pseudo, fs, path, read_only: readOnly }, { cluster }) => {
       const { services } = cluster.document.view();

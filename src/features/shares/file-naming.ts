@@ -1,4 +1,4 @@
-import type { ShareSettings } from "./stored-shares.ts";
+import type { ShareSettings } from "./share-schema.ts";
 
 /**
  * How clients see the names of files:

@@ -3,7 +3,8 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import { shellWord } from "../../ids/shell-word.ts";
 import type { NfsExport } from "../nfs/ganesha-config.ts";
 import { exportsOf } from "../nfs/stored-exports.ts";
-import { pseudoPathOf, type ShareSettings, sharesOf } from "./stored-shares.ts";
+import type { ShareSettings } from "./share-schema.ts";
+import { pseudoPathOf, sharesOf } from "./stored-shares.ts";
 import { subvolumeDirectory } from "./subvolumes.ts";
 
 type Exported = Pick<NfsExport, "pseudo" | "fs" | "path" | "readOnly">;

@@ -9,7 +9,7 @@ import { fileSystemRequest } from "../file-systems/contract.ts";
 import { allowLargeFiles } from "../file-systems/file-size-limit.ts";
 import { createFileSystem, fileSystemsOf } from "../file-systems/file-systems.ts";
 import { createExport } from "../nfs/nfs.ts";
-import { exportKey, exportsOf } from "../nfs/stored-exports.ts";
+import { exportsOf, removeStoredExport } from "../nfs/stored-exports.ts";
 import { untilApplied } from "../smb/applied.ts";
 import { endPolicy, prepareSchedules, setDefaultPolicy } from "../snapshots/policies.ts";
 import {
@@ -25,7 +25,9 @@ import { whileDisksSettle } from "./first-disks.ts";
 import { enableGateways, enableVirtualIp } from "./gateways.ts";
 import { refuseConflictingExports, refuseExposure } from "./guards.ts";
 import { changedSettings } from "./settings.ts";
-import { findShare, pseudoPathOf, type Share, share, shareKey, shareSettings } from "./stored-shares.ts";
+import { isExportOf } from "./share-exports.ts";
+import { type Share, share, shareSettings } from "./share-schema.ts";
+import { findShare, pseudoPathOf, shareEntry, shareId } from "./stored-shares.ts";
 import {
   changeTimeoutMs,
   deleteSubvolume,
@@ -123,7 +125,7 @@ export async function runRemoval(
   const existing = shareToRemove(cluster, removal);
   if (existing !== undefined) {
     removeExportOf(cluster, existing);
-    cluster.document.setService(shareKey(name), null);
+    shareEntry.remove(cluster.document, shareId(name));
   }
   report(30, "disconnecting the share's clients");
   const applied = await untilApplied(cluster, signal);
@@ -198,11 +200,17 @@ async function publish(stored: Share, enabled: Enabled, work: CephWork): Promise
   const { cluster, signal } = work;
   // No export may outlive the setting that it belongs to.
   if (!stored.nfs) removeExportOf(cluster, stored);
-  cluster.document.setService(shareKey(stored.name), stored);
+  shareEntry.put(cluster.document, stored);
   if (stored.nfs) {
     const { fs, path, writer } = stored;
     const clients = clientListsOf(stored).nfs;
-    const access = { read_only: writer !== "nfs", squash: "root", clients, update: true } as const;
+    const access = {
+      read_only: writer !== "nfs",
+      squash: "root",
+      clients,
+      update: true,
+      ofShare: true,
+    } as const;
     await createExport(cluster, { pseudo_path: pseudoPathOf(stored), fs, path, ...access }, signal);
   }
   await enableGateways(enabled, work);
@@ -210,9 +218,6 @@ async function publish(stored: Share, enabled: Enabled, work: CephWork): Promise
 }
 
 function removeExportOf(cluster: Pick<WritesDocument, "document">, stored: Share): void {
-  const pseudo = pseudoPathOf(stored);
-  const isOwn = exportsOf(cluster.document.view().services).some(
-    (one) => one.pseudo === pseudo && one.fs === stored.fs && one.path === stored.path,
-  );
-  if (isOwn) cluster.document.setService(exportKey(pseudo), null);
+  const own = exportsOf(cluster.document.view().services).find((one) => isExportOf(stored, one));
+  if (own !== undefined) removeStoredExport(cluster.document, own.pseudo);
 }

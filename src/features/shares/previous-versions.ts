@@ -1,6 +1,6 @@
 import { dirname, join } from "node:path";
 import { type AdminPaths, runOnAdminMount } from "../../ceph/command/admin-mount.ts";
-import type { Share } from "./stored-shares.ts";
+import type { Share } from "./share-schema.ts";
 
 // Samba's module `shadow_copy2` serves Previous Versions. It reads the time of a snapshot from the snapshot's name, so
 // each share has a directory in which a symbolic link with such a name points to each snapshot.

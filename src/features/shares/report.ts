@@ -30,7 +30,8 @@ import { suggestedKeep } from "../snapshots/stored-policies.ts";
 import { accountsOf, usableAccounts } from "../users/accounts.ts";
 import { clientListsOf } from "./client-lists.ts";
 import type { ShareEndpoint, ShareRow } from "./contract.ts";
-import { pseudoPathOf, type Share } from "./stored-shares.ts";
+import type { Share } from "./share-schema.ts";
+import { pseudoPathOf } from "./stored-shares.ts";
 import { readSubvolume } from "./subvolumes.ts";
 
 const callTimeoutMs = 8_000;

@@ -4,7 +4,8 @@ import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { parseAnswer } from "../../ceph/command/schemas.ts";
 import { whileLoading, whileRefused } from "../../ceph/command/while-refused.ts";
 import { tolerate } from "../../ceph/command/words.ts";
-import { fileOwnerId, type ShareSettings, shareId } from "./stored-shares.ts";
+import type { ShareSettings } from "./share-schema.ts";
+import { fileOwnerId, shareId } from "./stored-shares.ts";
 
 // Each share is a CephFS subvolume. The manager then provides quotas, usage, snapshots and deletion in the background,
 // and no host has to mount anything.

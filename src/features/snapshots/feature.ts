@@ -3,6 +3,7 @@ import { unawareMembers } from "../../node/services/known-kinds.ts";
 import { smbKind } from "../smb/kind.ts";
 import { restoreConditions, scheduleConditions, slowdownConditions } from "./conditions.ts";
 import { snapshotEndpoints } from "./contract.ts";
+import { holdEntry } from "./holds.ts";
 import { removePolicy, setPolicy } from "./policies.ts";
 import { purgeJob } from "./purge-job.ts";
 import { planPurge, refuseOverfullOsd, refuseUnconfirmedPurge } from "./purge-plan.ts";
@@ -12,12 +13,14 @@ import { writableBytes } from "./restore-space.ts";
 import { Scheduler } from "./scheduler.ts";
 import { createSnapshot, listFiles, listSnapshots, removeSnapshot } from "./snapshots.ts";
 import { waitsForCopies } from "./source-pools.ts";
-import { policiesOf, policyRow } from "./stored-policies.ts";
+import { outageEntry } from "./stored-outage.ts";
+import { policiesOf, policyEntry, policyRow, problemEntry } from "./stored-policies.ts";
 import { parseTarget, targetText } from "./target.ts";
 
 /** Snapshots of shares, file systems and images: on a schedule or by hand, and restoring from them. */
 export const feature: Feature<typeof snapshotEndpoints> = {
   endpoints: snapshotEndpoints,
+  entries: [policyEntry, problemEntry, outageEntry, holdEntry],
   jobs: [restoreJob, purgeJob],
   upkeep: (member) => {
     const scheduler = new Scheduler(member);

@@ -2,6 +2,7 @@ import { z } from "zod";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { KnowsMembers, ReadsDocument, WritesDocument } from "../../node/member/member-roles.ts";
+import { EntryKind } from "../../state/document/entry-kind.ts";
 import { isSameTarget } from "./stored-policies.ts";
 import { parseTarget, snapshotTarget, type Target, targetTitle } from "./target.ts";
 
@@ -23,20 +24,18 @@ export interface KnowsHolds extends Pick<KnowsMembers, "document" | "self" | "pr
   isMember(peer: PeerId): boolean;
 }
 
-const prefix = "snapshot-hold.";
+/** The ID of a hold is that of its job. */
+export const holdEntry = new EntryKind<Hold>({
+  key: "snapshot-hold.",
+  schema: holdSchema,
+  merge: "observed",
+});
 
-export function holdKey(jobId: string): string {
-  return `${prefix}${jobId}`;
-}
-
-/** A hold with its key in the document. */
-export type StoredHold = Hold & { readonly key: string };
+/** A hold with the ID of its job. */
+export type StoredHold = Hold & { readonly id: string };
 
 export function allHolds({ document }: ReadsDocument): StoredHold[] {
-  return Object.entries(document.view().services).flatMap(([key, value]) => {
-    const hold = key.startsWith(prefix) ? holdSchema.safeParse(value).data : undefined;
-    return hold === undefined ? [] : [{ ...hold, key }];
-  });
+  return [...holdEntry.all(document.view().services)].map(([id, hold]) => ({ ...hold, id }));
 }
 
 export function holdsOn(cluster: ReadsDocument, target: Target): StoredHold[] {
@@ -56,11 +55,9 @@ export function pruningHolds(cluster: KnowsHolds, target: Target): StoredHold[] 
   return holdsOn(cluster, target).filter((hold) => hold.inPlace || isRunning(cluster, hold));
 }
 
-/** Throws RESTORE_REFUSED if another restore in place is running. `ownKey` is the caller's hold, if it has one. */
-export function refuseSecondRestore(cluster: KnowsHolds, target: Target, ownKey?: string): void {
-  if (
-    !holdsOn(cluster, target).some((hold) => hold.key !== ownKey && hold.inPlace && isRunning(cluster, hold))
-  )
+/** Throws RESTORE_REFUSED if another restore in place is running. `ownId` is the caller's hold, if it has one. */
+export function refuseSecondRestore(cluster: KnowsHolds, target: Target, ownId?: string): void {
+  if (!holdsOn(cluster, target).some((hold) => hold.id !== ownId && hold.inPlace && isRunning(cluster, hold)))
     return;
   throw new MicrocephError("RESTORE_REFUSED", `${targetTitle(target)} is already being restored in place`, {
     hint: "Wait until that restore has ended. To see its progress, run `microceph jobs list` on the member that runs the restore.",
@@ -74,6 +71,6 @@ export function dropStoppedHolds(
   matches: (hold: Hold) => boolean,
 ): void {
   for (const hold of holdsOn(cluster, target)) {
-    if (!isRunning(cluster, hold) && matches(hold)) cluster.document.setService(hold.key, null);
+    if (!isRunning(cluster, hold) && matches(hold)) holdEntry.remove(cluster.document, hold.id);
   }
 }

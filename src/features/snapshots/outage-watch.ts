@@ -6,7 +6,7 @@ import { fullestOf } from "../capacity/full-ratio-plan.ts";
 import { fileSystemsOf } from "../file-systems/file-systems.ts";
 import { intervals } from "./retention.ts";
 import { type KnowsPools, lacksCopies, poolsLackingCopies } from "./source-pools.ts";
-import { findOutage, type Outage, outageKey, type SlowerInterval } from "./stored-outage.ts";
+import { findOutage, type Outage, outageEntry, type SlowerInterval } from "./stored-outage.ts";
 
 /** A reboot or a short repair changes no schedule, and writes nothing into the document. */
 const patienceMs = intervals.hour.ms;
@@ -43,7 +43,7 @@ export class OutageWatch {
       if (!cephView.groupStates.every((state) => /\bactive\b/.test(state) && !state.includes("stale")))
         return;
       this.forget();
-      if (stored !== undefined) document.setService(outageKey, null);
+      if (stored !== undefined) outageEntry.remove(document);
       return;
     }
     const now = deps.now();
@@ -62,6 +62,6 @@ export class OutageWatch {
       pools: cephView.maps.pools.flatMap(({ id, name }) => (lacking.has(id) ? name : [])),
     };
     this.#polledAt = now;
-    if (!isDeepStrictEqual(outage, stored)) document.setService(outageKey, outage);
+    if (!isDeepStrictEqual(outage, stored)) outageEntry.put(document, outage);
   }
 }

@@ -1,7 +1,8 @@
 import type { CephCommands } from "../../ceph/command/commands.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { HasClocks, WritesDocument, WritesLog } from "../../node/member/member-roles.ts";
-import { findShare, type ShareSettings } from "../shares/stored-shares.ts";
+import type { ShareSettings } from "../shares/share-schema.ts";
+import { findShare } from "../shares/stored-shares.ts";
 import { subvolumeSnapshots } from "../shares/subvolumes.ts";
 import { enableSchedules, refuseForeignSchedule } from "./ceph-schedule.ts";
 import type { PolicyRow } from "./contract.ts";
@@ -12,7 +13,7 @@ import { formatKeep, intervalOf, parseKeep } from "./retention.ts";
 import { areSchedulesBlocked, type KnowsPools } from "./source-pools.ts";
 import { cephOf, resolveSource } from "./sources.ts";
 import { snapshotStore } from "./store.ts";
-import { findPolicy, findProblem, type Policy, policyKey } from "./stored-policies.ts";
+import { findPolicy, findProblem, type Policy, policyEntry, targetId } from "./stored-policies.ts";
 import { type Target, targetText, targetTitle } from "./target.ts";
 
 // These functions only change the document. The leader's scheduler applies it to Ceph.
@@ -20,7 +21,7 @@ import { type Target, targetText, targetTitle } from "./target.ts";
 type Writer = Pick<WritesDocument, "document">;
 
 function store(cluster: Writer, target: Target, policy: Omit<Policy, "target">): void {
-  cluster.document.setService(policyKey(target), { ...policy, target: targetText(target) });
+  policyEntry.put(cluster.document, { ...policy, target: targetText(target) }, targetId(target));
 }
 
 /** Throws NOT_FOUND, SNAPSHOT_LIMIT, DATA_LOSS_UNCONFIRMED, SNAPSHOT_SCHEDULE_CONFLICT. */

@@ -13,7 +13,7 @@ import type { Restored } from "./contract.ts";
 import {
   dropStoppedHolds,
   type Hold,
-  holdKey,
+  holdEntry,
   holdsOn,
   type KnowsHolds,
   refuseSecondRestore,
@@ -71,8 +71,7 @@ export async function runRestore(
     failed: false,
   };
   const earlier = memorySchema.safeParse(memory).data;
-  const isSuperseded =
-    earlier !== undefined && !holdsOn(cluster, target).some(({ key }) => key === holdKey(id));
+  const isSuperseded = earlier !== undefined && !holdsOn(cluster, target).some((hold) => hold.id === id);
   const pauseMs = cluster.deps.now() - (earlier?.aliveAt ?? plan.plannedAt);
   const checkpoint = {
     isPassed: earlier?.isPassed ?? false,
@@ -102,7 +101,7 @@ export async function runRestore(
         "RESTORE_FAILED",
         "the restore was not resumed, because the data might have changed since the restore was interrupted",
       );
-    cluster.document.setService(holdKey(id), hold);
+    holdEntry.put(cluster.document, hold, id);
     beat();
     const source = await resolveSource(cluster, target, signal);
     const requireSpace = async (): Promise<void> => {
@@ -130,7 +129,7 @@ export async function runRestore(
   } finally {
     timers.forEach(clearInterval);
     // A daemon that is stopping continues the job after its next start.
-    if (!signal.aborted) cluster.document.setService(holdKey(id), isTorn ? { ...hold, failed: true } : null);
+    if (!signal.aborted) holdEntry.put(cluster.document, isTorn ? { ...hold, failed: true } : null, id);
   }
 }
 
@@ -192,7 +191,7 @@ async function restoreInPlace(
   const isRetaken = source.kind === "image" && (await store.names(signal)).includes(safety);
   await store.create(isRetaken ? `${safety}-resumed-${Date.now()}` : safety, signal);
   // Two members may have accepted a restore at the same moment. By now, each has seen the other's hold.
-  refuseSecondRestore(cluster, source.target, holdKey(work.id));
+  refuseSecondRestore(cluster, source.target, work.id);
   checkpoint.pass();
   if (source.kind === "files")
     return restoreFilesInPlace(source, plan, safety, () => openFilesOf(cluster, source, signal), work);

@@ -22,8 +22,9 @@ import {
   type Policy,
   type Problem,
   policiesOf,
-  policyKey,
-  problemKey,
+  policyEntry,
+  problemEntry,
+  targetId,
 } from "./stored-policies.ts";
 import { parseTarget, type Target } from "./target.ts";
 
@@ -105,7 +106,7 @@ export class Scheduler {
     ];
     const full = fullPools(this.#cluster).map(({ id }) => id);
     const inputs = JSON.stringify([policy, pruningHolds(this.#cluster, target), slot, schedule, full]);
-    const key = policyKey(target);
+    const key = targetId(target);
     const { inputs: before, failure } = this.#attempts.get(key) ?? {};
     if (before === inputs && (failure === undefined || deps.steadyNow() - failure.at < retryMs)) return;
     try {
@@ -133,7 +134,7 @@ export class Scheduler {
     const { document } = this.#cluster;
     const known = findProblem(document.view().services, target);
     if (known?.isMissing !== problem?.isMissing || known?.isPaused !== problem?.isPaused)
-      document.setService(problemKey(target), problem ?? null);
+      problemEntry.put(document, problem ?? null, targetId(target));
   }
 
   async #apply(
@@ -147,7 +148,7 @@ export class Scheduler {
     const isUnchanged = (): boolean => isDeepStrictEqual(this.#policy(target), policy);
     if (await this.#isStorageRemoved(target, policy, signal)) {
       if (policy.keep !== null && isUnchanged())
-        cluster.document.setService(policyKey(target), { ...policy, keep: null });
+        policyEntry.put(cluster.document, { ...policy, keep: null }, targetId(target));
       return;
     }
     const isBlocked = policy.fs !== null && (await areSchedulesBlocked(cluster, policy.fs, signal));

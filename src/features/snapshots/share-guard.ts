@@ -1,7 +1,7 @@
 import type { CephCommands } from "../../ceph/command/commands.ts";
 import { tolerate } from "../../ceph/command/words.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { ShareSettings } from "../shares/stored-shares.ts";
+import type { ShareSettings } from "../shares/share-schema.ts";
 import { subvolumeSnapshots } from "../shares/subvolumes.ts";
 import { holdsOn, isRunning, type KnowsHolds } from "./holds.ts";
 import { originOf } from "./names.ts";

@@ -9,7 +9,8 @@ import type { CephPaths } from "../../ceph/config/ceph-paths.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { ReadsDocument } from "../../node/member/member-roles.ts";
 import { type FileNaming, fileNamingOf } from "../shares/file-naming.ts";
-import { findShare, type Share } from "../shares/stored-shares.ts";
+import type { Share } from "../shares/share-schema.ts";
+import { findShare } from "../shares/stored-shares.ts";
 import type { Target } from "./target.ts";
 
 /** A share or a file system. */

@@ -1,5 +1,6 @@
 import { z } from "zod";
 import type { DesiredServices } from "../../control/services/daemon-kind.ts";
+import { EntryKind } from "../../state/document/entry-kind.ts";
 import { intervalOf, intervals, type Keep } from "./retention.ts";
 import { parseTarget } from "./target.ts";
 
@@ -19,10 +20,14 @@ const outageSchema = z.object({
 export type Outage = z.output<typeof outageSchema>;
 
 /** Only the leader writes this entry. */
-export const outageKey = "snapshot-outage";
+export const outageEntry = new EntryKind<Outage>({
+  key: "snapshot-outage",
+  schema: outageSchema,
+  merge: "observed",
+});
 
 export function findOutage(services: DesiredServices): Outage | undefined {
-  return outageSchema.safeParse(services[outageKey]).data;
+  return outageEntry.get(services);
 }
 
 /** How often a policy takes a snapshot during the current outage; null if it runs as usual. */

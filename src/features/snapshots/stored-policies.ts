@@ -1,11 +1,14 @@
 import { createHash } from "node:crypto";
 import { z } from "zod";
 import type { DesiredServices } from "../../control/services/daemon-kind.ts";
+import { EntryKind } from "../../state/document/entry-kind.ts";
+import { byProperty, rivalsFor } from "../../state/document/merge-rule.ts";
 import { fileSystemName } from "../shares/names.ts";
-import { findShare, type Share, shareId } from "../shares/stored-shares.ts";
+import type { Share } from "../shares/share-schema.ts";
+import { findShare, shareId } from "../shares/stored-shares.ts";
 import type { PolicyRow } from "./contract.ts";
 import { defaultKeep, timeMachineKeep } from "./default-keep.ts";
-import { intervalOf, keepText, parseKeep } from "./retention.ts";
+import { intervalOf, keepText, parseKeep, totalKept } from "./retention.ts";
 import { slowedTo } from "./stored-outage.ts";
 import { parseTarget, snapshotTarget, type Target, targetText } from "./target.ts";
 
@@ -30,39 +33,49 @@ const problemSchema = z.object({
 export type Problem = z.output<typeof problemSchema>;
 
 /** Names a target in the document's keys, which allow few characters. */
-function idOf(target: Target): string {
+export function targetId(target: Target): string {
   const text = target.kind === "share" ? `share:${shareId(target.name)}` : targetText(target);
   return createHash("sha256").update(text).digest("hex").slice(0, 32);
 }
 
 export function isSameTarget(a: Target, b: Target): boolean {
-  return idOf(a) === idOf(b);
+  return targetId(a) === targetId(b);
 }
 
-const policyPrefix = "snapshot-policy.";
+export const policyEntry = new EntryKind<Policy>({
+  key: "snapshot-policy.",
+  schema: policySchema,
+  merge: byProperty<Policy>({}, (merged, edits) => {
+    // A removed policy stays removed, and removes no snapshots. Otherwise the policy that keeps more snapshots wins.
+    const kept = (keep: string | null): number =>
+      keep === null ? Number.MAX_VALUE : totalKept(parseKeep(keep));
+    const keeps = rivalsFor("keep", merged, edits).map(({ keep }) => keep);
+    return {
+      ...merged,
+      keep: keeps.reduce((a, b) => (kept(b) > kept(a) ? b : a)),
+    };
+  }),
+  title: ({ target }) => `the snapshot policy of ${target}`,
+});
 
-export function policyKey(target: Target): string {
-  return `${policyPrefix}${idOf(target)}`;
-}
-
-/** Only the leader writes this entry, so that it never overwrites a change of the policy. */
-export function problemKey(target: Target): string {
-  return `snapshot-problem.${idOf(target)}`;
-}
+/** Only the leader writes this entry. */
+export const problemEntry = new EntryKind<Problem>({
+  key: "snapshot-problem.",
+  schema: problemSchema,
+  merge: "observed",
+});
 
 export function findPolicy(services: DesiredServices, target: Target): Policy | undefined {
-  return policySchema.safeParse(services[policyKey(target)]).data;
+  return policyEntry.get(services, targetId(target));
 }
 
 export function findProblem(services: DesiredServices, target: Target): Problem | undefined {
-  return problemSchema.safeParse(services[problemKey(target)]).data;
+  return problemEntry.get(services, targetId(target));
 }
 
 /** All entries, including those of removed policies, sorted by target. */
 export function policiesOf(services: DesiredServices): Policy[] {
-  return Object.entries(services)
-    .flatMap(([key, value]) => (key.startsWith(policyPrefix) && policySchema.safeParse(value).data) || [])
-    .sort((a, b) => (a.target < b.target ? -1 : 1));
+  return [...policyEntry.all(services).values()].sort((a, b) => (a.target < b.target ? -1 : 1));
 }
 
 /**

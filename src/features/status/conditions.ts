@@ -5,6 +5,7 @@ import type { NodeContext } from "../../node/node-context.ts";
 import { isElecting } from "../mesh/election.ts";
 import { publishedWitnesses } from "../rollback/halt-record.ts";
 import { fault, warning } from "./condition.ts";
+import { documentConditions } from "./document-conditions.ts";
 
 /** Askings of Ceph in a row without an answer: an election ends sooner. */
 const missesShown = 4;
@@ -42,8 +43,5 @@ export function statusConditions({ cluster, loop }: NodeContext, mesh: MeshStatu
       "microcephd on this node is overloaded or short of CPU time, so it is slow to respond and slow to detect failures";
     found.push(warning("EVENT_LOOP_SLOW", text));
   }
-  for (const { path, text } of cluster?.document.problems() ?? []) {
-    found.push(warning("DOCUMENT_PROBLEM", `${path || "document"}: ${text}`));
-  }
-  return found;
+  return cluster === null ? found : [...found, ...documentConditions(cluster)];
 }

@@ -5,7 +5,7 @@ import { fileSystemsOf } from "../file-systems/file-systems.ts";
 import { bucketDetails, bucketStats } from "../s3/bucket-stats.ts";
 import { rootPool } from "../s3/gateway-pools.ts";
 import type { RadosgwAdmin } from "../s3/radosgw-admin.ts";
-import type { Share } from "../shares/stored-shares.ts";
+import type { Share } from "../shares/share-schema.ts";
 import { readSubvolume } from "../shares/subvolumes.ts";
 
 const shareTimeoutMs = 5_000;

@@ -11,6 +11,7 @@ import { accountHandlers } from "./account-handlers.ts";
 import { type openPageRequest, type PageLinks, uiEndpoints } from "./contract.ts";
 import { sharedHostsOf } from "./page-addresses.ts";
 import { PageHost } from "./page-host.ts";
+import { pageEntry } from "./page-spec.ts";
 
 /** The time that another member gets to report its certificate. */
 const requestTimeoutMs = 5_000;
@@ -18,6 +19,7 @@ const requestTimeoutMs = 5_000;
 /** The web page of the mesh. */
 export const feature: Feature<typeof uiEndpoints> = {
   endpoints: uiEndpoints,
+  entries: [pageEntry],
   resident: PageHost,
   conditions: (node) => {
     const { trouble, certificateWarning } = node.resident(PageHost);

@@ -2,6 +2,8 @@ import { createHash } from "node:crypto";
 import { z } from "zod";
 import type { DesiredServices } from "../../control/services/daemon-kind.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import { EntryKind } from "../../state/document/entry-kind.ts";
+import { byProperty } from "../../state/document/merge-rule.ts";
 import { userName } from "./names.ts";
 
 /** Neither Debian nor systemd assigns the numbers in this range to a user, and an unprivileged container has them. */
@@ -19,24 +21,22 @@ export const account = z.object({
 });
 export type Account = z.output<typeof account>;
 
-/** The document key of an account. Each has its own entry, so that two members never overwrite each other's accounts. */
-export function accountKey(name: string): string {
-  return `user.${name}`;
-}
+export const accountEntry = new EntryKind<Account>({
+  key: "user.",
+  schema: account,
+  merge: byProperty(),
+  title: ({ name }) => `the user ${name}`,
+  idOf: ({ name }) => name,
+});
 
 /** Where the monitors' key store holds the hash of an account's password. */
 export function passwordKey(name: string): string {
   return `microceph/users/${name}/nt-hash`;
 }
 
-/** The accounts in the document, sorted by name. Entries that cannot be parsed are skipped. */
+/** The accounts in the document, sorted by name. */
 export function accountsOf(services: DesiredServices): Account[] {
-  return Object.entries(services)
-    .flatMap(([key, value]): Account[] => {
-      const one = key.startsWith(accountKey("")) ? account.safeParse(value).data : undefined;
-      return one !== undefined && key === accountKey(one.name) ? [one] : [];
-    })
-    .sort((a, b) => (a.name < b.name ? -1 : 1));
+  return [...accountEntry.all(services).values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 /**

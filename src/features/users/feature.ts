@@ -2,7 +2,7 @@ import type { Call } from "../../node/call.ts";
 import type { Feature } from "../../node/feature.ts";
 import { untilApplied } from "../smb/applied.ts";
 import { warning } from "../status/condition.ts";
-import { accountsOf, usableAccounts } from "./accounts.ts";
+import { accountEntry, accountsOf, usableAccounts } from "./accounts.ts";
 import { type ChangedUser, type UserRow, userEndpoints } from "./contract.ts";
 import { addUser, listUsers, removeUser, setPassword } from "./users.ts";
 
@@ -13,6 +13,7 @@ async function confirmed(change: Promise<UserRow>, { cluster, signal }: Call): P
 /** The accounts with which people sign in to shares. */
 export const feature: Feature<typeof userEndpoints> = {
   endpoints: userEndpoints,
+  entries: [accountEntry],
   conditions: ({ cluster }) => {
     const accounts = accountsOf(cluster?.document.view().services ?? {});
     const usable = usableAccounts(accounts);

@@ -1,8 +1,8 @@
 import type { CephCommands } from "../../ceph/command/commands.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { ReadsDocument, WritesDocument } from "../../node/member/member-roles.ts";
-import { shareKey, sharesWithout } from "../shares/stored-shares.ts";
-import { type Account, accountKey, accountsOf, passwordKey, uidFor } from "./accounts.ts";
+import { shareEntry, sharesWithout } from "../shares/stored-shares.ts";
+import { type Account, accountEntry, accountsOf, passwordKey, uidFor } from "./accounts.ts";
 import type { UserRow } from "./contract.ts";
 import { ntHash } from "./nt-hash.ts";
 
@@ -48,7 +48,7 @@ async function storeAccount(
 ): Promise<UserRow> {
   await ceph.setSecret(passwordKey(name), ntHash(password), { deadlineMs: callTimeoutMs, signal });
   const stored = { name, uid: uidFor(name, accountsIn(cluster)), passwordSetAt: new Date().toISOString() };
-  cluster.document.setService(accountKey(name), stored);
+  accountEntry.put(cluster.document, stored);
   return rowOf(stored);
 }
 
@@ -59,9 +59,9 @@ export async function removeUser(name: string, { cluster, ceph, signal }: UserDe
   // A later user with this name must not inherit the access. On a share that admits all users, dropping the name lifts a
   // restriction, so that happens only when the account is gone.
   const shares = sharesWithout(name, cluster.document.view().services);
-  for (const one of shares) if (!one.allUsers) cluster.document.setService(shareKey(one.name), one);
-  cluster.document.setService(accountKey(name), null);
-  for (const one of shares) if (one.allUsers) cluster.document.setService(shareKey(one.name), one);
+  for (const one of shares) if (!one.allUsers) shareEntry.put(cluster.document, one);
+  accountEntry.remove(cluster.document, name);
+  for (const one of shares) if (one.allUsers) shareEntry.put(cluster.document, one);
   return rowOf(removed);
 }
 

@@ -11,7 +11,7 @@ import { maxGossipBytes } from "../../mesh/host/gossip.ts";
 import { MeshHost } from "../../mesh/host/mesh-host.ts";
 import type { Fellow } from "../../mesh/membership/context.ts";
 import { Presence, type PresenceState } from "../../mesh/presence/presence.ts";
-import { DocumentStore } from "../../state/document/document-store.ts";
+import type { DocumentStore } from "../../state/document/document-store.ts";
 import type { DocumentSync } from "../../state/document/document-sync.ts";
 import { AgentFence } from "../../state/journal/agent-fence.ts";
 import type { JournalCopy } from "../../state/journal/journal-copy.ts";
@@ -20,7 +20,6 @@ import { CephPulse } from "../ceph-pulse.ts";
 import { CephView } from "../ceph-view.ts";
 import { ClusterEvents } from "../events/cluster-events.ts";
 import type { EventRelay } from "../events/event-relay.ts";
-import { nodeSigner, nodeVerifier } from "../node-signature.ts";
 import { clusterState } from "../services/placed-report.ts";
 import type { CertificateRenewal } from "./certificate-renewal.ts";
 import { confirmSomewhere } from "./confirm.ts";
@@ -34,6 +33,7 @@ import type { ClusterDeps, ClusterOptions, MemberContext } from "./member-contex
 import { MemberKnowledge } from "./member-knowledge.ts";
 import { MemberNews } from "./member-news.ts";
 import {
+  documentOf,
   documentSyncOf,
   journalOf,
   journalSyncOf,
@@ -91,10 +91,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     this.#news = new MemberNews(this);
     this.#links = new MemberLinks(this, () => this.#noteLosses());
     this.journal = journalOf(options, deps);
-    this.document = new DocumentStore(
-      { self: this.self, cluster: cluster.id, refetch: options.founded === null },
-      { store, now, log, sign: nodeSigner(identity), verify: nodeVerifier() },
-    );
+    this.document = documentOf(this);
     this.mesh = new MeshHost(
       { identity, listen: ["0.0.0.0", "::"], port: settings.meshPort, cluster: cluster.id },
       {

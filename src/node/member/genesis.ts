@@ -9,6 +9,8 @@ import { fieldsOf } from "../../ids/json.ts";
 import { certificateMs, signCertificate } from "../../mesh/identity/certificate.ts";
 import type { ClusterKey } from "../../mesh/identity/cluster-key.ts";
 import { foundingAdmission } from "../../state/document/admission-policy.ts";
+import { EntryKind } from "../../state/document/entry-kind.ts";
+import { wholeValue } from "../../state/document/merge-rule.ts";
 import type { Decider } from "../../state/journal/decider.ts";
 import { admitKind } from "../../state/journal/members.ts";
 import { type FoundBody, foundingOf } from "./cluster-facts.ts";
@@ -32,12 +34,17 @@ const foundingRequest = z.object({
   secrets: bootstrapPayload.optional(),
 });
 
-/** Where the document keeps which member is to bootstrap a deferred Ceph, and how. */
-export const firstMonitorService = "first-monitor";
 const firstMonitor = bootstrapBody
   .pick({ address: true, publicNetwork: true, clusterNetwork: true })
   .extend({ peer: z.custom<PeerId>(isPeerId), v2Only: z.boolean() });
 export type FirstMonitor = z.infer<typeof firstMonitor>;
+/** Which member is to bootstrap a deferred Ceph, and how. */
+export const firstMonitorEntry = new EntryKind<FirstMonitor>({
+  key: "first-monitor",
+  schema: firstMonitor,
+  merge: wholeValue(),
+  title: () => "the member that bootstraps Ceph",
+});
 
 function specOf(runtime: Pick<MemberContext, "deps">): z.infer<typeof foundingRequest> {
   const kept = foundingRequest.safeParse(runtime.deps.store.get(foundingRequestKey));
@@ -174,7 +181,7 @@ function bootstrapProposal(
 
 function deferredProposal(runtime: KnowsMembers & Pick<MemberContext, "isGone">): readonly Proposal[] {
   const { document, journal } = runtime;
-  const asked = firstMonitor.safeParse(document.view().services[firstMonitorService]).data;
+  const asked = firstMonitorEntry.get(document.view().services);
   if (asked === undefined) return [];
   const { peer, ...settings } = asked;
   const handle = journal.members().get(peer)?.handle;

@@ -11,14 +11,13 @@ export function withdrawInvitations(
   isVoid: (author: PeerId) => boolean,
 ): void {
   const { document } = member;
-  const { tokens, approvals } = document.view();
+  const { tokens } = document.view();
   for (const [id, words] of Object.entries(tokens)) {
     if (!words.some(({ by }) => isVoid(by))) continue;
     if (!words.some(({ used }) => used !== null && hasJoined(member, used.peer))) document.setToken(id, null);
   }
-  for (const [key, { verdict, by }] of Object.entries(approvals)) {
-    const peer = key as PeerId;
-    if (verdict === "approve" && isVoid(by) && !hasJoined(member, peer)) document.forgetApproval(peer);
+  for (const [peer, approvals] of document.storedApprovals()) {
+    if (approvals.some(({ by }) => isVoid(by)) && !hasJoined(member, peer)) document.forgetApproval(peer);
   }
 }
 

@@ -1,10 +1,13 @@
+import { messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import { verifyCertificate, verifyTombstone } from "../../mesh/identity/certificate.ts";
 import { verifyWithClusterKey } from "../../mesh/identity/cluster-key.ts";
+import { DocumentStore } from "../../state/document/document-store.ts";
 import { DocumentSync } from "../../state/document/document-sync.ts";
 import { JournalCopy } from "../../state/journal/journal-copy.ts";
 import { JournalSync } from "../../state/journal/journal-sync.ts";
 import { EventRelay } from "../events/event-relay.ts";
+import { nodeSigner, nodeVerifier } from "../node-signature.ts";
 import { CertificateRenewal } from "./certificate-renewal.ts";
 import { keyInUse } from "./cluster-facts.ts";
 import { witnessOf } from "./member-certificate.ts";
@@ -58,6 +61,27 @@ export function journalSyncOf(member: MemberContext): JournalSync {
         mesh.publish("journal", { ...head }).catch(() => undefined);
       },
       log: deps.log,
+    },
+  );
+}
+
+export function documentOf(member: MemberContext): DocumentStore {
+  const { self, options, deps } = member;
+  const { store, now, log, entries } = deps;
+  return new DocumentStore(
+    { self, cluster: options.cluster.id, refetch: options.founded === null, entries },
+    {
+      ...{ store, now, log, sign: nodeSigner(options.identity), verify: nodeVerifier() },
+      isEverywhere: () =>
+        member.documentSync.isSettled([...member.journal.members().keys()].filter((peer) => peer !== self)),
+      onAbort: (error) => {
+        log.fatal(
+          { error: messageOf(error) },
+          "the library that holds the cluster's shared configuration has aborted",
+        );
+        // Everything is on disk, and the service manager starts the daemon again.
+        process.exit(1);
+      },
     },
   );
 }

@@ -24,6 +24,7 @@ import { cephLinks } from "./ceph-links.ts";
 import { networksOf } from "./cluster-facts.ts";
 import { CrashLoops, hasStarted } from "./crash-loops.ts";
 import { type DaemonFacts, readDaemonFacts } from "./daemon-facts.ts";
+import { documentUpkeep } from "./document-upkeep.ts";
 import { heldVirtualIps } from "./held-virtual-ips.ts";
 import { KillWatch } from "./kill-watch.ts";
 import { LinkUpkeep } from "./link-upkeep.ts";
@@ -89,7 +90,7 @@ export class MemberUpkeep {
     this.#runtime = runtime;
     this.links = new LinkUpkeep(runtime);
     const { cephNode, log, upkeep } = runtime.deps;
-    const tasks = [fetchAccess, dropMonitor, ...upkeep].flatMap((make) => make(runtime));
+    const tasks = [fetchAccess, dropMonitor, documentUpkeep, ...upkeep].flatMap((make) => make(runtime));
     this.#rollback = new RollbackWatch(runtime);
     this.#tasks = [...tasks, this.#rollback.task].map((task) => new TaskRunner(task, log));
     this.#crashLoops = new CrashLoops({

@@ -21,6 +21,7 @@ import type { KnowsCephAccess, KnowsMembers, ReadsJournal, WritesDocument } from
 import { daemonLimit } from "../member/voter-control.ts";
 import { resolveNode } from "../resolve-node.ts";
 import { namesOf } from "./placed-report.ts";
+import { countedEntry } from "./service-entries.ts";
 
 /** How long a job waits. After that the desired state remains, and the leader goes on with it. */
 const placementTimeoutMs = 300_000;
@@ -173,7 +174,7 @@ const without = (peers: readonly PeerId[], excluded: readonly PeerId[]): PeerId[
 function put(cluster: WritesDocument, type: NamedDaemon, targets: PeerId[], off: PeerId[]): void {
   const sorted = (peers: PeerId[]): PeerId[] => [...new Set(peers)].sort();
   const isNothing = targets.length === 0 && off.length === 0;
-  cluster.document.setService(type, isNothing ? null : { targets: sorted(targets), off: sorted(off) });
+  countedEntry(type).put(cluster.document, isNothing ? null : { targets: sorted(targets), off: sorted(off) });
   cluster.wake(type);
 }
 

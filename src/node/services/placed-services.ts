@@ -3,7 +3,6 @@ import type { Shape } from "../../api/contract/shape.ts";
 import type { PlacementSpec, ServiceKind } from "../../control/services/service-kind.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
 import { namedMembers } from "../member/cluster-report.ts";
 import type { KnowsMembers, ReadsJournal, WritesDocument } from "../member/member-roles.ts";
 import type { NodeContext } from "../node-context.ts";
@@ -11,6 +10,7 @@ import { resolveNode } from "../resolve-node.ts";
 import { runtimeOf } from "../runtime-of.ts";
 import type { FollowedService } from "./follow-service.ts";
 import { namesOf, specOf } from "./placed-report.ts";
+import { serviceEntry } from "./service-entries.ts";
 
 /** The placement fields of a service's desired state after a request. Throws NOT_FOUND, AMBIGUOUS_NODE, USAGE. */
 export function placementAfter(
@@ -118,7 +118,7 @@ export function putSpec<Spec extends PlacementSpec>(
   kind: ServiceKind<Spec>,
   spec: NoInfer<Spec> | null,
 ): FollowedService {
-  cluster.document.setService(kind.type, spec as Json);
+  serviceEntry(kind).put(cluster.document, spec);
   cluster.wake(kind.type);
   // Deployments that were abandoned before this revision say nothing about this request.
   return { service: kind.type, after: cluster.journal.head()?.revision ?? 0 };

@@ -2,6 +2,7 @@ import { crc32 } from "node:zlib";
 import type { ClusterId } from "../../ids/ids.ts";
 import type { LocalStore } from "../store/local-store.ts";
 import { withStoreErrors } from "../store/store-errors.ts";
+import { firstEpoch, versionedDocumentFormat } from "./initial-change.ts";
 
 /** One piece of a stored document: the snapshot, or changes made since. */
 export interface StoredChunk {
@@ -64,7 +65,7 @@ export class DocumentStorage {
         .prepare("SELECT n, bytes, checksum FROM document_change WHERE cluster = ? ORDER BY n")
         .all(this.#cluster);
       const chunks = [
-        chunk(head.snapshot, head.checksum),
+        chunk(head.snapshot, head.checksum, seedOf(Number(head.epoch))),
         ...rows.map((row) => chunk(row.bytes, row.checksum)),
       ];
       this.#next = Number(rows.at(-1)?.n ?? 0) + 1;
@@ -88,11 +89,13 @@ export class DocumentStorage {
   replace(document: { epoch: number; refetching: boolean; snapshot: Uint8Array }): void {
     const { epoch, refetching, snapshot } = document;
     this.#store.transaction(() => {
+      // An earlier version would take a later epoch for damage, and go on with an empty document.
+      if (epoch > firstEpoch) this.#store.requireFormat(versionedDocumentFormat);
       this.#store.db
         .prepare(
           "INSERT OR REPLACE INTO document (cluster, epoch, refetching, snapshot, checksum) VALUES (?, ?, ?, ?, ?)",
         )
-        .run(this.#cluster, epoch, refetching ? 1 : 0, snapshot, crc32(snapshot));
+        .run(this.#cluster, epoch, refetching ? 1 : 0, snapshot, crc32(snapshot, seedOf(epoch)));
       this.#store.db.prepare("DELETE FROM document_change WHERE cluster = ?").run(this.#cluster);
     });
     this.#next = 1;
@@ -124,7 +127,12 @@ export class DocumentStorage {
   }
 }
 
-function chunk(bytes: unknown, checksum: unknown): StoredChunk {
+/** The start value of a snapshot's checksum, which thereby covers the epoch. */
+function seedOf(epoch: number): number {
+  return (epoch - firstEpoch) >>> 0;
+}
+
+function chunk(bytes: unknown, checksum: unknown, seed = 0): StoredChunk {
   const content = bytes instanceof Uint8Array ? bytes : new Uint8Array();
-  return { bytes: content, whole: bytes instanceof Uint8Array && checksum === crc32(content) };
+  return { bytes: content, whole: bytes instanceof Uint8Array && checksum === crc32(content, seed) };
 }

@@ -4,6 +4,8 @@ import { type ClusterId, isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { LocalStore } from "../store/local-store.ts";
 import type { AdmissionMode } from "./admission-policy.ts";
+import type { Approval } from "./approval-policy.ts";
+import type { Edit } from "./automerge-map.ts";
 import { bounded, checkFacts, usage } from "./check-input.ts";
 import type {
   ClusterDocument,
@@ -13,8 +15,9 @@ import type {
   NodeLabels,
   OsdRemoval,
 } from "./cluster-document.ts";
-import { DurableDocument, type Edit, type SyncSession } from "./durable-document.ts";
+import type { SyncSession } from "./durable-document.ts";
 import { type Entries, keyOf, labelNames, readEntries } from "./entries.ts";
+import type { EntryKind } from "./entry-kind.ts";
 import {
   admissionRequest,
   joinToken,
@@ -28,7 +31,12 @@ import {
   tokenId,
 } from "./entry-schemas.ts";
 import { FactsWriter } from "./facts-writer.ts";
-import { type DecodedFacts, decodeFacts, encodeFacts, type Sign, type Verify } from "./signed-facts.ts";
+import { KeyRules } from "./key-rules.ts";
+import { type LostEdit, lostEdits } from "./lost-edits.ts";
+import { OwnFacts } from "./own-facts.ts";
+import { Replica } from "./replica.ts";
+import { encodeDocument } from "./saved-document.ts";
+import { type DecodedFacts, decodeFacts, type Sign, type Verify } from "./signed-facts.ts";
 import { type LastingView, lastingView, resolveView } from "./view.ts";
 
 export interface DocumentOptions {
@@ -39,6 +47,8 @@ export interface DocumentOptions {
    * looked at when nothing is stored yet.
    */
   readonly refetch?: boolean;
+  /** The kinds of entries that the features store. */
+  readonly entries?: readonly EntryKind[];
 }
 
 export interface DocumentDeps {
@@ -48,12 +58,16 @@ export interface DocumentDeps {
   readonly log: Logger;
   readonly sign: Sign;
   readonly verify: Verify;
+  /** Whether every member is known to have this copy's settings. Default: no. */
+  readonly isEverywhere?: () => boolean;
+  /** Automerge's WebAssembly has aborted, so the process must restart. */
+  readonly onAbort?: (error: unknown) => void;
 }
 
 /** A change arrived; `local`: made on this node. */
 export type DocumentListener = (change: { readonly local: boolean }) => void;
 
-/** Changes in the document from where the daemon says that it grows too long. */
+/** The length of a history that is reported. Only a document in its first epoch can reach it. */
 const manyChanges = 50_000;
 
 /**
@@ -68,19 +82,23 @@ export class DocumentStore {
   readonly #deps: DocumentDeps;
   readonly #listeners = new Set<DocumentListener>();
   readonly #factsWriter: FactsWriter<NodeFacts>;
-  #raw: DurableDocument | undefined;
+  readonly #rules: KeyRules;
+  #raw: Replica | undefined;
+  #invalid: { readonly of: Entries; readonly problems: DocumentProblem[] } | undefined;
   #lasting: { readonly of: Entries; readonly view: LastingView } | undefined;
   #entries: Entries | undefined;
   #decoded = new Map<string, DecodedFacts>();
-  #ownText: string | undefined;
+  readonly #ownFacts: OwnFacts;
 
   constructor(options: DocumentOptions, deps: DocumentDeps) {
     this.self = options.self;
     this.cluster = options.cluster;
     this.#options = options;
     this.#deps = deps;
+    this.#rules = new KeyRules(options.entries ?? []);
+    this.#ownFacts = new OwnFacts(options, deps);
     this.#factsWriter = new FactsWriter<NodeFacts>({
-      write: (facts) => this.#writeFacts(facts),
+      write: (facts) => this.#ownFacts.write(this.replica, facts, this.#read().nodes.get(this.self)),
       now: deps.now,
       onError: (error) =>
         deps.log.warn(
@@ -92,11 +110,10 @@ export class DocumentStore {
 
   /** Load what is stored, or begin. Damaged content is set aside in the store and `refetching` set. */
   open(): void {
-    const { cluster, refetch = false } = this.#options;
-    const { store, now, log } = this.#deps;
-    this.#raw = new DurableDocument(
-      { cluster, refetch },
-      { store, now, log, onChange: (local) => this.#changed(local) },
+    const { self, cluster, refetch = false } = this.#options;
+    this.#raw = new Replica(
+      { self, cluster, refetch, rules: this.#rules },
+      { isEverywhere: () => false, ...this.#deps, onChange: (local) => this.#changed(local) },
     );
   }
 
@@ -116,6 +133,11 @@ export class DocumentStore {
     this.#decoded.clear();
   }
 
+  /** The untyped copy, for synchronisation and compaction. */
+  get replica(): Replica {
+    return this.#open();
+  }
+
   view(): ClusterDocument {
     const entries = this.#read();
     if (this.#lasting?.of !== entries) this.#lasting = { of: entries, view: lastingView(entries) };
@@ -123,53 +145,76 @@ export class DocumentStore {
   }
 
   problems(): DocumentProblem[] {
-    const problems = [...resolveView(this.#read(), this.#deps.now()).problems];
-    const changes = this.#document().changeCount();
+    const entries = this.#read();
+    if (this.#invalid?.of !== entries)
+      this.#invalid = { of: entries, problems: this.#rules.invalidServices(entries.services) };
+    const problems = [...resolveView(entries, this.#deps.now()).problems, ...this.#invalid.problems];
+    const changes = this.replica.automerge.changeCount();
     if (changes > manyChanges)
       problems.push({
         path: "",
-        text: `the cluster's shared configuration (the document) has a history of ${changes} changes and should be compacted`,
+        text: `the cluster's shared configuration (the document) has a history of ${changes} changes, which takes much memory. It is compacted when the cluster switches to the newest format; \`microceph mesh status\` shows what that switch waits for`,
       });
     return problems;
   }
 
-  size(): { readonly changes: number; readonly bytes: number } {
-    const document = this.#document();
-    return { changes: document.changeCount(), bytes: document.storedBytes() };
+  /** The approvals of each node that is not denied, including those that `view` omits because of their time. */
+  storedApprovals(): [PeerId, readonly Approval[]][] {
+    return [...this.#read().approvals].filter(
+      ([, words]) => words.length > 0 && words.every(({ verdict }) => verdict === "approve"),
+    );
   }
 
-  /** Hashes (hex, sorted) of the latest changes. Equal heads mean equal documents. */
+  lostEdits(): LostEdit[] {
+    const { labels, nodes } = this.#read();
+    const nameOf = (peer: string): string =>
+      (isPeerId(peer) && (labels.get(peer)?.name ?? nodes.get(peer)?.name)) || peer;
+    const { store, now } = this.#deps;
+    return lostEdits(this.replica.losses(), { store, rules: this.#rules, now: now(), nameOf });
+  }
+
+  size(): { readonly changes: number; readonly bytes: number } {
+    const { automerge, observations } = this.replica;
+    return { changes: automerge.changeCount(), bytes: automerge.storedBytes() + observations.storedBytes() };
+  }
+
+  /** Hashes (hex) of the latest changes and of the observations. Equal heads mean equal documents. */
   heads(): string[] {
-    return this.#document().heads();
+    return this.replica.heads();
   }
 
   hasHeads(heads: readonly string[]): boolean {
-    return this.#document().hasHeads(heads);
+    return this.replica.hasHeads(heads);
   }
 
-  /** Documents of different epochs are not merged. */
+  /** It grows with each compaction. A member that meets a later epoch adopts it. */
   get epoch(): number {
-    return this.#document().epoch;
+    return this.replica.automerge.epoch;
   }
 
   /** True from the loss of stored content until a first completed sync with a node that has it. */
   get refetching(): boolean {
-    return this.#document().refetching;
+    return this.replica.automerge.refetching;
   }
 
   /** There is nobody to fetch from, or it was fetched: what is here is the document. */
   endRefetch(): void {
-    this.#document().endRefetch();
+    this.replica.automerge.endRefetch();
   }
 
-  /** The whole document as Automerge saves it: of this and of `putDocument`. */
+  /** The whole document, for `putDocument`. */
   save(): Uint8Array {
-    return this.#document().save();
+    const { automerge, observations } = this.replica;
+    return encodeDocument({
+      epoch: automerge.epoch,
+      settings: automerge.save(),
+      observations: observations.list(),
+    });
   }
 
   /** One side of Automerge's sync protocol with one other node. */
   session(): SyncSession {
-    return this.#document().session();
+    return this.replica.automerge.session();
   }
 
   /** Set, or with null unset, settings; many at once go in small commits and one durable write. */
@@ -186,7 +231,7 @@ export class DocumentStore {
     this.setSettings({ [name]: value });
   }
 
-  /** What is wanted of a service, or null for no such service. Written as a whole: the last writer holds. */
+  /** Stores a feature's entry, or removes it with null. Features call it through their `EntryKind`. */
   setService(name: string, wanted: Json): void {
     const value = wanted === null ? null : bounded(JSON.stringify(wanted), name);
     this.#change([{ key: keyOf.service(usage(serviceName, name, "service")), value }]);
@@ -257,7 +302,7 @@ export class DocumentStore {
    * nothing is lost with those that wait.
    */
   setFacts(facts: NodeFacts): void {
-    this.#document();
+    this.#open();
     const checked = usage(nodeFacts, facts, "facts");
     checkFacts(this.cluster, this.self, checked);
     this.#factsWriter.set(checked);
@@ -265,7 +310,7 @@ export class DocumentStore {
 
   /** Write own facts that wait still. Throws DISK_FULL. */
   flushFacts(): void {
-    this.#document();
+    this.#open();
     this.#factsWriter.flush();
   }
 
@@ -282,33 +327,13 @@ export class DocumentStore {
     ]);
   }
 
-  #writeFacts(facts: NodeFacts): void {
-    const key = keyOf.node(this.self);
-    const known = this.#read().nodes.get(this.self);
-    const [current, ...rivals] = this.#document().values(key);
-    if (
-      known !== undefined &&
-      sameFacts(known, facts) &&
-      typeof current === "string" &&
-      rivals.length === 0
-    ) {
-      this.#ownText = current;
-      return;
-    }
-    // Automerge takes an equal value for no change, and the rivals would stay.
-    const said = rivals.length === 0 ? facts : { ...facts, updatedAt: this.#time() };
-    const text = encodeFacts(this.cluster, this.self, said, this.#deps.sign);
-    this.#change([{ key, value: text }]);
-    this.#ownText = text;
-  }
-
   #change(edits: readonly Edit[]): void {
-    this.#document().change(edits);
+    this.replica.change(edits);
   }
 
   #changed(local: boolean): void {
     this.#entries = undefined;
-    if (!local) this.#checkOwnFacts();
+    if (!local && this.#ownFacts.wereReplacedIn(this.replica)) this.#factsWriter.heal();
     for (const listener of this.#listeners) {
       try {
         listener({ local });
@@ -321,18 +346,11 @@ export class DocumentStore {
     }
   }
 
-  /** Another member, or our own past, has put something else under our name. */
-  #checkOwnFacts(): void {
-    if (this.#ownText === undefined) return;
-    const values = this.#document().values(keyOf.node(this.self));
-    if (values.length !== 1 || values[0] !== this.#ownText) this.#factsWriter.heal();
-  }
-
   #read(): Entries {
     if (this.#entries === undefined) {
       const before = this.#decoded;
       this.#decoded = new Map();
-      this.#entries = readEntries(this.#document(), (peer, text) => {
+      this.#entries = readEntries(this.replica, (peer, text) => {
         const id = `${peer} ${text}`;
         const result = before.get(id) ?? decodeFacts(text, this.cluster, peer, this.#deps.verify);
         this.#decoded.set(id, result);
@@ -342,7 +360,7 @@ export class DocumentStore {
     return this.#entries;
   }
 
-  #document(): DurableDocument {
+  #open(): Replica {
     if (this.#raw === undefined)
       throw new MicrocephError("INTERNAL", "the cluster's shared configuration is not loaded");
     return this.#raw;
@@ -351,8 +369,4 @@ export class DocumentStore {
   #time(): string {
     return new Date(this.#deps.now()).toISOString();
   }
-}
-
-function sameFacts(a: NodeFacts, b: NodeFacts): boolean {
-  return JSON.stringify({ ...a, updatedAt: "" }) === JSON.stringify({ ...b, updatedAt: "" });
 }

@@ -19,6 +19,7 @@ export const syncDefaults = {
   periodMs: 30_000,
 } as const;
 
+const laterEpoch = "the member has not followed a compaction";
 /** A gossip message holds 64 KiB; some of the heads are a hint as good as all. */
 const headsInHint = 512;
 /**
@@ -58,6 +59,17 @@ interface Peer {
   failures: number;
   /** After a failure: no exchange before this. */
   notBefore: number;
+  /** Since when, and why, no exchange has succeeded. */
+  differs: { readonly since: number; readonly reason: string } | undefined;
+  /** True if the last exchange has succeeded. */
+  isCaughtUp: boolean;
+}
+
+/** A connected member whose copy cannot be brought in line with this one. */
+export interface DifferingCopy {
+  readonly peer: PeerId;
+  readonly forMs: number;
+  readonly reason: string;
 }
 
 /**
@@ -87,6 +99,9 @@ export class DocumentSync {
       document: deps.document,
       now: deps.now,
       onHeads: (from, heads) => this.#heard(from, heads),
+      onLaterEpoch: (from) => {
+        if (this.#started) this.#want(from, 0);
+      },
     });
   }
 
@@ -161,6 +176,17 @@ export class DocumentSync {
     this.#peers.delete(id);
   }
 
+  differing(): DifferingCopy[] {
+    return [...this.#peers].flatMap(([peer, { differs }]) =>
+      differs === undefined ? [] : { peer, forMs: this.#deps.now() - differs.since, reason: differs.reason },
+    );
+  }
+
+  /** Whether the last exchange with each connected member has succeeded, and all of `required` are connected. */
+  isSettled(required: readonly PeerId[] = []): boolean {
+    return [...this.#deps.connected(), ...required].every((id) => this.#peers.get(id)?.isCaughtUp === true);
+  }
+
   /** Totals since the start, for metrics. */
   counters(): Record<string, number> {
     return { ...this.#counts, ...this.#responder.counts, peers: this.#peers.size };
@@ -168,7 +194,13 @@ export class DocumentSync {
 
   #heard(from: PeerId, heads: readonly string[]): void {
     const peer = this.#peers.get(from);
-    if (peer !== undefined) peer.heads = heads;
+    if (peer === undefined) return;
+    peer.heads = heads;
+    // The member has followed this copy into its epoch, so there is no reason to wait any longer.
+    if (peer.differs?.reason === laterEpoch) {
+      peer.notBefore = Number.NEGATIVE_INFINITY;
+      this.#want(from, this.#spread(1));
+    }
   }
 
   #news(local: boolean): void {
@@ -257,13 +289,16 @@ export class DocumentSync {
     this.#counts.exchanges += 1;
     try {
       const outcome = await peer.link.exchange(peer.abort.signal);
-      if (outcome.state === "refused") return this.#failed(id, peer, `refused: ${outcome.reason}`);
+      if (outcome.state === "refused")
+        return this.#failed(id, peer, outcome.reason === "epoch" ? laterEpoch : `refused: ${outcome.reason}`);
       const { document } = this.#deps;
       const { heads, refetching } = outcome.theirs;
       peer.heads = heads;
       if (document.refetching && !refetching && document.hasHeads(heads)) document.endRefetch();
       if (outcome.state === "stuck") return this.#failed(id, peer, "documents still differ");
       peer.failures = 0;
+      peer.differs = undefined;
+      peer.isCaughtUp = true;
       peer.again ||= outcome.state === "moved";
     } catch (error) {
       if (!peer.abort.signal.aborted) this.#failed(id, peer, messageOf(error));
@@ -272,6 +307,8 @@ export class DocumentSync {
 
   #failed(id: PeerId, peer: Peer, reason: string): void {
     peer.failures += 1;
+    peer.differs = { since: peer.differs?.since ?? this.#deps.now(), reason };
+    peer.isCaughtUp = false;
     peer.notBefore = this.#deps.now() + retryDelay(peer.failures, this.#deps.random);
     this.#counts.failures += 1;
     this.#deps.log.debug(
@@ -298,6 +335,8 @@ export class DocumentSync {
       unless: undefined,
       failures: 0,
       notBefore: Number.NEGATIVE_INFINITY,
+      differs: undefined,
+      isCaughtUp: false,
     };
     this.#peers.set(id, peer);
     return peer;

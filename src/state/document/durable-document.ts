@@ -3,14 +3,19 @@ import type { Logger } from "pino";
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { ClusterId } from "../../ids/ids.ts";
 import type { LocalStore } from "../store/local-store.ts";
+import {
+  apply,
+  assemble,
+  type Edit,
+  emptyDocument,
+  hasAborted,
+  type Root,
+  valuesIn,
+} from "./automerge-map.ts";
+import { boundedSyncMessage } from "./bounded-sync.ts";
 import { DocumentStorage, type StoredDocument } from "./document-storage.ts";
-import { firstEpoch, initialChange } from "./initial-change.ts";
-
-/** Set a root key to a text, or delete it. */
-export interface Edit {
-  readonly key: string;
-  readonly value: string | null;
-}
+import type { EntrySource } from "./entries.ts";
+import { firstEpoch } from "./initial-change.ts";
 
 /** Automerge's sync protocol with one other document, as bytes; the state is freed with the object. */
 export interface SyncSession {
@@ -23,13 +28,27 @@ export interface SyncSession {
   receive(message: Uint8Array): "changed" | "same" | "refused";
 }
 
+export interface DurableDeps {
+  readonly store: LocalStore;
+  readonly now: () => number;
+  readonly log: Logger;
+  readonly onChange: (local: boolean) => void;
+  /** Automerge's WebAssembly has aborted, so no document works in this process any more. */
+  readonly onAbort?: (error: unknown) => void;
+}
+
+/** The start of an epoch: an empty document or another member's snapshot, and the edits that are made on it. */
+interface EpochStart {
+  readonly epoch: number;
+  readonly snapshot?: Uint8Array;
+  readonly edits: readonly Edit[] | ((snapshot: EntrySource) => readonly Edit[]);
+}
+
 /** Edits in one commit: the sync protocol sends a whole document where many small commits would do. */
 const editsPerCommit = 8;
 /** After so many writes or bytes (or the size of the snapshot) since the last one, a new snapshot is made. */
 const writesPerSnapshot = 256;
 const bytesPerSnapshot = 1024 * 1024;
-
-type Root = Record<string, unknown>;
 
 /**
  * A flat Automerge map of texts on disk: every change, ours or another node's, is durable before the call
@@ -41,18 +60,18 @@ export class DurableDocument {
   readonly #now: () => number;
   readonly #log: Logger;
   readonly #onChange: (local: boolean) => void;
+  readonly #onAbort: DurableDeps["onAbort"];
   #doc: Automerge.Doc<Root>;
+  #epoch = firstEpoch;
   #refetching = false;
 
   /** Opens what is stored, or begins. `refetch`: when there is nothing stored, other nodes have it. */
-  constructor(
-    options: { cluster: ClusterId; refetch?: boolean },
-    deps: { store: LocalStore; now: () => number; log: Logger; onChange: (local: boolean) => void },
-  ) {
+  constructor(options: { cluster: ClusterId; refetch?: boolean }, deps: DurableDeps) {
     this.#storage = new DocumentStorage(deps.store, options.cluster);
     this.#now = deps.now;
     this.#log = deps.log;
     this.#onChange = deps.onChange;
+    this.#onAbort = deps.onAbort;
     const stored = this.#storage.load();
     if (stored === undefined) {
       this.#refetching = options.refetch ?? false;
@@ -64,11 +83,18 @@ export class DurableDocument {
     }
   }
 
-  readonly epoch: number = firstEpoch;
+  get epoch(): number {
+    return this.#epoch;
+  }
 
   /** True from the loss of stored content until a first completed sync with a node that has it. */
   get refetching(): boolean {
     return this.#refetching;
+  }
+
+  beginRefetch(): void {
+    this.#storage.setRefetching(true);
+    this.#refetching = true;
   }
 
   endRefetch(): void {
@@ -78,12 +104,12 @@ export class DurableDocument {
   }
 
   heads(): string[] {
-    return [...Automerge.getHeads(this.#doc)].sort();
+    return [...this.#call(() => Automerge.getHeads(this.#doc))].sort();
   }
 
   /** Whether all these changes (hex hashes) are here. */
   hasHeads(heads: readonly string[]): boolean {
-    return Automerge.hasHeads(this.#doc, [...heads]);
+    return this.#call(() => Automerge.hasHeads(this.#doc, [...heads]));
   }
 
   /** Bytes on disk. */
@@ -93,7 +119,18 @@ export class DurableDocument {
   }
 
   changeCount(): number {
-    return Automerge.stats(this.#doc).numChanges;
+    return this.#call(() => Automerge.stats(this.#doc).numChanges);
+  }
+
+  /** The hashes of the changes after these heads, each after those that it depends on. */
+  changesSince(heads: readonly string[]): string[] {
+    return this.#call(() => Automerge.getChangesMetaSince(this.#doc, [...heads]).map(({ hash }) => hash));
+  }
+
+  inspect(hash: string): Automerge.DecodedChange {
+    const change = this.#call(() => Automerge.inspectChange(this.#doc, hash));
+    if (change === null) throw new RangeError(`the document has no change ${hash}`);
+    return change;
   }
 
   keys(): string[] {
@@ -105,12 +142,7 @@ export class DurableDocument {
    * that Automerge picked, the same on every node, comes first.
    */
   values(key: string): unknown[] {
-    const conflicts = Automerge.getConflicts(this.#doc, key);
-    if (conflicts === undefined) return Object.hasOwn(this.#doc, key) ? [plain(this.#doc[key])] : [];
-    return Object.keys(conflicts)
-      .sort(byLamportTime)
-      .reverse()
-      .map((op) => plain(conflicts[op]));
+    return this.#call(() => valuesIn(this.#doc, key));
   }
 
   /** Make edits, in small commits, in one durable write. True when something changed. Throws DISK_FULL. */
@@ -125,22 +157,51 @@ export class DurableDocument {
     });
   }
 
+  /**
+   * Replaces the document and its history, without calling `onChange`. `transaction` must call its argument. If anything
+   * throws, the document is unchanged.
+   */
+  begin({ epoch, snapshot, edits }: EpochStart, transaction: (store: () => void) => void): void {
+    const doc = this.#call(() => {
+      const start = snapshot === undefined ? emptyDocument() : Automerge.load<Root>(snapshot);
+      const source = { keys: () => Object.keys(start), values: (key: string) => valuesIn(start, key) };
+      const made = typeof edits === "function" ? edits(source) : edits;
+      return Automerge.change(start, { time: Math.floor(this.#now() / 1000) }, (root) => apply(root, made));
+    });
+    try {
+      const saved = this.#call(() => Automerge.save(doc));
+      transaction(() => this.#storage.replace({ epoch, refetching: this.#refetching, snapshot: saved }));
+    } catch (error) {
+      Automerge.free(doc);
+      // The storage counts its rows, and must count them again after the rollback.
+      this.#storage.load();
+      throw error;
+    }
+    Automerge.free(this.#doc);
+    this.#doc = doc;
+    this.#epoch = epoch;
+  }
+
   /** The whole document, for a copy elsewhere. */
   save(): Uint8Array {
-    return Automerge.save(this.#doc);
+    return this.#call(() => Automerge.save(this.#doc));
   }
 
   session(): SyncSession {
-    let state = Automerge.initSyncState();
+    let state = this.#call(() => Automerge.initSyncState());
+    const { epoch } = this;
     return {
       next: () => {
-        const [after, message] = Automerge.generateSyncMessage(this.#doc, state);
+        if (epoch !== this.#epoch) return null;
+        const [after, message] = this.#call(() => boundedSyncMessage(this.#doc, state));
         state = after;
         return message;
       },
       receive: (message) => {
+        // The changes of an earlier epoch would bring its history back.
+        if (epoch !== this.#epoch) return "refused";
         try {
-          Automerge.decodeSyncMessage(message);
+          this.#call(() => Automerge.decodeSyncMessage(message));
         } catch {
           return "refused";
         }
@@ -170,6 +231,16 @@ export class DurableDocument {
     };
   }
 
+  /** Every call into Automerge goes through here, so that an abort is noticed whoever catches the error. */
+  #call<Result>(call: () => Result): Result {
+    try {
+      return call();
+    } catch (error) {
+      if (hasAborted(error)) this.#onAbort?.(error);
+      throw error;
+    }
+  }
+
   /** Step the document and store the step; when either fails, memory goes back to what is on disk. */
   #advance(
     local: boolean,
@@ -177,8 +248,8 @@ export class DurableDocument {
     expected: () => boolean = () => false,
   ): boolean {
     try {
-      const doc = step(this.#doc);
-      const bytes = Automerge.saveIncremental(doc);
+      const doc = this.#call(() => step(this.#doc));
+      const bytes = this.#call(() => Automerge.saveIncremental(doc));
       if (bytes.length > 0) this.#storage.append(bytes);
       this.#doc = doc;
       if (bytes.length === 0) return false;
@@ -195,22 +266,26 @@ export class DurableDocument {
   #reload(): void {
     const stored = this.#storage.load();
     if (stored === undefined) return;
-    const before = this.#refetching;
+    const [before, former] = [this.#refetching, this.#doc];
     this.#doc = this.#restore(stored);
+    this.#call(() => Automerge.free(former));
     if (this.#refetching !== before) this.#onChange(false);
   }
 
   #restore(stored: StoredDocument): Automerge.Doc<Root> {
-    const { doc, damage } = assemble(stored);
-    if (damage.length === 0 && stored.epoch === this.epoch) return doc;
-    const reason = damage[0] ?? `epoch ${stored.epoch}, this is ${this.epoch}`;
+    const { doc, damage } = this.#call(() => assemble(stored));
+    // The snapshot's checksum covers the epoch. Without it, the changes could be read in the wrong format.
+    const knowsEpoch = stored.epoch >= firstEpoch && stored.chunks[0]?.whole === true;
+    this.#epoch = knowsEpoch ? stored.epoch : firstEpoch;
+    if (damage.length === 0 && knowsEpoch) return doc;
+    const reason = damage[0] ?? `there is no epoch ${stored.epoch}`;
     this.#log.warn(
       { reason, pieces: damage.length },
       "this node's copy of the cluster's shared configuration is damaged; fetching the configuration from the other members",
     );
     this.#storage.copyAside(reason, new Date(this.#now()).toISOString());
     this.#refetching = true;
-    this.#doc = stored.epoch === this.epoch ? doc : emptyDocument();
+    this.#doc = knowsEpoch ? doc : emptyDocument();
     this.#saveSnapshot();
     return this.#doc;
   }
@@ -231,77 +306,6 @@ export class DurableDocument {
   }
 
   #saveSnapshot(): void {
-    const snapshot = Automerge.save(this.#doc);
-    this.#storage.replace({ epoch: this.epoch, refetching: this.#refetching, snapshot });
+    this.#storage.replace({ epoch: this.epoch, refetching: this.#refetching, snapshot: this.save() });
   }
-}
-
-function emptyDocument(): Automerge.Doc<Root> {
-  const [doc] = Automerge.applyChanges(Automerge.init<Root>(), [initialChange]);
-  Automerge.saveIncremental(doc);
-  return doc;
-}
-
-/**
- * Have Automerge do once what a member's document does: its code is compiled where it is called for the first time, for
- * which a node has time while it waits for others, and none in the moment in which it becomes a member.
- */
-export function warmUpDocument(): void {
-  let one = Automerge.change(emptyDocument(), (root) => {
-    root.rehearsal = "";
-  });
-  let other = emptyDocument();
-  let [ofOne, ofOther] = [Automerge.initSyncState(), Automerge.initSyncState()];
-  for (let said = true; said; ) {
-    const [afterOne, message] = Automerge.generateSyncMessage(one, ofOne);
-    ofOne = afterOne;
-    if (message !== null) [other, ofOther] = Automerge.receiveSyncMessage(other, ofOther, message);
-    const [afterOther, reply] = Automerge.generateSyncMessage(other, ofOther);
-    ofOther = afterOther;
-    if (reply !== null) [one, ofOne] = Automerge.receiveSyncMessage(one, ofOne, reply);
-    said = message !== null || reply !== null;
-  }
-  const copy = Automerge.load<Root>(Automerge.save(other));
-  for (const doc of [one, other, copy]) Automerge.free(doc);
-}
-
-/** What can be read of the stored pieces: each is checked, and each that is whole is used. */
-function assemble(stored: StoredDocument): { doc: Automerge.Doc<Root>; damage: string[] } {
-  const damage: string[] = [];
-  let doc = emptyDocument();
-  for (const [n, chunk] of stored.chunks.entries()) {
-    const name = n === 0 ? "snapshot" : `change ${n}`;
-    if (!chunk.whole) {
-      damage.push(`${name}: wrong checksum`);
-      continue;
-    }
-    try {
-      doc = n === 0 ? Automerge.load<Root>(chunk.bytes) : Automerge.loadIncremental(doc, chunk.bytes);
-    } catch (error) {
-      damage.push(`${name}: ${messageOf(error).slice(0, 200)}`);
-    }
-  }
-  if (damage.length === 0 && Automerge.getMissingDeps(doc, []).length > 0) damage.push("changes are missing");
-  // Tells Automerge that all of this is saved: only what comes after is incremental.
-  Automerge.saveIncremental(doc);
-  return { doc, damage };
-}
-
-function apply(root: Root, edits: readonly Edit[]): void {
-  for (const { key, value } of edits) {
-    // A scalar, not a collaborative text: a value is replaced as a whole.
-    if (value !== null) root[key] = new Automerge.ImmutableString(value);
-    else if (key in root) delete root[key];
-  }
-}
-
-/** Automerge's order of operations, named `<counter>@<actor>`: the last one wins. */
-function byLamportTime(a: string, b: string): number {
-  const [counterA = "", actorA = ""] = a.split("@");
-  const [counterB = "", actorB = ""] = b.split("@");
-  return Number(counterA) - Number(counterB) || (actorA < actorB ? -1 : 1);
-}
-
-function plain(value: unknown): unknown {
-  return Automerge.isImmutableString(value) ? value.val : value;
 }

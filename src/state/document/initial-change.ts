@@ -1,7 +1,9 @@
 import type { Change } from "@automerge/automerge";
 
-/** Epoch of a document that was never compacted. A later epoch starts from an agreed snapshot instead. */
+/** Epoch of a document that was never compacted. Each later epoch starts a new history. */
 export const firstEpoch = 1;
+/** The cluster's format from which the document may leave its first epoch. */
+export const versionedDocumentFormat = 4;
 
 /**
  * The first change of every document, byte for byte the same on every node: actor 0, time 0, root

@@ -2,6 +2,9 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
 import type { DocumentStore } from "./document-store.ts";
 import type { SyncSession } from "./durable-document.ts";
+import { firstEpoch } from "./initial-change.ts";
+import { lackingItems } from "./observation-sync.ts";
+import type { Observation } from "./observations.ts";
 import { join, type Refusal, type SyncReply, sameHeads, split, syncReply } from "./sync-messages.ts";
 
 /** What an exchange came to. "moved": not equal, as edits went on meanwhile; "stuck": not equal all the same. */
@@ -21,8 +24,11 @@ const maxRounds = 64;
 
 class Refused extends Error {
   readonly reason: Refusal;
-  constructor(reason: Refusal) {
+  /** The other member's epoch, if it has named one. */
+  readonly epoch: number;
+  constructor(reason: Refusal, epoch = 0) {
     super(`refused: ${reason}`);
+    this.epoch = epoch;
     this.reason = reason;
   }
 }
@@ -35,7 +41,9 @@ export class SyncLink {
   readonly #document: DocumentStore;
   readonly #request: (body: Json, signal: AbortSignal) => Promise<Json>;
   readonly #newId: () => string;
-  #session: { readonly id: string; readonly sync: SyncSession; n: number } | undefined;
+  #session:
+    | { readonly id: string; readonly epoch: number; readonly sync: SyncSession; n: number }
+    | undefined;
 
   constructor(deps: {
     document: DocumentStore;
@@ -50,16 +58,11 @@ export class SyncLink {
   /** Make both documents equal. Throws what the transport and the store throw. */
   async exchange(signal: AbortSignal): Promise<Outcome> {
     try {
-      const before = this.#document.heads();
-      const first = await this.#ask({ kind: "heads", heads: before }, signal);
-      if (first.kind !== "heads") throw unexpected(first);
-      if (sameHeads(first.heads, this.#document.heads())) return { state: "equal", theirs: first };
-      const last = await this.#talk(signal);
-      const after = this.#document.heads();
-      if (sameHeads(last.heads, after)) return { state: "equal", theirs: last };
-      const moved = !sameHeads(before, after) || !sameHeads(first.heads, last.heads);
-      if (!moved) this.#session = undefined;
-      return { state: moved ? "moved" : "stuck", theirs: last };
+      return await this.#exchangeInEpoch(signal).catch(async (error: unknown) => {
+        if (!(error instanceof Refused) || error.epoch <= this.#document.epoch) throw error;
+        await this.#adoptEpoch(signal);
+        return this.#exchangeInEpoch(signal);
+      });
     } catch (error) {
       this.#session = undefined;
       if (error instanceof Refused) return { state: "refused", reason: error.reason };
@@ -67,9 +70,61 @@ export class SyncLink {
     }
   }
 
+  async #exchangeInEpoch(signal: AbortSignal): Promise<Outcome> {
+    const before = this.#document.heads();
+    const { epoch } = this.#document;
+    const first = await this.#askHeads(signal);
+    const ours = this.#document.heads();
+    if (sameHeads(first.heads, ours)) return { state: "equal", theirs: first };
+    const hasDigest = epoch > firstEpoch;
+    const settingsIn = (heads: readonly string[]): readonly string[] =>
+      hasDigest ? heads.slice(0, -1) : heads;
+    // Observations come first, because a new setting may refer to one.
+    if (hasDigest && first.heads.at(-1) !== ours.at(-1)) await this.#exchangeObservations(signal);
+    const hasSameSettings = sameHeads(settingsIn(first.heads), settingsIn(ours));
+    const last = hasSameSettings ? await this.#askHeads(signal) : await this.#talk(signal);
+    const after = this.#document.heads();
+    if (sameHeads(last.heads, after)) return { state: "equal", theirs: last };
+    // Changes that keep coming must not hide that earlier ones never arrive.
+    const moved =
+      (!sameHeads(before, after) || !sameHeads(first.heads, last.heads)) &&
+      (epoch !== this.#document.epoch || this.#document.hasHeads(settingsIn(first.heads)));
+    if (!moved) this.#session = undefined;
+    return { state: moved ? "moved" : "stuck", theirs: last };
+  }
+
+  async #askHeads(signal: AbortSignal): Promise<Theirs> {
+    const reply = await this.#ask({ kind: "heads", heads: this.#document.heads() }, signal);
+    if (reply.kind !== "heads") throw unexpected(reply);
+    return reply;
+  }
+
+  /** Ends when the buckets are equal, or when the rounds are used up because observations keep changing. */
+  async #exchangeObservations(signal: AbortSignal): Promise<void> {
+    const { replica } = this.#document;
+    let items: Observation[] = [];
+    for (let round = 0; round < maxRounds; round += 1) {
+      const digests = replica.observations.digests();
+      const reply = await this.#ask({ kind: "observations", digests, items }, signal);
+      if (reply.kind !== "observations") throw unexpected(reply);
+      replica.observe(reply.items);
+      if (reply.buckets.length === 0) return;
+      items = lackingItems(replica.observations, reply);
+    }
+  }
+
+  async #adoptEpoch(signal: AbortSignal): Promise<void> {
+    const session = this.#newId();
+    const reply = await this.#ask({ kind: "snapshot", session }, signal);
+    if (reply.kind !== "snapshot") throw unexpected(reply);
+    await this.#document.replica.adopt(reply.epoch, join(await this.#rest(session, reply, signal)), signal);
+  }
+
   /** Speak until neither has anything to say. */
   async #talk(signal: AbortSignal): Promise<SyncAnswer> {
-    this.#session ??= { id: this.#newId(), sync: this.#document.session(), n: 0 };
+    const { epoch } = this.#document;
+    if (this.#session?.epoch !== epoch)
+      this.#session = { id: this.#newId(), epoch, sync: this.#document.session(), n: 0 };
     const session = this.#session;
     let silent = false;
     let answer: SyncAnswer | undefined;
@@ -77,7 +132,7 @@ export class SyncLink {
       const message = session.sync.next();
       if (message === null && silent && answer !== undefined) return answer;
       // Automerge says nothing when it thinks that the other side has no news; null asks for them.
-      const reply: SyncAnswer = await this.#say(session.id, session.n, message, signal);
+      const reply: SyncAnswer = await this.#say(session, message, signal);
       answer = reply;
       session.n += 1;
       silent = reply.data === null;
@@ -92,15 +147,15 @@ export class SyncLink {
   }
 
   async #say(
-    session: string,
-    n: number,
+    { id: session, n, epoch }: { readonly id: string; readonly n: number; readonly epoch: number },
     message: Uint8Array | null,
     signal: AbortSignal,
   ): Promise<SyncAnswer> {
     const parts = message === null ? [null] : split(message);
     const heads = this.#document.heads();
     for (const [part, data] of parts.entries()) {
-      const body = { kind: "sync", session, n, part, of: parts.length, data, heads };
+      // This copy may begin another epoch between two parts, and the message belongs to the session's.
+      const body = { kind: "sync", epoch, session, n, part, of: parts.length, data, heads };
       const reply = await this.#ask(body, signal);
       if (reply.kind === "sync" && part === parts.length - 1) return reply;
       if (reply.kind !== "part") throw unexpected(reply);
@@ -111,7 +166,11 @@ export class SyncLink {
     );
   }
 
-  async #rest(session: string, answer: SyncAnswer, signal: AbortSignal): Promise<string[]> {
+  async #rest(
+    session: string,
+    answer: { readonly of: number; readonly data: string | null },
+    signal: AbortSignal,
+  ): Promise<string[]> {
     const parts = [answer.data ?? ""];
     for (let part = 1; part < answer.of; part += 1) {
       const reply = await this.#ask({ kind: "more", session, part }, signal);
@@ -126,7 +185,7 @@ export class SyncLink {
     const reply = syncReply.safeParse(await this.#request({ v: 1, cluster, epoch, ...body }, signal));
     signal.throwIfAborted();
     if (!reply.success) throw new Refused("request");
-    if (reply.data.kind === "refused") throw new Refused(reply.data.reason);
+    if (reply.data.kind === "refused") throw new Refused(reply.data.reason, reply.data.epoch);
     return reply.data;
   }
 }

@@ -1,10 +1,12 @@
 import { z } from "zod";
 import { type ClusterId, isClusterId } from "../../ids/ids.ts";
+import { observationSchema } from "./observations.ts";
 
 /** Base64 characters in one request or reply, so that a frame stays under 3 MiB. */
 export const partLength = 2 * 1024 * 1024;
-/** Parts of one sync message: 32 MiB of base64 is a document 25 times as large as one of 1,000 nodes. */
+/** Parts of one sync message. `boundedSyncMessage` spreads a longer gap over several messages. */
 export const maxParts = 16;
+export const maxMessageBytes = (maxParts * partLength * 3) / 4;
 
 const head = z.string().regex(/^[0-9a-f]{64}$/);
 export const headsSchema = z.array(head).max(4096);
@@ -12,11 +14,14 @@ const cluster = z.custom<ClusterId>(isClusterId);
 const count = z.int().min(0);
 const data = z.base64().max(partLength);
 const session = z.string().min(1).max(64);
+const bucket = z.string().regex(/^[0-9a-f]{1,2}$/);
+const items = z.array(observationSchema);
 
 /**
  * Requests, version 1. `heads` asks whether the documents differ. `sync` carries a message of Automerge's sync
  * protocol, in parts when it is long; null asks what the other side has to say. `more` fetches a further part
- * of the last reply.
+ * of the last reply. After the first epoch, `observations` compares the digests of buckets and brings what the last
+ * reply has shown to be missing, and `snapshot` fetches the settings of a later epoch.
  */
 export const syncRequest = z.discriminatedUnion("kind", [
   z.looseObject({ v: z.literal(1), kind: z.literal("heads"), cluster, epoch: count, heads: headsSchema }),
@@ -34,6 +39,15 @@ export const syncRequest = z.discriminatedUnion("kind", [
     data: data.nullable(),
   }),
   z.looseObject({ v: z.literal(1), kind: z.literal("more"), cluster, epoch: count, session, part: count }),
+  z.looseObject({
+    v: z.literal(1),
+    kind: z.literal("observations"),
+    cluster,
+    epoch: count,
+    digests: z.record(bucket, z.string().max(64)),
+    items,
+  }),
+  z.looseObject({ v: z.literal(1), kind: z.literal("snapshot"), cluster, epoch: count, session }),
 ]);
 export type SyncRequest = z.infer<typeof syncRequest>;
 
@@ -57,7 +71,21 @@ export const syncReply = z.discriminatedUnion("kind", [
     data: data.nullable(),
   }),
   z.looseObject({ v: z.literal(1), kind: z.literal("more"), data }),
-  z.looseObject({ v: z.literal(1), kind: z.literal("refused"), reason: z.enum(refusals) }),
+  z.looseObject({ v: z.literal(1), kind: z.literal("observations"), buckets: z.array(bucket), items }),
+  z.looseObject({
+    v: z.literal(1),
+    kind: z.literal("snapshot"),
+    epoch: count,
+    of: z.int().min(1).max(maxParts),
+    data,
+  }),
+  /** A refusal for the epoch names the responder's own. */
+  z.looseObject({
+    v: z.literal(1),
+    kind: z.literal("refused"),
+    reason: z.enum(refusals),
+    epoch: count.optional(),
+  }),
 ]);
 export type SyncReply = z.infer<typeof syncReply>;
 

@@ -2,6 +2,7 @@ import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { DocumentStore } from "./document-store.ts";
 import type { SyncSession } from "./durable-document.ts";
+import { differingBuckets } from "./observation-sync.ts";
 import { join, type Refusal, type SyncReply, type SyncRequest, split, syncRequest } from "./sync-messages.ts";
 import { TokenBucket } from "./token-bucket.ts";
 
@@ -11,6 +12,7 @@ const inAll = { perSecond: 400, burst: 800 } as const;
 
 interface Inbound {
   readonly id: string;
+  readonly epoch: number;
   readonly session: SyncSession;
   next: number;
   inbox: string[];
@@ -22,6 +24,7 @@ export class SyncResponder {
   readonly #document: DocumentStore;
   readonly #now: () => number;
   readonly #onHeads: (from: PeerId, heads: readonly string[]) => void;
+  readonly #onLaterEpoch: (from: PeerId) => void;
   readonly #inbound = new Map<PeerId, Inbound>();
   readonly #buckets = new Map<PeerId, TokenBucket>();
   readonly #all = new TokenBucket(inAll);
@@ -39,7 +42,9 @@ export class SyncResponder {
     document: DocumentStore;
     now: () => number;
     onHeads: (from: PeerId, heads: readonly string[]) => void;
+    onLaterEpoch: (from: PeerId) => void;
   }) {
+    this.#onLaterEpoch = deps.onLaterEpoch;
     this.#document = deps.document;
     this.#now = deps.now;
     this.#onHeads = deps.onHeads;
@@ -54,7 +59,10 @@ export class SyncResponder {
     if (!parsed.success) return this.#refuse("request");
     const request = parsed.data;
     if (request.cluster !== this.#document.cluster) return this.#refuse("cluster");
-    if (request.epoch !== this.#document.epoch) return this.#refuse("epoch");
+    const { epoch } = this.#document;
+    if (request.epoch > epoch) this.#onLaterEpoch(from);
+    const isForAnyEpoch = request.kind === "snapshot" || request.kind === "more";
+    if (request.epoch !== epoch && !isForAnyEpoch) return { ...this.#refuse("epoch"), epoch };
     const reply = this.#answer(from, request);
     if (reply.kind !== "refused") this.counts.answered += 1;
     return reply;
@@ -82,15 +90,26 @@ export class SyncResponder {
         const data = inbound?.id === request.session ? inbound.outbox[request.part] : undefined;
         return data === undefined ? this.#refuse("session") : { v: 1, kind: "more", data };
       }
+      case "observations": {
+        const { replica } = this.#document;
+        if (!replica.hasVersions) return this.#refuse("request");
+        replica.observe(request.items);
+        return { v: 1, kind: "observations", ...differingBuckets(replica.observations, request.digests) };
+      }
+      case "snapshot": {
+        const inbound = this.#open(from, request.session);
+        inbound.outbox = split(this.#document.replica.automerge.save());
+        const { epoch, outbox } = inbound;
+        return { v: 1, kind: "snapshot", epoch, of: outbox.length, data: outbox[0] ?? "" };
+      }
     }
   }
 
   #sync(from: PeerId, request: SyncRequest & { kind: "sync" }): SyncReply {
     let inbound = this.#inbound.get(from);
-    if (inbound?.id !== request.session) {
+    if (inbound?.id !== request.session || inbound.epoch !== request.epoch) {
       if (request.n !== 0 || request.part !== 0) return this.#refuse("session");
-      inbound = { id: request.session, session: this.#document.session(), next: 0, inbox: [], outbox: [] };
-      this.#inbound.set(from, inbound);
+      inbound = this.#open(from, request.session);
     }
     if (request.n !== inbound.next || request.part !== inbound.inbox.length || request.part >= request.of) {
       this.#inbound.delete(from);
@@ -118,11 +137,18 @@ export class SyncResponder {
     return { v: 1, kind: "sync", ...this.#ours(), of: Math.max(1, outbox.length), data: outbox[0] ?? null };
   }
 
+  #open(from: PeerId, id: string): Inbound {
+    const { epoch } = this.#document;
+    const inbound = { id, epoch, session: this.#document.session(), next: 0, inbox: [], outbox: [] };
+    this.#inbound.set(from, inbound);
+    return inbound;
+  }
+
   #ours(): { heads: string[]; refetching: boolean } {
     return { heads: this.#document.heads(), refetching: this.#document.refetching };
   }
 
-  #refuse(reason: Refusal): SyncReply {
+  #refuse(reason: Refusal): SyncReply & { kind: "refused" } {
     this.counts[`refused_${reason}`] += 1;
     return { v: 1, kind: "refused", reason };
   }

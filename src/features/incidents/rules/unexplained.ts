@@ -47,6 +47,7 @@ const sharedIds: Readonly<Record<string, string>> = {
 
 /** Conditions that a node reports only about itself. */
 const localCodes = new Set([
+  "DOCUMENT_DIFFERS",
   "DUPLICATE_BLOCKED",
   "DUPLICATE_RUNNING",
   "EVENT_LOOP_SLOW",

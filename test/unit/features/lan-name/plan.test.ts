@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
 import { KindRegistry } from "../../../../src/control/services/registry.ts";
 import { type Host, type PlanInput, planName } from "../../../../src/features/lan-name/plan.ts";
-import { exportKey } from "../../../../src/features/nfs/stored-exports.ts";
 import { s3Kind } from "../../../../src/features/s3/kind.ts";
 import type { Handle } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
+import { exportKey } from "../../../support/entry-keys.ts";
 import { registeredKinds } from "../../control/registered.ts";
 
 const host = (number: number, facts: Host["facts"] = {}, inMaintenance = false): Host => ({

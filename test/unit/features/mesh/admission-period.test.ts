@@ -1,7 +1,6 @@
 import { afterEach, beforeEach, expect, it } from "vitest";
 import type { Planner } from "../../../../src/control/engine/controller.ts";
 import { admissionPeriodPlanner } from "../../../../src/features/mesh/admission-period.ts";
-import { feature } from "../../../../src/features/mesh/feature.ts";
 import type { PeerId } from "../../../../src/ids/ids.ts";
 import { endAutomaticAdmission } from "../../../../src/node/member/invitations.ts";
 import type { MemberContext } from "../../../../src/node/member/member-context.ts";
@@ -51,7 +50,6 @@ afterEach(() => nodes.remove());
 
 /** Sets the clocks, and lets the leader work a minute later. */
 async function passAt(...hours: typeof clocks): Promise<void> {
-  for (const task of feature.upkeep?.(member) ?? []) await task.run(signal);
   clocks = hours;
   steady += 60_000;
   await planner(signal, 1);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { nfsAnnouncements } from "../../../../src/features/nfs/announcements.ts";
-import { exportKey } from "../../../../src/features/nfs/stored-exports.ts";
+import { exportKey } from "../../../support/entry-keys.ts";
 
 describe("the announcements of an NFS gateway", () => {
   it("name the virtual IP only if the gateway follows that address", () => {

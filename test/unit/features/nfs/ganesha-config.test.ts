@@ -5,7 +5,8 @@ import {
   type NfsSettings,
   nfsExport,
 } from "../../../../src/features/nfs/ganesha-config.ts";
-import { exportId, exportKey, exportsOf } from "../../../../src/features/nfs/stored-exports.ts";
+import { exportId, exportsOf } from "../../../../src/features/nfs/stored-exports.ts";
+import { exportKey } from "../../../support/entry-keys.ts";
 
 const settings: NfsSettings = { cluster: "share", port: 2049, bind: null, minVersion: 1 };
 const own = { rank: 3, conf: "/var/lib/microceph/ceph.conf", recovery: "rados_cluster" } as const;

@@ -12,11 +12,12 @@ import {
   refuseExported,
   removeExport,
 } from "../../../../src/features/nfs/nfs.ts";
-import { exportKey, shownExports } from "../../../../src/features/nfs/stored-exports.ts";
+import { shownExports } from "../../../../src/features/nfs/stored-exports.ts";
 import { peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { Daemon } from "../../../../src/node/daemon.ts";
 import type { MemberContext } from "../../../../src/node/member/member-context.ts";
+import { exportKey } from "../../../support/entry-keys.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 import { registeredKinds } from "../../control/registered.ts";
 

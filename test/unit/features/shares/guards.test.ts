@@ -1,5 +1,4 @@
 import { expect, it } from "vitest";
-import { exportKey } from "../../../../src/features/nfs/stored-exports.ts";
 import {
   refuseConflictingExports,
   refuseExposure,
@@ -7,6 +6,7 @@ import {
   refuseSharedFileSystem,
 } from "../../../../src/features/shares/guards.ts";
 import { shareToRemove } from "../../../../src/features/shares/jobs.ts";
+import { exportKey } from "../../../support/entry-keys.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 import { sampleShare, servicesWith } from "./samples.ts";
 

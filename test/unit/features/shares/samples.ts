@@ -1,6 +1,8 @@
 import type { DesiredServices } from "../../../../src/control/services/daemon-kind.ts";
-import { type Share, shareId, shareKey } from "../../../../src/features/shares/stored-shares.ts";
+import type { Share } from "../../../../src/features/shares/share-schema.ts";
+import { shareId } from "../../../../src/features/shares/stored-shares.ts";
 import type { Account } from "../../../../src/features/users/accounts.ts";
+import { shareKey } from "../../../support/entry-keys.ts";
 
 const at = "2026-01-01T00:00:00.000Z";
 

@@ -3,8 +3,10 @@ import { clientListsOf } from "../../../../src/features/shares/client-lists.ts";
 import { createShareRequest, setShareRequest } from "../../../../src/features/shares/contract.ts";
 import { shareName } from "../../../../src/features/shares/names.ts";
 import { changedSettings, newSettings } from "../../../../src/features/shares/settings.ts";
-import { type Share, shareId, shareKey } from "../../../../src/features/shares/stored-shares.ts";
+import type { Share } from "../../../../src/features/shares/share-schema.ts";
+import { shareId } from "../../../../src/features/shares/stored-shares.ts";
 import { serviceName } from "../../../../src/state/document/entry-schemas.ts";
+import { shareKey } from "../../../support/entry-keys.ts";
 import { sampleShare } from "./samples.ts";
 
 const created = (request: object) => newSettings(createShareRequest.parse({ name: "a", ...request }), "fs");

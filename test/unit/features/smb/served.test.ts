@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { Share } from "../../../../src/features/shares/stored-shares.ts";
+import type { Share } from "../../../../src/features/shares/share-schema.ts";
 import { readLogins } from "../../../../src/features/smb/logins.ts";
 import { sambaConfig } from "../../../../src/features/smb/samba-config.ts";
 import { servedShares, sharesToClose } from "../../../../src/features/smb/served.ts";

@@ -3,8 +3,8 @@ import { problemAndRemedy } from "../../../../src/features/incidents/words.ts";
 import { slowdownConditions } from "../../../../src/features/snapshots/conditions.ts";
 import { expiredSnapshots, parseKeep, scheduledName } from "../../../../src/features/snapshots/retention.ts";
 import { Scheduler } from "../../../../src/features/snapshots/scheduler.ts";
-import { outageKey } from "../../../../src/features/snapshots/stored-outage.ts";
 import { commandsOf } from "../../../../src/node/runtime-of.ts";
+import { outageKey } from "../../../support/entry-keys.ts";
 import { cluster, signal } from "../../../support/snapshot-cluster.ts";
 
 const hourMs = 3_600_000;

@@ -1,7 +1,5 @@
 import { describe, expect, it, vi } from "vitest";
-import { shareKey } from "../../../../src/features/shares/stored-shares.ts";
 import { feature } from "../../../../src/features/snapshots/feature.ts";
-import { holdKey } from "../../../../src/features/snapshots/holds.ts";
 import { runPurge } from "../../../../src/features/snapshots/purge-job.ts";
 import {
   planPurge,
@@ -10,6 +8,7 @@ import {
 } from "../../../../src/features/snapshots/purge-plan.ts";
 import { purgedSentences } from "../../../../src/features/snapshots/purge-text.ts";
 import { commandsOf } from "../../../../src/node/runtime-of.ts";
+import { holdKey, shareKey } from "../../../support/entry-keys.ts";
 import { cluster, leader, signal } from "../../../support/snapshot-cluster.ts";
 
 async function withSnapshots() {

@@ -1,13 +1,15 @@
 // What a restore in place does when its job runs again, or meets another restore.
+
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { restoreConditions } from "../../../../src/features/snapshots/conditions.ts";
-import { holdKey, refuseSecondRestore } from "../../../../src/features/snapshots/holds.ts";
+import { refuseSecondRestore } from "../../../../src/features/snapshots/holds.ts";
 import * as files from "../../../../src/features/snapshots/restore-files.ts";
 import { runRestore } from "../../../../src/features/snapshots/restore-job.ts";
 import type { Shortage } from "../../../../src/features/snapshots/restore-space.ts";
 import { removeSnapshot } from "../../../../src/features/snapshots/snapshots.ts";
 import * as stores from "../../../../src/features/snapshots/store.ts";
 import type { Json } from "../../../../src/ids/json.ts";
+import { holdKey } from "../../../support/entry-keys.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 import { sampleShare, servicesWith } from "../shares/samples.ts";
 

@@ -1,12 +1,11 @@
 // The leader's side of a share's policy, against a model of the manager's modules.
+
 import { describe, expect, it } from "vitest";
 import { snapshotRecommendations } from "../../../../src/features/advise/snapshot-advice.ts";
-import { shareKey } from "../../../../src/features/shares/stored-shares.ts";
 import { scheduleConditions } from "../../../../src/features/snapshots/conditions.ts";
-import { holdKey } from "../../../../src/features/snapshots/holds.ts";
 import { setDefaultPolicy, setPolicy } from "../../../../src/features/snapshots/policies.ts";
 import { scheduledName } from "../../../../src/features/snapshots/retention.ts";
-import { policyKey } from "../../../../src/features/snapshots/stored-policies.ts";
+import { holdKey, policyKey, shareKey } from "../../../support/entry-keys.ts";
 import { cluster, leader, photos, type Schedule, signal, target } from "../../../support/snapshot-cluster.ts";
 
 describe("the schedule of a share", () => {

@@ -65,6 +65,7 @@ beforeEach(() => {
     },
     document: {
       view: () => ({ labels, settings: {}, tokens: {}, approvals: {}, admission: { mode: admission } }),
+      storedApprovals: () => [],
       setAdmission: (mode: string) => {
         admission = mode;
       },

@@ -1,11 +1,11 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { configureIngress } from "../../../../src/features/ingress/configure-ingress.ts";
 import { nfsKind } from "../../../../src/features/nfs/kind.ts";
-import { exportKey } from "../../../../src/features/nfs/stored-exports.ts";
 import type { PeerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { Daemon } from "../../../../src/node/daemon.ts";
 import { disablePlaced, targetsOf } from "../../../../src/node/services/placed-services.ts";
+import { exportKey } from "../../../support/entry-keys.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 
 const { signal } = new AbortController();

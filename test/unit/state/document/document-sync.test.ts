@@ -1,10 +1,22 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { documentConditions } from "../../../../src/features/status/document-conditions.ts";
 import { clusterId, type PeerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import { DocumentSync } from "../../../../src/state/document/document-sync.ts";
 import { chooseSyncPeers, retryDelay } from "../../../../src/state/document/sync-peers.ts";
 import { SimNetwork } from "../../../sim/document-network.ts";
-import { cluster, hash, peer, seeded, silent, type TestNode, TestNodes } from "./fixture.ts";
+import {
+  cluster,
+  convert,
+  facts,
+  hash,
+  peer,
+  seeded,
+  silent,
+  synchronise,
+  type TestNode,
+  TestNodes,
+} from "./fixture.ts";
 
 let nodes: TestNodes;
 let network: SimNetwork;
@@ -98,6 +110,58 @@ describe("two members", () => {
     a.sync.onHeads(b.node.self, b.node.document.heads());
     expect(await network.converged(60_000)).toBeDefined();
     expect(Object.keys(a.node.document.view().services)).toHaveLength(180);
+  });
+
+  test("a gap that exceeds the limit of a message is caught up", async () => {
+    const [a, b] = [nodes.add(), nodes.add()];
+    a.store.db.exec("PRAGMA synchronous = OFF");
+    // If more than a third of the history were missing, Automerge would send the whole document compressed.
+    for (let n = 0; n < 1_000; n += 1) a.document.setSetting("x", `${n}`);
+    await synchronise(b, a);
+    b.document.setSetting("meanwhile", "1");
+    for (let n = 0; n < 440; n += 1) a.document.setService("big", `${n}`.padEnd(60_000, "x"));
+    a.document.setSetting("x", "last");
+    await synchronise(b, a);
+    for (const node of [a, b]) expect(node.document.view().settings).toEqual({ meanwhile: "1", x: "last" });
+  }, 120_000);
+
+  test("copies that keep differing are reported until they are equal", async () => {
+    const [a, b] = [network.add(), network.add()];
+    await network.pass(5_000);
+    const { page_count: pages } = b.node.store.db.prepare("PRAGMA page_count").get() as {
+      page_count: number;
+    };
+    b.node.store.db.exec(`PRAGMA max_page_count = ${pages}`);
+    a.node.document.setService("big", Array.from({ length: 800 }, (_, n) => hash(`${n}`)).join(""));
+    const conditions = () =>
+      documentConditions({
+        document: b.node.document,
+        documentSync: b.sync,
+        journal: { members: () => new Map([[a.node.self, { name: "n1" }]]) },
+        deps: { now: Date.now },
+      } as never).map(({ code }) => code);
+    await network.pass(240_000);
+    expect(conditions()).toEqual([]);
+    await network.pass(120_000);
+    expect(conditions()).toEqual(["DOCUMENT_DIFFERS"]);
+    expect(b.sync.isSettled()).toBe(false);
+    b.node.store.db.exec("PRAGMA max_page_count = 1000000");
+    await network.pass(40_000);
+    expect(conditions()).toEqual([]);
+    expect(b.sync.isSettled([a.node.self])).toBe(true);
+  });
+
+  test("a compaction and the edits after it reach the other within a second", async () => {
+    const [a, b] = [network.add(), network.add()];
+    await network.pass(5_000);
+    await convert(a.node);
+    await network.pass(500);
+    a.node.document.setSetting("x", "1");
+    b.node.document.setFacts(facts("b"));
+    await network.pass(500);
+    expect(b.node.document.view()).toMatchObject({ settings: { x: "1" } });
+    expect(a.node.document.view().nodes[b.node.self]?.name).toBe("b");
+    expect(b.node.document.epoch).toBe(2);
   });
 
   test("one that lost its document asks until it has it, and says so meanwhile", async () => {
@@ -235,6 +299,7 @@ describe("requests", () => {
     ["an unknown kind", { ...asks, kind: "compact" }, "request"],
     ["another cluster", { ...asks, cluster: clusterId("f".repeat(32)), kind: "heads", heads: [] }, "cluster"],
     ["another epoch", { ...asks, epoch: 2, kind: "heads", heads: [] }, "epoch"],
+    ["observations in the first epoch", { ...asks, kind: "observations", digests: {}, items: [] }, "request"],
     ["heads that are none", { ...asks, kind: "heads", heads: ["zz"] }, "request"],
     [
       "a session from its middle",
@@ -266,7 +331,7 @@ describe("requests", () => {
     const node = nodes.add();
     const sync = syncOf(node);
     const before = node.document.heads();
-    expect(await sync.handle(peer(30), body)).toEqual({ v: 1, kind: "refused", reason });
+    expect(await sync.handle(peer(30), body)).toMatchObject({ v: 1, kind: "refused", reason });
     expect(sync.counters()).toMatchObject({ [`refused_${reason}`]: 1, answered: 0 });
     expect(node.document.heads()).toEqual(before);
   });

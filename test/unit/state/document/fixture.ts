@@ -1,12 +1,16 @@
-import { createHash, createHmac } from "node:crypto";
+import { createHash, createHmac, randomUUID } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
 import { type ClusterId, clusterId, type PeerId, peerId } from "../../../../src/ids/ids.ts";
+import type { Edit } from "../../../../src/state/document/automerge-map.ts";
 import type { NodeFacts } from "../../../../src/state/document/cluster-document.ts";
 import { type DocumentOptions, DocumentStore } from "../../../../src/state/document/document-store.ts";
-import { DurableDocument, type Edit } from "../../../../src/state/document/durable-document.ts";
+import { DurableDocument } from "../../../../src/state/document/durable-document.ts";
+import type { EntryKind } from "../../../../src/state/document/entry-kind.ts";
+import { SyncLink } from "../../../../src/state/document/sync-link.ts";
+import { SyncResponder } from "../../../../src/state/document/sync-responder.ts";
 import { LocalStore } from "../../../../src/state/store/local-store.ts";
 
 export const cluster: ClusterId = clusterId("0123456789abcdef0123456789abcdef");
@@ -51,13 +55,19 @@ export class TestNode {
   readonly path: string;
   readonly options: DocumentOptions;
   now: () => number;
+  isEverywhere = false;
   store: LocalStore;
   document: DocumentStore;
 
   constructor(
     directory: string,
     n: number,
-    options: { now?: () => number; refetch?: boolean; cluster?: ClusterId } = {},
+    options: {
+      now?: () => number;
+      refetch?: boolean;
+      cluster?: ClusterId;
+      entries?: readonly EntryKind[];
+    } = {},
   ) {
     this.self = peer(n);
     this.path = join(directory, `${n}.db`);
@@ -65,6 +75,7 @@ export class TestNode {
     this.options = {
       self: this.self,
       cluster: options.cluster ?? cluster,
+      entries: options.entries ?? [],
       ...(options.refetch === undefined ? {} : { refetch: options.refetch }),
     };
     this.store = LocalStore.open(this.path);
@@ -78,6 +89,7 @@ export class TestNode {
       log: silent,
       sign: signerOf(this.self),
       verify,
+      isEverywhere: () => this.isEverywhere,
     });
     document.open();
     return document;
@@ -134,6 +146,33 @@ export function merge(a: TestNode, b: TestNode): void {
     if (there === null && back === null) return;
   }
   throw new Error("no end of the talk");
+}
+
+type Member = Pick<TestNode, "self" | "document">;
+const never = new AbortController().signal;
+
+/** Ends the first epoch, as the leader does. */
+export function convert(node: TestNode): Promise<void> {
+  return node.document.replica.convert(never);
+}
+
+/** Makes two documents equal through the real protocol, whatever their epochs. */
+export async function synchronise(a: Member, b: Member): Promise<void> {
+  const [client, server] = a.document.epoch > b.document.epoch ? [b, a] : [a, b];
+  let clock = 0;
+  const responder = new SyncResponder({
+    document: server.document,
+    now: () => (clock += 1000),
+    onHeads: () => undefined,
+    onLaterEpoch: () => undefined,
+  });
+  const link = new SyncLink({
+    document: client.document,
+    request: async (body) => JSON.parse(JSON.stringify(responder.handle(client.self, body))),
+    newId: randomUUID,
+  });
+  const outcome = await link.exchange(never);
+  if (outcome.state !== "equal") throw new Error(`the exchange ended as ${JSON.stringify(outcome)}`);
 }
 
 /** Deterministic numbers in [0, 1): mulberry32. */

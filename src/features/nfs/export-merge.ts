@@ -1,0 +1,20 @@
+import { byProperty, type MergeRule, rivalsFor } from "../../state/document/merge-rule.ts";
+import { commonClients } from "./common-clients.ts";
+import type { NfsExport } from "./ganesha-config.ts";
+
+const strictestFirst = ["all", "root", "none"] as const;
+
+/** Of concurrent edits of one field, the one that allows less wins. */
+export const exportMerge: MergeRule<NfsExport> = byProperty<NfsExport>(
+  { directory: ["id", "pseudo", "fs", "path", "ofShare"] },
+  (merged, edits) => {
+    const rivals = <Field extends keyof NfsExport>(field: Field): NfsExport[Field][] =>
+      rivalsFor(field, merged, edits).map((one) => one[field]);
+    return {
+      ...merged,
+      readOnly: rivals("readOnly").includes(true),
+      squash: strictestFirst.find((mode) => rivals("squash").includes(mode)) ?? merged.squash,
+      clients: rivals("clients").reduce(commonClients),
+    };
+  },
+);

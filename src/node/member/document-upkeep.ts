@@ -1,0 +1,46 @@
+import { versionedDocumentFormat } from "../../state/document/initial-change.ts";
+import { formatInForce } from "../../state/journal/format.ts";
+import type { MemberContext } from "./member-context.ts";
+import type { Upkeep, UpkeepTask } from "./upkeep-task.ts";
+
+/** A history of this length takes about 100 MB, which only a new process gives back. */
+const changesWorthRestart = 5_000;
+/** Members restart this far apart, so that the voters keep their quorum. */
+const restartGapMs = 20_000;
+
+export const documentUpkeep: Upkeep = (member) => [convertDocument(member), releaseMemory(member)];
+
+/** The leader ends the document's first epoch. The other members follow when they next synchronise. */
+function convertDocument(member: MemberContext): UpkeepTask {
+  return {
+    follows: ["journal", "document"],
+    trouble: "could not convert the cluster's shared configuration to the new format yet",
+    run: async (signal) => {
+      const { document, documentSync, journal, quorum, self } = member;
+      if (document.replica.hasVersions || formatInForce(journal.entries()) < versionedDocumentFormat) return;
+      const leads = member.options.founded !== null || quorum.report().holder === self;
+      if (leads && !document.refetching && documentSync.isSettled()) await document.replica.convert(signal);
+    },
+  };
+}
+
+/** Restarts the daemon once after a long history was discarded, at a moment when the cluster can spare it. */
+function releaseMemory(member: MemberContext): UpkeepTask {
+  let calmSince: number | null = null;
+  return {
+    follows: [],
+    trouble: "could not restart to release memory",
+    run: async () => {
+      const { deps, document, journal, presence, self } = member;
+      if (document.replica.discardedChanges < changesWorthRestart) return;
+      const voters = member.voters().toSorted();
+      const isCalm =
+        journal.openEntries().length === 0 &&
+        voters.every((peer) => peer === self || presence.stateOf(peer) === "alive");
+      calmSince = isCalm ? (calmSince ?? deps.steadyNow()) : null;
+      if (calmSince === null || deps.steadyNow() - calmSince < (voters.indexOf(self) + 1) * restartGapMs)
+        return;
+      deps.restartIfIdle("to release the memory of the shared configuration's history");
+    },
+  };
+}

@@ -1,0 +1,79 @@
+import type { z } from "zod";
+import type { Json } from "../../ids/json.ts";
+import type { MergeRule } from "./merge-rule.ts";
+
+/** The features' entries in the document, by key. */
+type Services = Readonly<Record<string, Json>>;
+
+export interface WritesServices {
+  setService(key: string, value: Json): void;
+}
+
+export interface EntrySpec<Value> {
+  /** The key of the only entry, or, if it ends with a dot, the prefix that is followed by each entry's ID. */
+  readonly key: string;
+  readonly schema: z.ZodType<Value>;
+  /**
+   * `observed` is for what a member has found or is doing. Such an entry is durable and replicated, but has no history,
+   * and the latest write wins.
+   */
+  readonly merge: MergeRule<Value> | "observed";
+  /** What the owner calls the entry, for example `the share photos`. An observed entry needs no title. */
+  title?(value: Value, id: string): string;
+  /** The ID that follows from a value. An entry under any other ID is invalid. */
+  idOf?(value: Value): string;
+}
+
+/**
+ * One kind of entry that a feature stores in the document. The feature lists it in `entries`, so that the document
+ * merges its concurrent edits, and reports an entry that cannot be parsed.
+ */
+export class EntryKind<Value = unknown> {
+  readonly spec: EntrySpec<Value>;
+
+  constructor(spec: EntrySpec<Value>) {
+    this.spec = spec;
+  }
+
+  keyOf(id = ""): string {
+    return this.spec.key + id;
+  }
+
+  /** The ID of an entry of this kind; null if the key belongs to another kind. */
+  idIn(key: string): string | null {
+    const { key: own } = this.spec;
+    return key === own || (own.endsWith(".") && key.startsWith(own)) ? key.slice(own.length) : null;
+  }
+
+  /** Undefined if there is no valid entry. */
+  get(services: Services, id = ""): Value | undefined {
+    const stored = services[this.keyOf(id)];
+    const value = stored === undefined ? undefined : this.spec.schema.safeParse(stored).data;
+    return value !== undefined && this.belongsUnder(value, id) ? value : undefined;
+  }
+
+  /** The valid entries, by ID. */
+  all(services: Services): Map<string, Value> {
+    const entries = new Map<string, Value>();
+    for (const key of Object.keys(services)) {
+      const id = this.idIn(key);
+      const value = id === null ? undefined : this.get(services, id);
+      if (id !== null && value !== undefined) entries.set(id, value);
+    }
+    return entries;
+  }
+
+  /** Null removes the entry. The ID is needed only if it does not follow from the value. */
+  put(document: WritesServices, value: Value | null, id?: string): void {
+    const implied = value === null ? undefined : this.spec.idOf?.(value);
+    document.setService(this.keyOf(id ?? implied), value as Json);
+  }
+
+  remove(document: WritesServices, id = ""): void {
+    document.setService(this.keyOf(id), null);
+  }
+
+  belongsUnder(value: Value, id: string): boolean {
+    return (this.spec.idOf?.(value) ?? id) === id;
+  }
+}

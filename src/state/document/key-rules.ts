@@ -1,0 +1,111 @@
+import type { z } from "zod";
+import type { AdmissionRequest } from "./admission-policy.ts";
+import { parseBoundedJson } from "./bounded-json.ts";
+import type { DocumentProblem } from "./cluster-document.ts";
+import { keyOf } from "./entries.ts";
+import type { EntryKind } from "./entry-kind.ts";
+import {
+  admissionRequest,
+  approvalWord,
+  firstIssue,
+  joinToken,
+  maxEntryLength,
+  osdRemoval,
+} from "./entry-schemas.ts";
+import { type MergeRule, wholeValue } from "./merge-rule.ts";
+import type { KeyRule } from "./versions.ts";
+
+const textRule: KeyRule = { merge: wholeValue(), parse: (text) => text, format: String };
+
+function jsonRule<Value>(schema: z.ZodType<Value>, merge: MergeRule<Value>): KeyRule {
+  return { merge, parse: (text) => schema.safeParse(jsonIn(text)).data, format: JSON.stringify };
+}
+
+/** A rule under which the value with the latest choice in `order` wins. The owner is shown only that choice. */
+function strictest<Value>(
+  schema: z.ZodType<Value>,
+  choice: keyof Value & string,
+  order: readonly string[],
+): KeyRule & Required<Pick<KeyRule, "rank">> {
+  const choiceOf = (value: unknown): string => String((value as Value)[choice]);
+  return {
+    ...jsonRule(schema, { ...wholeValue(), split: (value) => ({ [choice]: choiceOf(value) }) }),
+    rank: (value) => order.indexOf(choiceOf(value)),
+  };
+}
+
+const admissionRule = strictest(admissionRequest, "mode", ["auto", "approve", "closed"]);
+
+/** By the first part of the key. Settings and labels are plain texts. */
+const coreRules: Readonly<Record<string, KeyRule>> = {
+  admission: {
+    ...admissionRule,
+    // The stored end of a period of `auto` overrules no edit. `resolveAdmission` weighs it by its time.
+    rank: (value) => ((value as AdmissionRequest).until === null ? admissionRule.rank(value) : 0),
+    recreates: true,
+  },
+  // A denial must survive the concurrent withdrawal of an approval.
+  approval: { ...strictest(approvalWord, "verdict", ["approve", "deny"]), recreates: true },
+  removal: strictest(osdRemoval, "mode", ["now", "replace-now", "fewer-copies", "replace", "drain"]),
+  // Readers need every use of a token.
+  token: { ...jsonRule(joinToken, wholeValue()), rank: () => 0 },
+};
+
+const servicePrefix = keyOf.service("");
+
+/** What the document knows about each key: where its entry is stored, how it is merged, and what it is called. */
+export class KeyRules {
+  readonly #kinds: readonly EntryKind[];
+
+  constructor(kinds: readonly EntryKind[]) {
+    this.#kinds = kinds;
+  }
+
+  isObserved(key: string): boolean {
+    return key.startsWith("node/") || this.#kindOf(key)?.kind.spec.merge === "observed";
+  }
+
+  of(key: string): KeyRule {
+    const spec = this.#kindOf(key)?.kind.spec;
+    if (spec !== undefined && spec.merge !== "observed") return jsonRule(spec.schema, spec.merge);
+    const [section = ""] = key.split("/");
+    return (Object.hasOwn(coreRules, section) && coreRules[section]) || textRule;
+  }
+
+  /** The title of a feature's entry; undefined for any other key, and for a text that is not valid. */
+  titleOf(key: string, text: string): string | undefined {
+    const found = this.#kindOf(key);
+    const value = found?.kind.spec.schema.safeParse(jsonIn(text)).data;
+    return value === undefined ? undefined : found?.kind.spec.title?.(value, found.id);
+  }
+
+  /** The entries that their features cannot use. An entry of an unknown kind belongs to another version. */
+  invalidServices(services: ReadonlyMap<string, unknown>): DocumentProblem[] {
+    return [...services].flatMap(([name, stored]) => {
+      const path = keyOf.service(name);
+      const found = this.#kindOf(path);
+      if (found === undefined) return [];
+      const { data, error } = found.kind.spec.schema.safeParse(stored);
+      if (error === undefined && found.kind.belongsUnder(data, found.id)) return [];
+      const cause = error === undefined ? "it is stored under another entry's key" : firstIssue(error);
+      return { path, text: `this entry is not in effect, because it cannot be read (${cause})` };
+    });
+  }
+
+  #kindOf(key: string): { readonly kind: EntryKind; readonly id: string } | undefined {
+    if (!key.startsWith(servicePrefix)) return undefined;
+    for (const kind of this.#kinds) {
+      const id = kind.idIn(key.slice(servicePrefix.length));
+      if (id !== null) return { kind, id };
+    }
+    return undefined;
+  }
+}
+
+function jsonIn(text: string): unknown {
+  try {
+    return parseBoundedJson(text, maxEntryLength);
+  } catch {
+    return undefined;
+  }
+}

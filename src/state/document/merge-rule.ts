@@ -1,0 +1,70 @@
+import type { Json } from "../../ids/json.ts";
+
+/** The parts of a value that are merged independently of each other, by the names that the owner is shown. */
+export type Fields = Readonly<Record<string, Json | undefined>>;
+
+/** One of several values that were written concurrently. */
+export interface ConcurrentEdit<Value> {
+  readonly value: Value;
+  /** The fields that this edit has changed without the knowledge of the others. */
+  readonly changed: readonly string[];
+}
+
+/**
+ * How concurrent edits of one entry are merged. Edits of different fields all survive. Of several edits of one field
+ * the latest wins, unless `restrict` chooses otherwise. A removal always wins over a concurrent edit.
+ */
+export interface MergeRule<Value> {
+  split(value: Value): Fields;
+  join(fields: Fields): Value;
+  /** Corrects the merged value, so that it neither widens access nor keeps less data than an edit intended. */
+  restrict?(merged: Value, edits: readonly ConcurrentEdit<Value>[]): Value;
+}
+
+/** The value is a single field. */
+export function wholeValue<Value>(restrict?: MergeRule<Value>["restrict"]): MergeRule<Value> {
+  return {
+    split: (value) => ({ value: value as Json }),
+    join: ({ value }) => value as Value,
+    ...(restrict && { restrict }),
+  };
+}
+
+/** Each property is a field, except that the properties of a group make sense only together and form one field. */
+export function byProperty<Value extends object>(
+  groups: Readonly<Record<string, readonly (keyof Value & string)[]>> = {},
+  restrict?: MergeRule<Value>["restrict"],
+): MergeRule<Value> {
+  const groupOf = (name: string): string | undefined =>
+    Object.keys(groups).find((group) => groups[group]?.some((member) => member === name));
+  return {
+    split: (value) => {
+      const fields: Record<string, Json> = {};
+      for (const [name, part] of Object.entries(value) as [string, Json][]) {
+        const group = groupOf(name);
+        if (group === undefined) fields[name] = part;
+        else fields[group] = { ...(fields[group] as object | undefined), [name]: part };
+      }
+      return fields;
+    },
+    join: (fields) =>
+      Object.fromEntries(
+        Object.entries(fields).flatMap(([name, part]) =>
+          Object.hasOwn(groups, name) ? Object.entries(part as object) : [[name, part]],
+        ),
+      ) as Value,
+    ...(restrict && { restrict }),
+  };
+}
+
+/** The values of the edits that have changed a field; the merged value alone if none has. */
+export function rivalsFor<Value>(
+  field: string,
+  merged: Value,
+  edits: readonly ConcurrentEdit<Value>[],
+): [Value, ...Value[]] {
+  const [first = merged, ...others] = edits.flatMap(({ value, changed }) =>
+    changed.includes(field) ? [value] : [],
+  );
+  return [first, ...others];
+}

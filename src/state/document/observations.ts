@@ -1,0 +1,151 @@
+import { hash } from "node:crypto";
+import { crc32 } from "node:zlib";
+import { z } from "zod";
+import type { ClusterId } from "../../ids/ids.ts";
+import type { LocalStore } from "../store/local-store.ts";
+import { withStoreErrors } from "../store/store-errors.ts";
+
+export const observationSchema = z.object({
+  key: z.string().min(1).max(256),
+  /** The writer's clock in milliseconds, but always higher than the stamp that the writer has replaced. */
+  stamp: z.int().min(0),
+  /** Null in a removal. */
+  text: z.string().nullable(),
+});
+export type Observation = z.output<typeof observationSchema>;
+
+/** How many removals are remembered, so that a member that was offline does not bring the entries back. */
+export const maxRemovals = 4096;
+
+const table = `
+  CREATE TABLE IF NOT EXISTS observation (
+    cluster TEXT NOT NULL, key TEXT NOT NULL, stamp INTEGER NOT NULL, text TEXT, checksum INTEGER NOT NULL,
+    PRIMARY KEY (cluster, key)) STRICT;
+`;
+
+interface Indexed extends Observation {
+  readonly hash: string;
+  readonly bucket: string;
+}
+
+/**
+ * The members' facts and the state of runs: a durable map without history, in which the highest stamp wins. Members
+ * compare it by the digests of 256 buckets.
+ */
+export class Observations {
+  readonly #store: LocalStore;
+  readonly #cluster: ClusterId;
+  #items = new Map<string, Indexed>();
+  #digests: Record<string, string> | undefined;
+  /** True if a stored row was damaged. It is left out, and returns from another member. */
+  readonly wasDamaged: boolean;
+
+  constructor(store: LocalStore, cluster: ClusterId) {
+    this.#store = store;
+    this.#cluster = cluster;
+    const rows = withStoreErrors(store.path, () => {
+      store.db.exec(table);
+      const query = store.db.prepare("SELECT key, stamp, text, checksum FROM observation WHERE cluster = ?");
+      query.setReadBigInts(true);
+      return query.all(cluster);
+    });
+    const damaged = rows.filter((row) => {
+      const item = observationSchema.safeParse({ ...row, stamp: Number(row.stamp) }).data;
+      if (item === undefined || checksumOf(item) !== Number(row.checksum)) return true;
+      this.#items.set(item.key, indexed(item));
+      return false;
+    });
+    this.wasDamaged = damaged.length > 0;
+    for (const { key } of damaged) withStoreErrors(store.path, () => this.#delete(String(key)));
+  }
+
+  get(key: string): Observation | undefined {
+    return this.#items.get(key);
+  }
+
+  keys(): string[] {
+    return [...this.#items.keys()];
+  }
+
+  /** All observations, or those in the given buckets. */
+  list(buckets?: ReadonlySet<string>): Observation[] {
+    return [...this.#items.values()].flatMap(({ key, stamp, text, bucket }) =>
+      buckets?.has(bucket) === false ? [] : { key, stamp, text },
+    );
+  }
+
+  storedBytes(): number {
+    return this.list().reduce((sum, { key, text }) => sum + key.length + (text?.length ?? 0), 0);
+  }
+
+  /** The digest of each bucket that is not empty. */
+  digests(): Readonly<Record<string, string>> {
+    this.#digests ??= Object.fromEntries(
+      [...Map.groupBy(this.#items.values(), ({ bucket }) => bucket)].map(([bucket, items]) => [
+        bucket,
+        digestOf(items.map((item) => item.hash)).slice(0, 16),
+      ]),
+    );
+    return this.#digests;
+  }
+
+  /** Equal digests mean equal observations. */
+  digest(): string {
+    return digestOf(Object.values(this.digests()));
+  }
+
+  /**
+   * Stores the items that are newer than the known ones, in one transaction with `alongside`. Returns whether anything
+   * changed. Throws DISK_FULL, and is then unchanged.
+   */
+  merge(items: readonly Observation[], alongside?: () => void): boolean {
+    const next = new Map(this.#items);
+    for (const item of items.map(indexed)) {
+      const known = next.get(item.key);
+      if (known === undefined || newestFirst(item, known) < 0) next.set(item.key, item);
+    }
+    const removals = [...next.values()].filter(({ text }) => text === null).sort(newestFirst);
+    for (const { key } of removals.slice(maxRemovals)) next.delete(key);
+    const written = [...next.values()].filter((item) => this.#items.get(item.key) !== item);
+    const dropped = this.keys().filter((key) => !next.has(key));
+    const hasChanged = written.length + dropped.length > 0;
+    if (!hasChanged && alongside === undefined) return false;
+    this.#store.transaction(() => {
+      const put = this.#store.db.prepare("INSERT OR REPLACE INTO observation VALUES (?, ?, ?, ?, ?)");
+      for (const item of written) put.run(this.#cluster, item.key, item.stamp, item.text, checksumOf(item));
+      for (const key of dropped) this.#delete(key);
+      alongside?.();
+    });
+    this.#items = next;
+    this.#digests = undefined;
+    return hasChanged;
+  }
+
+  #delete(key: string): void {
+    this.#store.db.prepare("DELETE FROM observation WHERE cluster = ? AND key = ?").run(this.#cluster, key);
+  }
+}
+
+export function bucketOf(key: string): string {
+  return (crc32(key) % 256).toString(16);
+}
+
+function indexed(item: Observation): Indexed {
+  return { ...item, hash: hash("sha256", textOf(item)), bucket: bucketOf(item.key) };
+}
+
+function newestFirst(a: Indexed, b: Indexed): number {
+  return b.stamp - a.stamp || (a.hash > b.hash ? -1 : Number(a.hash < b.hash));
+}
+
+function digestOf(hashes: string[]): string {
+  return hash("sha256", hashes.sort().join());
+}
+
+function checksumOf(item: Observation): number {
+  return crc32(textOf(item));
+}
+
+function textOf({ key, stamp, text }: Observation): string {
+  return JSON.stringify([key, stamp, text]);
+}

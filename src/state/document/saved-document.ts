@@ -1,0 +1,59 @@
+import * as Automerge from "@automerge/automerge";
+import { z } from "zod";
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import type { ClusterId } from "../../ids/ids.ts";
+import type { LocalStore } from "../store/local-store.ts";
+import { DocumentStorage } from "./document-storage.ts";
+import { firstEpoch, initialHead } from "./initial-change.ts";
+import { type Observation, Observations, observationSchema } from "./observations.ts";
+
+/** A whole document, as a backup holds it. */
+export interface SavedDocument {
+  readonly epoch: number;
+  /** As Automerge saves it. */
+  readonly settings: Uint8Array;
+  readonly observations: readonly Observation[];
+}
+
+const envelope = z.object({
+  epoch: z.int().gt(firstEpoch),
+  settings: z.base64().transform((text) => Buffer.from(text, "base64")),
+  observations: z.array(observationSchema),
+});
+
+/** The first epoch is saved as Automerge's bytes alone, so that earlier versions can restore it. Later ones are JSON. */
+export function encodeDocument(saved: SavedDocument): Uint8Array {
+  if (saved.epoch === firstEpoch) return saved.settings;
+  return Buffer.from(JSON.stringify({ ...saved, settings: Buffer.from(saved.settings).toString("base64") }));
+}
+
+/** Stores a saved document where the cluster's document is opened next. Throws BACKUP_REFUSED. */
+export function putDocument(store: LocalStore, cluster: ClusterId, bytes: Uint8Array): void {
+  let saved: SavedDocument;
+  let doc: Automerge.Doc<unknown>;
+  try {
+    saved = decodeDocument(Buffer.from(bytes));
+    doc = Automerge.load(saved.settings);
+  } catch (error) {
+    throw new MicrocephError("BACKUP_REFUSED", "the cluster configuration in the backup cannot be read", {
+      cause: error,
+    });
+  }
+  const isOurs = Automerge.hasHeads(doc, [initialHead]);
+  Automerge.free(doc);
+  if (!isOurs) {
+    throw new MicrocephError(
+      "BACKUP_REFUSED",
+      "the cluster configuration in the backup has an incompatible format",
+    );
+  }
+  const { epoch, settings: snapshot, observations } = saved;
+  new Observations(store, cluster).merge(observations, () =>
+    new DocumentStorage(store, cluster).replace({ epoch, refetching: false, snapshot }),
+  );
+}
+
+function decodeDocument(bytes: Buffer): SavedDocument {
+  if (bytes.toString("latin1", 0, 1) === "{") return envelope.parse(JSON.parse(bytes.toString()));
+  return { epoch: firstEpoch, settings: bytes, observations: [] };
+}

@@ -1,0 +1,110 @@
+import { isDeepStrictEqual } from "node:util";
+import type { Edit } from "./automerge-map.ts";
+import type { EntrySource } from "./entries.ts";
+import type { KeyRules } from "./key-rules.ts";
+import { maxRemovals } from "./observations.ts";
+import {
+  currentVersions,
+  type Loss,
+  parseVersions,
+  type Resolution,
+  resolveVersions,
+  type Version,
+} from "./versions.ts";
+
+type Settings = ReadonlyMap<string, readonly Version[]>;
+
+/** The key of the time up to which removals have been forgotten, in milliseconds since the epoch. */
+const horizonKey = "forgotten";
+
+interface Resolved extends Resolution {
+  readonly stored: readonly unknown[];
+  readonly versions: readonly Version[];
+}
+
+/** Reads an Automerge document in which each value is a list of versions. */
+export class StoredVersions {
+  readonly #source: EntrySource;
+  readonly #rules: KeyRules;
+  readonly #resolved = new Map<string, Resolved>();
+
+  constructor(source: EntrySource, rules: KeyRules) {
+    this.#source = source;
+    this.#rules = rules;
+  }
+
+  /** The current versions of a key. */
+  of(key: string): readonly Version[] {
+    return this.#resolve(key).versions;
+  }
+
+  /** What readers get. A stored value that is not a list of versions appears as an object, which they report. */
+  valuesOf(key: string): readonly unknown[] {
+    const { stored, versions, texts } = this.#resolve(key);
+    return versions.length === 0 ? stored.map((value) => ({ value })) : texts;
+  }
+
+  lossesOf(key: string): readonly Loss[] {
+    return this.#resolve(key).losses;
+  }
+
+  all(): Settings {
+    const keys = new Set(this.#source.keys());
+    for (const key of this.#resolved.keys()) if (!keys.has(key)) this.#resolved.delete(key);
+    return new Map([...keys].flatMap((key) => (this.of(key).length > 0 ? [[key, this.of(key)]] : [])));
+  }
+
+  horizon(): number {
+    return horizonIn(this.#source);
+  }
+
+  #resolve(key: string): Resolved {
+    const stored = this.#source.values(key);
+    const known = this.#resolved.get(key);
+    if (known !== undefined && isDeepStrictEqual(known.stored, stored)) return known;
+    const versions = versionsIn(stored);
+    const resolved = { stored, versions, ...resolveVersions(versions, this.#rules.of(key)) };
+    if (stored.length > 0) this.#resolved.set(key, resolved);
+    return resolved;
+  }
+}
+
+/** The edits that fill a new epoch. With `forgets`, only the newest `maxRemovals` removed entries are remembered. */
+export function compacted(settings: Settings, horizon: number, forgets: boolean): Edit[] {
+  const removals = [...settings.values()].flatMap((versions) => removedAt(versions) ?? []);
+  const newest = forgets ? removals.sort((a, b) => b - a)[maxRemovals] : undefined;
+  const edits = [...settings].flatMap(([key, versions]) =>
+    isForgotten(versions, newest) ? [] : { key, value: JSON.stringify(versions) },
+  );
+  const forgotten = Math.max(horizon, newest ?? 0);
+  return forgotten === 0 ? edits : [...edits, { key: horizonKey, value: String(forgotten) }];
+}
+
+/** The edits that add this copy's versions to another epoch's document, where it lacks them. */
+export function carriedOver(settings: Settings, theirs: EntrySource): Edit[] {
+  const horizon = horizonIn(theirs) || undefined;
+  return [...settings].flatMap(([key, own]) => {
+    const known = versionsIn(theirs.values(key));
+    if (known.length === 0 && isForgotten(own, horizon)) return [];
+    const versions = currentVersions([...known, ...own]);
+    return isDeepStrictEqual(versions, known) ? [] : { key, value: JSON.stringify(versions) };
+  });
+}
+
+function versionsIn(stored: readonly unknown[]): Version[] {
+  return currentVersions(stored.flatMap((text) => (typeof text === "string" && parseVersions(text)) || []));
+}
+
+function horizonIn(source: EntrySource): number {
+  return Math.max(0, ...source.values(horizonKey).map((text) => Number(text) || 0));
+}
+
+/** When an entry was last removed; undefined if any version still has a value. */
+function removedAt(versions: readonly Version[]): number | undefined {
+  return versions.every(({ text }) => text === null) ? Math.max(...versions.map(({ at }) => at)) : undefined;
+}
+
+function isForgotten(versions: readonly Version[], horizon: number | undefined): boolean {
+  const at = removedAt(versions);
+  return at !== undefined && horizon !== undefined && at <= horizon;
+}

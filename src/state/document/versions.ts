@@ -1,0 +1,212 @@
+import { isDeepStrictEqual } from "node:util";
+import { z } from "zod";
+import type { Fields, MergeRule } from "./merge-rule.ts";
+
+// Each stored value says which earlier edits of its entry its writer had seen. Two copies of an entry can therefore be
+// merged without Automerge's history, and that is what allows the history to be discarded.
+
+/** Names one edit as `COUNTER@ACTOR`. An actor is one run of one daemon, and its counter only grows. */
+const editId = z.string().regex(/^\d{1,15}@[0-9a-f]{1,32}$/);
+
+const versionSchema = z.object({
+  id: editId,
+  /** For each actor, the counter of its last edit of this entry that the writer had seen. It includes `id`. */
+  seen: z.record(z.string(), z.int().min(1)),
+  /** The edit that created the entry; several if it was created concurrently, and none in a removal. */
+  created: z.array(editId),
+  /** The last edit of each field that has changed since the entry was created. */
+  edited: z.record(z.string(), editId),
+  /** The writer's clock, in milliseconds since the epoch. It only chooses among concurrent edits of one field. */
+  at: z.int().min(0).max(8e15),
+  /** The writer's PeerId; null for an edit from before the document had versions. */
+  by: z.string().nullable(),
+  /** Null in a removal. */
+  text: z.string().nullable(),
+});
+export type Version = z.output<typeof versionSchema>;
+export type Author = Pick<Version, "id" | "at" | "by">;
+
+/** How the texts under one key are merged. */
+export interface KeyRule {
+  readonly merge: MergeRule<unknown>;
+  /** Undefined if the text is not valid. */
+  parse(text: string): unknown;
+  format(value: unknown): string;
+  /** If set, concurrent values are not merged. Readers get all of them, the highest rank first. */
+  rank?(value: unknown): number;
+  /** True if every write states the entry afresh, so that a concurrent removal does not cancel it. */
+  readonly recreates?: boolean;
+}
+
+/** An edit that a concurrent edit has overruled. */
+export interface Loss {
+  readonly version: Version;
+  /** The fields that the merged value does not have as they were set; null if the entry was removed. */
+  readonly fields: Fields | null;
+}
+
+export interface Resolution {
+  /** What readers get: nothing for a removed entry, and several texts only under a rule with a rank. */
+  readonly texts: readonly string[];
+  readonly losses: readonly Loss[];
+}
+
+/** Undefined if the text is not a list of versions. */
+export function parseVersions(text: string): Version[] | undefined {
+  try {
+    return z.array(versionSchema).safeParse(JSON.parse(text)).data;
+  } catch {
+    return undefined;
+  }
+}
+
+/** The versions that no other one has replaced, in an order that is the same on every member. */
+export function currentVersions(versions: readonly Version[]): Version[] {
+  if (versions.length < 2) return [...versions];
+  const distinct = [...new Map(versions.toSorted(byId).map((one) => [one.id, one])).values()];
+  return distinct.filter((one) => !distinct.some((other) => other !== one && hasSeen(other, one.id)));
+}
+
+/** The version that replaces the current ones. */
+export function nextVersion(
+  current: readonly Version[],
+  text: string | null,
+  author: Author,
+  rule: KeyRule,
+): Version {
+  const [counter, actor] = partsOf(author.id);
+  const seen = { [actor]: counter };
+  for (const [other, last] of current.flatMap((one) => Object.entries(one.seen))) {
+    seen[other] = Math.max(last, seen[other] ?? 0);
+  }
+  const live = liveVersions(current);
+  const version = { ...author, seen, edited: {}, text };
+  if (text === null) return { ...version, created: [] };
+  if (live.length === 0 || rule.recreates) return { ...version, created: [author.id] };
+
+  const fieldsOf = (stored: string | null): Fields => {
+    const value = stored === null ? undefined : rule.parse(stored);
+    return value === undefined ? {} : rule.merge.split(value);
+  };
+  const fields = fieldsOf(text);
+  const before = new Map(live.map((one) => [one, fieldsOf(one.text)]));
+  const edited: Record<string, string> = {};
+  for (const name of fieldNames(live, [fields, ...before.values()])) {
+    const writers = lastWriters(name, live);
+    const isKept = writers.every((one) => isDeepStrictEqual(before.get(one)?.[name], fields[name]));
+    const edits = new Set(writers.map((one) => one.edited[name]));
+    const [edit] = isKept && edits.size === 1 ? edits : [author.id];
+    if (edit !== undefined) edited[name] = edit;
+  }
+  return { ...version, edited, created: [...new Set(live.flatMap(({ created }) => created))].sort() };
+}
+
+/** Merges the current versions of an entry. The result is the same on every member. */
+export function resolveVersions(current: readonly Version[], rule: KeyRule): Resolution {
+  const live = liveVersions(current).sort((a, b) => b.at - a.at || byId(a, b));
+  const removed = current.flatMap((version) =>
+    version.text === null || live.includes(version) ? [] : [{ version, fields: null }],
+  );
+  const valid = (live.length < 2 ? [] : live).flatMap((version) => {
+    const value = rule.parse(version.text ?? "");
+    return value === undefined ? [] : [{ version, value, fields: rule.merge.split(value) }];
+  });
+  if (valid.length < 2) {
+    const text = (valid[0]?.version ?? live[0])?.text;
+    return { texts: text == null ? [] : [text], losses: removed };
+  }
+  const { texts, losses } = rule.rank ? ranked(valid, rule.rank) : merged(valid, rule);
+  return { texts, losses: [...removed, ...losses] };
+}
+
+interface Parsed {
+  readonly version: Version;
+  readonly value: unknown;
+  readonly fields: Fields;
+}
+
+function ranked(latestFirst: readonly Parsed[], rank: (value: unknown) => number): Resolution {
+  const highest = Math.max(...latestFirst.map(({ value }) => rank(value)));
+  const sorted = latestFirst.toSorted((a, b) => rank(b.value) - rank(a.value));
+  return {
+    texts: [...new Set(sorted.map(({ version }) => version.text ?? ""))],
+    losses: sorted.flatMap(({ version, value, fields }) =>
+      rank(value) < highest ? { version, fields } : [],
+    ),
+  };
+}
+
+function merged(latestFirst: readonly Parsed[], rule: KeyRule): Resolution {
+  const versions = latestFirst.map(({ version }) => version);
+  const names = fieldNames(
+    versions,
+    latestFirst.map(({ fields }) => fields),
+  );
+  const writers = new Map(names.map((name) => [name, lastWriters(name, versions)]));
+  const isWriter = (name: string, version: Version): boolean => writers.get(name)?.includes(version) === true;
+  const edits = latestFirst.map((edit) => ({
+    ...edit,
+    changed: names.filter(
+      (name) =>
+        isWriter(name, edit.version) && versions.some((other) => !knowsField(other, name, edit.version)),
+    ),
+  }));
+  const latest = names
+    .map((name) => [name, edits.find(({ version }) => isWriter(name, version))?.fields[name]] as const)
+    .filter(([, part]) => part !== undefined);
+  const joined = rule.merge.join(Object.fromEntries(latest));
+  // Two edits can be valid alone and invalid together. The latest one then applies, with the same restrictions.
+  const text =
+    [joined, edits[0]?.value]
+      .map((value) => rule.format(rule.merge.restrict?.(value, edits) ?? value))
+      .find((candidate) => rule.parse(candidate) !== undefined) ?? rule.format(edits[0]?.value);
+  const result = rule.merge.split(rule.parse(text));
+  const losses = edits.flatMap(({ version, fields, changed }) => {
+    const lost = changed.filter((name) => !isDeepStrictEqual(fields[name], result[name]));
+    return lost.length === 0
+      ? []
+      : { version, fields: Object.fromEntries(lost.map((name) => [name, fields[name]])) };
+  });
+  return { texts: [text], losses };
+}
+
+/** Omits removals, and the edits of an entry whose creation another writer had seen and has undone. */
+function liveVersions(current: readonly Version[]): Version[] {
+  const isUndone = (creation: string): boolean =>
+    current.some((other) => hasSeen(other, creation) && !other.created.includes(creation));
+  return current.filter(({ text, created }) => text !== null && !created.some(isUndone));
+}
+
+/** The versions whose value of a field no other version has knowingly replaced. */
+function lastWriters(name: string, versions: readonly Version[]): Version[] {
+  const last = versions.filter(
+    (one) => !versions.some((other) => knowsField(other, name, one) && !knowsField(one, name, other)),
+  );
+  return last.length > 0 ? last : [...versions];
+}
+
+/** Whether the writer of `reader` had seen the edit from which `source` has its value of a field. */
+function knowsField(reader: Version, name: string, source: Version): boolean {
+  const edit = source.edited[name];
+  return (edit === undefined ? source.created : [edit]).some((id) => hasSeen(reader, id));
+}
+
+function fieldNames(versions: readonly Version[], values: readonly Fields[]): string[] {
+  return [...new Set([...values, ...versions.map(({ edited }) => edited)].flatMap(Object.keys))].sort();
+}
+
+function hasSeen({ seen }: Version, id: string): boolean {
+  const [counter, actor] = partsOf(id);
+  return (seen[actor] ?? 0) >= counter;
+}
+
+function partsOf(id: string): [counter: number, actor: string] {
+  const [counter, actor = ""] = id.split("@");
+  return [Number(counter), actor];
+}
+
+/** Two versions of the product may convert the same old edit differently, so equal IDs need an order too. */
+function byId(a: Version, b: Version): number {
+  const [left, right] = a.id === b.id ? [JSON.stringify(a), JSON.stringify(b)] : [a.id, b.id];
+  return left < right ? -1 : Number(left > right);
+}

@@ -1,0 +1,291 @@
+// Concurrent edits of every kind of entry, on real documents. The expectations use what the features make of a value,
+// and not the merge rules' own idea of fields. DOCUMENT_SEED and DOCUMENT_RUNS vary the search.
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import * as fc from "fast-check";
+import { expect, test } from "vitest";
+import { features } from "../../../../src/features/features.ts";
+import { alignExports } from "../../../../src/features/shares/share-exports.ts";
+import { entriesOf } from "../../../../src/node/feature.ts";
+import { exportKey, shareKey } from "../../../support/entry-keys.ts";
+import { sampleShare } from "../../features/shares/samples.ts";
+import { convert, peer, synchronise, type TestNode, TestNodes } from "./fixture.ts";
+import { type Sample, sampleExport, samples } from "./merge-samples.ts";
+
+const entries = entriesOf(features);
+
+async function withMembers(count: number, run: (members: TestNode[]) => Promise<void>): Promise<void> {
+  const nodes = new TestNodes();
+  let clock = Date.parse("2026-01-01T00:00:00Z");
+  const members = Array.from({ length: count }, () => nodes.add({ entries, now: () => (clock += 1000) }));
+  for (const { store } of members) store.db.exec("PRAGMA synchronous = OFF");
+  try {
+    await run(members);
+  } finally {
+    nodes.remove();
+  }
+}
+
+test("every kind of entry has a sample here, unless it is an observation", () => {
+  const unsampled = entries.filter((kind) => !samples.some(({ key }) => kind.idIn(key) !== null));
+  expect(unsampled.filter(({ spec }) => spec.merge !== "observed").map(({ spec }) => spec.key)).toEqual([]);
+});
+
+test("features write only through kinds that they have registered", async () => {
+  const root = join(import.meta.dirname, "../../../../src");
+  const files = readdirSync(root, { recursive: true, encoding: "utf8" }).filter((file) =>
+    file.endsWith(".ts"),
+  );
+  const withText = (text: string) =>
+    files.filter((file) => readFileSync(join(root, file), "utf8").includes(text));
+  expect(withText(".setService(")).toEqual(["state/document/entry-kind.ts"]);
+  for (const file of withText("= new EntryKind")) {
+    const declared = readFileSync(join(root, file), "utf8").split("= new EntryKind").length - 1;
+    const exported = Object.values(await import(join(root, file))).filter((one) =>
+      entries.includes(one as never),
+    );
+    expect(exported, file).toHaveLength(declared);
+  }
+});
+
+/** What one isolated member does to one entry. */
+const plan = fc.record({
+  edits: fc.array(fc.tuple(fc.nat(), fc.nat()), { maxLength: 3 }),
+  removes: fc.integer({ min: 0, max: 7 }).map((n) => n === 7),
+});
+const story = fc.record({
+  plans: fc.array(fc.tuple(plan, plan, plan), { minLength: samples.length, maxLength: samples.length }),
+  /** With `during`, the members edit in the first epoch, and only the first of them converts its copy. */
+  conversion: fc.constantFrom("before", "during"),
+  compactions: fc.tuple(fc.nat(2), fc.nat(2), fc.nat(2)),
+  order: fc.shuffledSubarray([0, 1, 2], { minLength: 3 }),
+});
+
+interface Outcome {
+  readonly value: unknown;
+  /** The names of the aspects that the member has changed. */
+  readonly changed: ReadonlySet<string>;
+  readonly removes: boolean;
+}
+
+function edit(
+  { document }: TestNode,
+  sample: Sample,
+  { edits, removes }: { edits: number[][]; removes: boolean },
+): Outcome {
+  const aspects = Object.entries(sample.aspects);
+  const changed = new Set<string>();
+  let value = sample.value;
+  for (const [which = 0, choice = 0] of edits) {
+    const [name, aspect] = aspects[which % aspects.length] as (typeof aspects)[number];
+    const next = aspect.set(value, aspect.choices[choice % aspect.choices.length]);
+    if (!isDeepStrictEqual(aspect.get(next), aspect.get(value))) changed.add(name);
+    value = next;
+    document.setService(sample.key, value as never);
+  }
+  if (removes) document.setService(sample.key, null);
+  return { value, changed, removes };
+}
+
+function check(
+  sample: Sample,
+  outcomes: readonly Outcome[],
+  merged: unknown,
+  lostBy: (member: number) => boolean,
+): void {
+  if (outcomes.some(({ removes }) => removes)) {
+    expect(merged, `${sample.key} was revived`).toBeUndefined();
+    for (const [member, { changed, removes }] of outcomes.entries()) {
+      if (changed.size > 0 && !removes)
+        expect(lostBy(member), `${sample.key}: a lost edit is hidden`).toBe(true);
+    }
+    return;
+  }
+  for (const [name, aspect] of Object.entries(sample.aspects)) {
+    const what = `${name} of ${sample.key}`;
+    const editors = outcomes.filter(({ changed }) => changed.has(name));
+    const isOverruled = outcomes.some(({ changed }) => aspect.yieldsTo?.some((other) => changed.has(other)));
+    const [only = { value: sample.value }] = editors;
+    if (editors.length <= 1 && !isOverruled) expect(aspect.get(merged), what).toEqual(aspect.get(only.value));
+    for (const editor of editors) {
+      const widened = aspect.allows?.(merged).filter((one) => !aspect.allows?.(editor.value).includes(one));
+      expect(widened ?? [], `${what} was widened`).toEqual([]);
+      if (!isDeepStrictEqual(aspect.get(merged), aspect.get(editor.value)))
+        expect(lostBy(outcomes.indexOf(editor)), `${what}: a lost edit is hidden`).toBe(true);
+    }
+  }
+}
+
+test("concurrent edits converge, never revive or widen, and are either in effect or reported", async () => {
+  const property = fc.asyncProperty(story, ({ plans, conversion, compactions, order }) =>
+    withMembers(3, async (members) => {
+      const [first, ...others] = members as [TestNode, TestNode, TestNode];
+      if (conversion === "before") await convert(first);
+      for (const { key, value } of samples) first.document.setService(key, value as never);
+      for (const other of others) await synchronise(first, other);
+      const outcomes = samples.map((sample, n) =>
+        members.map((member, m) => edit(member, sample, plans[n]?.[m] as never)),
+      );
+      await convert(first);
+      for (const [m, { document }] of members.entries()) {
+        for (let n = document.replica.hasVersions ? (compactions[m] ?? 0) : 0; n > 0; n -= 1)
+          document.replica.compact();
+      }
+      const [x, y, z] = order.map((m) => members[m]) as [TestNode, TestNode, TestNode];
+      // Two copies in the first epoch would be merged by that epoch's rules.
+      for (const other of others) await synchronise(first, other);
+      for (const [a, b] of [
+        [x, y],
+        [y, z],
+        [x, y],
+      ] as const)
+        await synchronise(a, b);
+
+      const { services } = x.document.view();
+      for (const { document } of members)
+        expect([document.view().services, document.problems()]).toEqual([services, []]);
+      const losses = x.document.replica.losses();
+      for (const [n, sample] of samples.entries()) {
+        const lostBy = (member: number) =>
+          losses.some(
+            ({ key, version }) =>
+              key === `service/${sample.key}` &&
+              version.text === JSON.stringify(outcomes[n]?.[member]?.value),
+          );
+        check(sample, outcomes[n] ?? [], services[sample.key], lostBy);
+      }
+    }),
+  );
+  const { DOCUMENT_SEED = 75, DOCUMENT_RUNS = 20 } = process.env;
+  await fc.assert(property, {
+    seed: Number(DOCUMENT_SEED),
+    numRuns: Number(DOCUMENT_RUNS),
+    endOnFailure: true,
+  });
+}, 600_000);
+
+/** Runs the two edits on two isolated members, and returns one of the members after the merge. */
+function concurrently(
+  setUp: Edit,
+  left: Edit,
+  right: Edit,
+  verify: (member: TestNode) => void,
+): Promise<void> {
+  return withMembers(2, async (members) => {
+    const [a, b] = members as [TestNode, TestNode];
+    await convert(a);
+    setUp(a.document);
+    await synchronise(a, b);
+    left(a.document);
+    right(b.document);
+    await synchronise(a, b);
+    verify(a);
+  });
+}
+type Edit = (document: TestNode["document"]) => void;
+const photos =
+  (changes: Parameters<typeof sampleShare>[0] | null): Edit =>
+  (document) =>
+    document.setService(shareKey("photos"), changes ? (sampleShare(changes) as never) : null);
+
+test("client lists without a common client admit nobody", () =>
+  concurrently(
+    photos({}),
+    photos({ clients: ["10.0.0.1"] }),
+    photos({ clients: ["10.0.0.2"] }),
+    ({ document }) => {
+      expect(document.view().services[shareKey("photos")]).toMatchObject({ clients: ["100::1"] });
+      expect(document.lostEdits().map(({ text }) => text)).toEqual(
+        Array(2).fill(expect.stringMatching(/the share photos, .* SMB clients = \["10\.0\.0\.[12]"\]/)),
+      );
+    },
+  ));
+
+test("a share that is opened to all users stays closed to a user who was removed meanwhile", () =>
+  concurrently(
+    photos({ users: ["alice", "bob"] }),
+    photos({ users: ["alice"] }),
+    photos({ users: ["alice", "bob"], allUsers: true }),
+    ({ document }) =>
+      expect(document.view().services[shareKey("photos")]).toMatchObject({
+        allUsers: false,
+        users: ["alice"],
+      }),
+  ));
+
+test.each([
+  ["removed", null, undefined],
+  ["narrowed", { clients: ["10.0.0.1"] }, ["10.0.0.1"]],
+])("an export that is created while its share is %s follows the share", (_, change, clients) =>
+  concurrently(
+    photos({}),
+    photos(change),
+    (document) => {
+      photos({ nfs: true })(document);
+      const { fs, path } = sampleShare();
+      document.setService(exportKey("/photos"), {
+        ...sampleExport,
+        pseudo: "/photos",
+        fs,
+        path,
+        clients: [],
+        ofShare: true,
+      });
+    },
+    ({ document }) => {
+      alignExports({ document });
+      expect((document.view().services[exportKey("/photos")] as { clients?: unknown })?.clients).toEqual(
+        clients,
+      );
+    },
+  ),
+);
+
+test("a denial survives a concurrent approval and a concurrent withdrawal", async () => {
+  const approve: Edit = (document) => document.approve(peer(9));
+  for (const other of [approve, (document) => document.forgetApproval(peer(9))] satisfies Edit[]) {
+    await concurrently(
+      approve,
+      (document) => document.deny(peer(9)),
+      other,
+      ({ document }) => {
+        expect(document.view().approvals[peer(9)]?.verdict).toBe("deny");
+        expect(document.lostEdits()).toHaveLength(other === approve ? 1 : 0);
+      },
+    );
+  }
+});
+
+test("the stricter admission mode and the safer removal win", () => {
+  const uuid = "11111111-1111-4111-8111-111111111111";
+  const request =
+    (admission: "auto" | "closed", mode: "drain" | "now"): Edit =>
+    (document) => {
+      document.setAdmission(admission, null);
+      document.setRemoval(uuid, { osd: 1, mode });
+    };
+  return concurrently(
+    () => undefined,
+    request("closed", "drain"),
+    request("auto", "now"),
+    ({ document }) => {
+      expect(document.view()).toMatchObject({
+        admission: { mode: "closed" },
+        removals: { [uuid]: { mode: "drain" } },
+      });
+      expect(document.lostEdits()).toHaveLength(2);
+    },
+  );
+});
+
+test("a deleted token stays deleted although it was used meanwhile", () => {
+  const id = "0123456789abcdef";
+  const token = { name: "n9", hash: "0".repeat(64), expiresAt: "2027-01-01T00:00:00Z", used: null };
+  return concurrently(
+    (document) => document.setToken(id, token),
+    (document) => document.setToken(id, null),
+    (document) => document.setToken(id, { ...token, used: { peer: peer(9), at: token.expiresAt } }),
+    ({ document }) => expect([document.view().tokens, document.lostEdits()]).toEqual([{}, []]),
+  );
+});
