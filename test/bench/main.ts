@@ -13,6 +13,7 @@ const benches: Readonly<Record<string, () => Promise<{ readonly bench: Bench }>>
   backup: () => import("./backup.ts"),
   bootstrap: () => import("./bootstrap.ts"),
   cli: () => import("./cli.ts"),
+  decade: () => import("./decade.ts"),
   discovery: () => import("./discovery.ts"),
   disks: () => import("./disks.ts"),
   erasure: () => import("./erasure.ts"),
