@@ -11,6 +11,7 @@ import type { Logger } from "pino";
 import { messageOf } from "../../errors/microceph-error.ts";
 import { type ClusterId, isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
+import { GossipRepair } from "./gossip-repair.ts";
 import type { Libp2pComponents } from "./tcp-door.ts";
 import { type Topic, topicName, topics } from "./topics.ts";
 
@@ -18,8 +19,6 @@ import { type Topic, topicName, topics } from "./topics.ts";
 const maxFrameBytes = 64 * 1024;
 /** Longest message, in bytes of its JSON: a frame may carry several. */
 export const maxGossipBytes = 16 * 1024;
-/** A connected peer may take so many ticks until its subscriptions are here. */
-const settlingTicks = 3;
 
 export type GossipListener = (from: PeerId, body: Json) => void;
 
@@ -59,10 +58,9 @@ export class Gossip {
   readonly #cluster: ClusterId;
   readonly #deps: GossipDeps;
   readonly #listeners = new Map<string, Set<GossipListener>>();
-  readonly #missing = new Map<PeerId, number>();
   readonly #counters = { sent: 0, heard: 0, dropped: 0 };
   #pubsub: GossipSub | undefined;
-  #components: Libp2pComponents | undefined;
+  #repair: GossipRepair | undefined;
 
   constructor(options: { cluster: ClusterId }, deps: GossipDeps) {
     this.#cluster = options.cluster;
@@ -71,8 +69,18 @@ export class Gossip {
 
   /** Goes into libp2p's `services`. */
   readonly factory = (components: Libp2pComponents): GossipSub => {
-    this.#components = components;
     this.#pubsub = gossipsub(gossipOptions(this.#cluster))(components);
+    const { protocols } = this.#pubsub;
+    this.#repair = new GossipRepair({
+      protocols,
+      topologies: () =>
+        new Set(protocols.flatMap((protocol) => components.registrar.getTopologies(protocol))),
+      onReset: ({ remotePeer }) =>
+        this.#deps.log.debug(
+          { peer: remotePeer.toString() },
+          "re-establishing the gossip streams with a member",
+        ),
+    });
     return this.#pubsub;
   };
 
@@ -119,29 +127,11 @@ export class Gossip {
     }
   }
 
-  /**
-   * gossipsub drops a peer when one of two connections to it closes, or its stream fails, and takes it up again
-   * only after a new connection: so peers that stay without subscriptions are handed to it again.
-   */
+  /** Call at each heartbeat. Repairs gossip on the connections on which it is broken in either direction. */
   mend(links: readonly { peer: PeerId; connection: Connection }[]): void {
-    const pubsub = this.#requirePubsub();
-    const heard = new Set(pubsub.getSubscribers(topicName(this.#cluster, "heads")).map(String));
-    const connected = new Set(links.map(({ peer }) => peer));
-    for (const peer of this.#missing.keys()) {
-      if (heard.has(peer) || !connected.has(peer)) this.#missing.delete(peer);
-    }
-    for (const { peer, connection } of links) {
-      if (heard.has(peer)) continue;
-      const ticks = (this.#missing.get(peer) ?? 0) + 1;
-      this.#missing.set(peer, ticks % settlingTicks);
-      if (ticks < settlingTicks) continue;
-      this.#deps.log.debug({ peer }, "re-establishing the gossip stream with a member");
-      for (const protocol of pubsub.protocols) {
-        for (const topology of this.#components?.registrar.getTopologies(protocol) ?? []) {
-          void topology.onConnect?.(connection.remotePeer, connection);
-        }
-      }
-    }
+    const subscribers = this.#requirePubsub().getSubscribers(topicName(this.#cluster, "heads"));
+    const subscribed = new Set(subscribers.map(String));
+    for (const { peer, connection } of links) this.#repair?.check(connection, subscribed.has(peer));
   }
 
   #judge(message: Message): TopicValidatorResult {

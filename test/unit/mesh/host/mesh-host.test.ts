@@ -6,10 +6,11 @@ import { yamux } from "@libp2p/yamux";
 import { multiaddr } from "@multiformats/multiaddr";
 import { createLibp2p } from "libp2p";
 import { pino } from "pino";
-import { afterEach, describe, expect, it, vi } from "vitest";
+import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import type { PeerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
+import { Gossip } from "../../../../src/mesh/host/gossip.ts";
 import { MeshHost } from "../../../../src/mesh/host/mesh-host.ts";
 import { generateIdentity } from "../../../../src/mesh/identity/node-identity.ts";
 import { FreezingProxy } from "../support/freezing-proxy.ts";
@@ -350,6 +351,40 @@ describe("hints", () => {
     await new Promise((resolve) => setTimeout(resolve, 300));
     expect(heard).not.toContain(`${a.self} from ${c.self}`);
   });
+
+  it.each(["both sides", "the dialling side", "the listening side"])(
+    "flow both ways after a new connection has opened before the old one closed, if repaired by %s",
+    async (repairer) => {
+      const { a, b, proxy } = await linkedByProxy();
+      onTestFinished(() => proxy.stop());
+      const flowBothWays = async (body: string): Promise<void> => {
+        const hearers = new Set<MeshHost>();
+        for (const mesh of [a, b]) mesh.subscribe("seats", (_, heard) => heard === body && hearers.add(mesh));
+        await vi.waitFor(async () => {
+          await Promise.all([a.publish("seats", body), b.publish("seats", body)]);
+          expect([hearers.has(a), hearers.has(b)]).toEqual([true, true]);
+        }, untilGossipWorks);
+      };
+      await flowBothWays("before");
+
+      // An older member cannot be relied on for any part of the repair.
+      const passive = { "the dialling side": b, "the listening side": a }[repairer];
+      const { mend } = Gossip.prototype;
+      const spy = vi.spyOn(Gossip.prototype, "mend").mockImplementation(function (this: Gossip, links) {
+        if (passive === undefined || links[0]?.peer === passive.self) mend.call(this, links);
+      });
+      onTestFinished(() => spy.mockRestore());
+
+      // The first member gives the connection up and dials another address. The second member does not notice yet.
+      proxy.freeze();
+      a.setMembers(new Map());
+      await isUp(a, b.self, false);
+      a.setMembers(new Map([[b.self, contactOf(b)]]));
+      await isUp(a, b.self);
+      await vi.waitFor(() => expect(b.connectionCount(a.self)).toBe(1), untilGossipWorks);
+      await flowBothWays("after");
+    },
+  );
 
   it("do not fail when nobody is there", async () => {
     const [a] = await pair();
