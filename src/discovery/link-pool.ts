@@ -1,8 +1,9 @@
 import type { Logger } from "pino";
 import type { Message } from "./core/message.ts";
 import type { Sender } from "./core/responder.ts";
+import { GroupMembership, type JoinedGroups, readJoinedGroups } from "./group-membership.ts";
 import type { InterfaceLink } from "./interfaces.ts";
-import type { LinkCounters, LinkSocketDeps, LinkTransport } from "./link-socket.ts";
+import { type LinkCounters, type LinkSocketDeps, type LinkTransport, mdnsGroups } from "./link-socket.ts";
 
 /** Milliseconds after which a link that could not send is tried again; doubles up to the longest. */
 const firstRetryMs = 2_000;
@@ -36,6 +37,8 @@ interface Entry {
   link: InterfaceLink;
   /** Null if the system refused even to make a socket. */
   transport: LinkTransport | null;
+  /** Set once the socket is bound. */
+  membership?: GroupMembership;
   state: "up" | "failed";
   error: string | null;
   /** Milliseconds at which to try again; null while all is well. */
@@ -84,10 +87,11 @@ export class LinkPool {
       this.#close(entry);
       this.#hooks.onDown(id);
     }
-    for (const link of links) this.#reconcileOne(link);
+    const groups = readJoinedGroups();
+    for (const link of links) this.#reconcileOne(link, groups);
   }
 
-  #reconcileOne(link: InterfaceLink): void {
+  #reconcileOne(link: InterfaceLink, groups: JoinedGroups | null): void {
     const entry = this.#entries.get(link.id);
     if (entry === undefined) {
       this.#start(link, { retryMs: firstRetryMs, faultAt: Number.NEGATIVE_INFINITY });
@@ -96,7 +100,8 @@ export class LinkPool {
     }
     const isDue = entry.retryAt !== null && this.#now() >= entry.retryAt;
     const changed = JSON.stringify(entry.link) !== JSON.stringify(link);
-    const isNewSocket = link.socketKey !== entry.link.socketKey || (isDue && entry.state === "failed");
+    const isNewSocket =
+      link.socketKey !== entry.link.socketKey || isDead(entry, groups) || (isDue && entry.state === "failed");
     if (isNewSocket) {
       this.#close(entry);
       this.#start(link, entry);
@@ -126,8 +131,11 @@ export class LinkPool {
     try {
       entry.transport = this.#open(link, {
         onMessage: (message, from) => this.#hooks.onMessage(link.id, message, from),
-        onSendError: (error) => this.#fault(entry, error, "up"),
+        onSendError: (error) => this.#fault(entry, error, isInterfaceGone(error) ? "failed" : "up"),
         onFailed: (error) => this.#fault(entry, error, "failed"),
+      });
+      void entry.transport.ready.then(() => {
+        entry.membership = new GroupMembership(link.interface, mdnsGroups[link.family], readJoinedGroups());
       });
     } catch (error) {
       this.#fault(entry, error instanceof Error ? error : new Error(String(error)), "failed");
@@ -185,13 +193,23 @@ export class LinkPool {
   }
 
   report(): LinkReport[] {
-    return [...this.#entries.values()].map(({ link, transport, state, error }) => ({
-      link: link.id,
-      interface: link.interface,
-      family: link.family,
-      state,
-      error,
-      ...(transport?.counters ?? noPackets),
-    }));
+    const groups = readJoinedGroups();
+    return [...this.#entries.values()].map((entry) => {
+      const { link, transport } = entry;
+      const { state, error } = isDead(entry, groups)
+        ? ({ state: "failed", error: "ENODEV" } as const)
+        : entry;
+      const counters = transport?.counters ?? noPackets;
+      return { link: link.id, interface: link.interface, family: link.family, state, error, ...counters };
+    });
   }
+}
+
+/** Whether a socket that has had no error belongs to an interface that was removed or recreated. */
+function isDead({ state, membership }: Entry, groups: JoinedGroups | null): boolean {
+  return state === "up" && membership?.isLost(groups) === true;
+}
+
+function isInterfaceGone(error: NodeJS.ErrnoException): boolean {
+  return error.code === "ENODEV" || error.code === "ENXIO";
 }

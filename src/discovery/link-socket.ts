@@ -21,6 +21,7 @@ import { toWire } from "./wire-format.ts";
  * router passes this group on (RFC 5771 section 4).
  */
 const group4 = "224.0.0.251";
+export const mdnsGroups = { 4: group4, 6: "ff02::fb" } as const;
 
 /** Packets on one link since its socket was made. */
 export interface LinkCounters {
@@ -94,7 +95,7 @@ export class LinkSocket implements LinkTransport {
     this.#mdns = mdns(
       link.family === 4
         ? { socket, type: "udp4", interface: link.own[0]?.address, bind: group4 }
-        : { socket, type: "udp6", ip: "ff02::fb", interface: `::%${link.interface}`, bind: "::" },
+        : { socket, type: "udp6", ip: mdnsGroups[6], interface: `::%${link.interface}`, bind: "::" },
     );
     this.ready = new Promise((resolve) => {
       this.#mdns.on("ready", resolve);

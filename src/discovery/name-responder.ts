@@ -21,7 +21,7 @@ export interface NameResponderOptions {
 
 export interface NameResponderDeps {
   readonly log: Logger;
-  /** Called when `claimed` has changed. */
+  /** Called when `claimed` has changed, and when a link has been restarted after a fault. */
   readonly onChange: () => void;
 }
 
@@ -49,7 +49,10 @@ export class NameResponder {
       hooks: {
         onUp: ({ id }) => this.#core.addLink(id, now()),
         onDown: (id) => this.#core.removeLink(id),
-        onRetry: (id) => this.#core.restartLink(id, now()),
+        onRetry: (id) => {
+          this.#core.restartLink(id, now());
+          deps.onChange();
+        },
         onMessage: (id, message, from) => {
           this.#core.receive(id, message, from, now());
           this.#step();

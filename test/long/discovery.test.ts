@@ -162,6 +162,26 @@ describe.skipIf(obstacle !== undefined)(
       await renumber("a", "10.98.0.77/24", "10.98.0.1/24");
     });
 
+    it.each([
+      ["IPv4", "10.98.0.8/24", "10.98.0.4"],
+      ["IPv6", "fd98::8/64", "fd98::4"],
+    ])("reopens its socket when an %s-only bridge is recreated unchanged", async (family, address, other) => {
+      const node = `h${family}`;
+      await network.node(node, { eth0: { bridge: "left", addresses: [] } });
+      await network.hostBridge(node, address);
+      const h = await runner(node, { announcement: announcement("h") });
+      await h.established();
+      await network.recreateHostBridge(node, address, h);
+      const d = await runner("d", { announcement: announcement("d") });
+      await h.sees(({ addresses }) => addresses.includes(other));
+      await d.sees(({ instance }) => instance === "h abcdef");
+      expect((await h.report()).interfaces).toMatchObject([
+        { link: `br0/${family}`, state: "up", error: null },
+      ]);
+      await network.ip(node, "link", "del", "br0");
+      expect((await h.report()).interfaces.filter(({ state }) => state === "up")).toEqual([]);
+    });
+
     it("hears a host on the wire whose subnet is none of its own, and is heard", async () => {
       await network.node("g", { eth0: { bridge: "left", addresses: ["10.99.0.7/32"] } });
       // IPv6 would make up for it.

@@ -11,7 +11,7 @@ import {
 import { browsedServices, lanClient } from "../lab/support/lan-client.ts";
 
 const runnerFile = resolve(import.meta.dirname, "../lab/fixtures/name-runner.ts");
-const ip = { a: "10.98.0.1", b: "10.98.0.2", client: "10.98.0.9", outsider: "10.98.1.9" };
+const ip = { a: "10.98.0.1", b: "10.98.0.2", c: "10.98.0.3", client: "10.98.0.9", outsider: "10.98.1.9" };
 const smb = (address: string): SharedService => ({ type: "_smb._tcp", address, port: 445 });
 
 describe.skipIf(discoveryObstacle() !== undefined)("the cluster's name on the wire", () => {
@@ -22,7 +22,7 @@ describe.skipIf(discoveryObstacle() !== undefined)("the cluster's name on the wi
 
   const publish = (member: LineProcess, name: SharedName): boolean =>
     member.child.stdin.write(`${JSON.stringify(name)}\n`);
-  function announce(node: "a" | "b", name: SharedName): LineProcess {
+  function announce(node: "a" | "b" | "c", name: SharedName): LineProcess {
     const member = network.start(network.name(node), [process.execPath, runnerFile, ip[node]]);
     running.push(member);
     publish(member, name);
@@ -109,6 +109,19 @@ describe.skipIf(discoveryObstacle() !== undefined)("the cluster's name on the wi
     expect(await claimed(announce("a", nameAt(host, "10.98.0.100")))).toBe(`${host}-2`);
     expect(await resolved(`${host}-2.local`)).toBe("10.98.0.100");
     expect([...client.daemon.lines, ...neighbour.daemon.lines].join("\n")).not.toMatch(/conflict/i);
+  });
+
+  it("answers resolvers and Windows again after its bridge has been recreated unchanged", async () => {
+    await network.node("c", { eth0: { bridge: "public", addresses: [] } });
+    await network.hostBridge("c", `${ip.c}/24`);
+    const member = announce("c", nameAt("bridged", ip.c));
+    const answers = async (): Promise<void> => {
+      await soon(() => ask("client", "resolve", "bridged.local", "A")).toMatchObject([{ from: ip.c }]);
+      await soon(() => ask("client", "windows")).toMatchObject([{ from: ip.c }]);
+    };
+    await answers();
+    await network.recreateHostBridge("c", `${ip.c}/24`, member);
+    await answers();
   });
 
   it("gives two clusters that start together different names", async () => {

@@ -6,6 +6,7 @@ import { networkInterfaces } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Logger } from "pino";
 import { type InterfaceAddress, isOnLink } from "../core/addresses.ts";
+import { GroupMembership, readJoinedGroups } from "../group-membership.ts";
 import { linksOf } from "../interfaces.ts";
 import { RateLimit } from "../packet-gate.ts";
 import { WsdDevice } from "./device.ts";
@@ -37,6 +38,7 @@ export class WsdResponder {
   readonly #server: Server;
   readonly #device: WsdDevice;
   readonly #subnets: readonly InterfaceAddress[];
+  readonly #membership: GroupMembership;
   readonly #log: Logger;
   readonly #rate = new RateLimit(packetLimits);
   readonly #stopping = new AbortController();
@@ -78,7 +80,9 @@ export class WsdResponder {
     this.#server = server;
     this.#log = log;
     const links = linksOf(networkInterfaces());
-    this.#subnets = links.find(({ own }) => own.some(({ address }) => address === ownAddress))?.own ?? [];
+    const link = links.find(({ own }) => own.some(({ address }) => address === ownAddress));
+    this.#subnets = link?.own ?? [];
+    this.#membership = new GroupMembership(link?.interface ?? "", group.address, readJoinedGroups());
     const origin = `http://${ownAddress}:${(server.address() as AddressInfo).port}`;
     this.#device = new WsdDevice({ owner, label, origin, startedAt: Math.floor(Date.now() / 1000) });
     socket.on("error", (error) => this.#failed(error));
@@ -89,6 +93,11 @@ export class WsdResponder {
     });
     server.on("request", (request, response) => this.#serveMetadata(request, response));
     this.#sendAfter(Math.random() * maxDelayMs, () => this.#device.hello(), group);
+  }
+
+  /** Whether the interface was removed or recreated, so that only a new responder can receive requests. */
+  get isDead(): boolean {
+    return this.#membership.isLost(readJoinedGroups());
   }
 
   /** Says goodbye, and closes the ports. */

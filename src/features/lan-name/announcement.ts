@@ -19,7 +19,7 @@ export class RunningAnnouncement {
   #wsd: { readonly responder: WsdResponder; readonly label: string } | null = null;
   #wsdError: string | null = null;
 
-  /** @param deps `onChange` asks for a call of `update`, because the name was claimed or lost. */
+  /** @param deps `onChange` asks for a call of `update`, because the name was claimed or lost, or a link restarted. */
   constructor(
     name: SharedName,
     options: AnnouncementOptions,
@@ -35,7 +35,7 @@ export class RunningAnnouncement {
     return {
       requested: this.options.requested,
       claimed: this.#mdns.claimed,
-      windows: this.#wsd !== null,
+      windows: this.#wsd !== null && !this.#wsd.responder.isDead,
       windows_error: this.#wsdError,
     };
   }
@@ -47,7 +47,7 @@ export class RunningAnnouncement {
     this.#published = published;
 
     const label = forWindows ? this.#mdns.claimed : null;
-    if (this.#wsd?.label !== label) await this.#stopWsd();
+    if (this.#wsd?.label !== label || this.#wsd.responder.isDead) await this.#stopWsd();
     if (label === null) this.#wsdError = null;
     else if (this.#wsd === null) await this.#startWsd(name.owner, label);
   }

@@ -267,6 +267,15 @@ describe("interfaces", () => {
     },
   );
 
+  it("whose socket cannot send because the device is gone are reported as failed, and reopened", async () => {
+    const old = link("eth0");
+    old.hooks.onSendError(failure("ENODEV"));
+    expect(discovery.report().interfaces[0]).toMatchObject({ state: "failed", error: "ENODEV" });
+    await vi.advanceTimersByTimeAsync(6_000);
+    expect([old.isClosed, link("eth0") === old]).toEqual([true, false]);
+    expect(discovery.report().interfaces[0]).toMatchObject({ state: "up", error: null });
+  });
+
   it("that could not send announce again, ever more rarely while it lasts", async () => {
     const eth0 = link("eth0");
     eth0.sent.length = 0;

@@ -1,0 +1,51 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { addressBytes } from "./core/addresses.ts";
+
+/** The index of each interface, by `NAME GROUP` for each multicast group that it has joined. `GROUP` is hexadecimal. */
+export type JoinedGroups = ReadonlyMap<string, number>;
+
+/** Reads the kernel's tables of multicast groups. Returns null if they cannot be read. */
+export function readJoinedGroups(directory = "/proc/net"): JoinedGroups | null {
+  const groups = new Map<string, number>();
+  try {
+    // Each interface has a line with its index and name, followed by its groups as little-endian numbers.
+    const devices = readFileSync(join(directory, "igmp"), "utf8").split(/^(?=\d)/m);
+    for (const device of devices) {
+      const [, index, name] = /^(\d+)\s+([^\s:]+)/.exec(device) ?? [];
+      for (const [, group = ""] of device.matchAll(/^\t+([0-9A-F]{8}) /gm)) {
+        groups.set(`${name} ${Buffer.from(group, "hex").reverse().toString("hex")}`, Number(index));
+      }
+    }
+    for (const line of readFileSync(join(directory, "igmp6"), "utf8").split("\n")) {
+      const [index, name, group] = line.split(/\s+/);
+      if (group !== undefined) groups.set(`${name} ${group}`, Number(index));
+    }
+  } catch (error) {
+    // A kernel without IPv6 has no second table.
+    if (groups.size === 0 || (error as NodeJS.ErrnoException).code !== "ENOENT") return null;
+  }
+  return groups;
+}
+
+/**
+ * A socket's membership of a multicast group. Linux ties it to the interface's index. If a bridge or VLAN is recreated,
+ * even with the same name and addresses, the socket receives nothing more and gets no error until it sends.
+ */
+export class GroupMembership {
+  readonly #key: string;
+  readonly #index: number | undefined;
+
+  /** @param groups the tables just after the socket has joined the group */
+  constructor(interfaceName: string, group: string, groups: JoinedGroups | null) {
+    // Node.js lists an address with a label, such as `eth0:1`, as an interface of its own.
+    const [device] = interfaceName.split(":");
+    this.#key = `${device} ${Buffer.from(addressBytes(group) ?? []).toString("hex")}`;
+    this.#index = groups?.get(this.#key);
+  }
+
+  /** Whether the socket must be reopened. False if the kernel's tables have never shown the membership. */
+  isLost(groups: JoinedGroups | null): boolean {
+    return this.#index !== undefined && groups !== null && groups.get(this.#key) !== this.#index;
+  }
+}
