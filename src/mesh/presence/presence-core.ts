@@ -194,8 +194,8 @@ export class PresenceCore {
     if (answer !== undefined) this.#hearsay.spread(answer);
   }
 
-  /** A rumour came, from a member that heard or made it. */
-  hear(rumour: Rumour, by: PeerId, now: number): PresenceChange[] {
+  /** A rumour came, from a member that heard or made it. `isPulled`: by a comparison, and not by gossip. */
+  hear(rumour: Rumour, by: PeerId, now: number, isPulled = false): PresenceChange[] {
     if (rumour.peer === this.#own.peer) {
       const isMine = rumour.kind === "alive" && rumour.incarnation <= this.#own.incarnation;
       if (!isMine) this.accused(rumour.incarnation);
@@ -205,7 +205,9 @@ export class PresenceCore {
     if (member === undefined || this.#watch === undefined) return [];
     const possible = this.#witnesses(rumour.peer).filter((peer) => peer !== by).length;
     const told = this.#hearsay.believable(rumour, Math.min(this.#timings.witnessesNeeded, possible));
+    if (!isPulled && told.kind === "failed") member.pulledAt = Number.NEGATIVE_INFINITY;
     if (!supersedes(told, member.told)) return [];
+    if (isPulled && member.told !== undefined) member.pulledAt = this.#clock.now;
     this.#hearsay.note(member, told, this.#clock.now);
     member.incarnation = Math.max(member.incarnation, told.incarnation);
     if (this.#judges(rumour.peer, member)) return this.#heardOfJudged(rumour.peer, member, told, now);
@@ -348,7 +350,9 @@ export class PresenceCore {
    * that was cut off, and the refutation is mostly on its way.
    */
   #believe(peer: PeerId, member: PresenceMember, told: Rumour, now: number): PresenceChange[] {
-    const mayRefute = told.kind === "failed" && this.#clock.now - member.accusedAt < this.#timings.refuteMs;
+    const { refuteMs, slowRefuteMs } = this.#timings;
+    const refuteUntil = Math.max(member.accusedAt + refuteMs, member.pulledAt + slowRefuteMs);
+    const mayRefute = told.kind === "failed" && this.#clock.now < refuteUntil;
     if (!mayRefute || member.state === "failed") {
       return this.#enter(peer, member, told.kind, now, "other members reported this state");
     }

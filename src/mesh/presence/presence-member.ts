@@ -42,6 +42,8 @@ export class PresenceMember {
   told: Rumour | undefined;
   /** Since when that is no longer that it is there. */
   accusedAt = Number.NEGATIVE_INFINITY;
+  /** When a comparison replaced an earlier rumour, unless gossip has confirmed the failure since. */
+  pulledAt = Number.NEGATIVE_INFINITY;
   askedAt = Number.NEGATIVE_INFINITY;
   /** Start of the rotation among witnesses. */
   round = 0;

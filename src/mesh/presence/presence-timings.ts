@@ -28,6 +28,8 @@ export interface PresenceTimings {
   readonly announceMs: number;
   /** Time in which a member may refute, before this node believes others that it failed. */
   readonly refuteMs: number;
+  /** The same for a verdict that came only by comparison. Gossip may be down, and the refutation then comes that way too. */
+  readonly slowRefuteMs: number;
   /** Members that must not reach one either before it is failed, or all who are left. */
   readonly witnessesNeeded: number;
 }
@@ -45,6 +47,7 @@ export function timingsFor(intervalMs: number): PresenceTimings {
     tickMs: 0.25 * intervalMs,
     announceMs: 10 * intervalMs,
     refuteMs: 1.5 * intervalMs,
+    slowRefuteMs: 30 * intervalMs,
     witnessesNeeded: 2,
   };
 }

@@ -5,6 +5,7 @@ import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { MeshHost } from "../host/mesh-host.ts";
 import type { Overlay } from "../overlay/overlay.ts";
+import { CompareSchedule } from "./compare-schedule.ts";
 import { PingSchedule } from "./ping-schedule.ts";
 import {
   type PresenceChange,
@@ -58,9 +59,6 @@ export interface PresenceDeps {
 
 export type PresenceListener = (peer: PeerId, state: PresenceState) => void;
 
-/** Intervals between two comparisons of what is told of members with that of a neighbour: rumours may be lost. */
-const compareEvery = 10;
-
 /**
  * Who of the members is there. Pings go over the connections that exist, and to this node's neighbours only where
  * members are many; `presence-core.ts` draws the conclusions.
@@ -72,10 +70,10 @@ export class Presence {
   readonly #listeners = new Set<PresenceListener>();
   readonly #unreachedListeners = new Set<() => void>();
   readonly #pings: PingSchedule;
+  readonly #comparisons: CompareSchedule;
   readonly #work = new Set<Promise<unknown>>();
   readonly #stopped = new AbortController();
   #overlay: Overlay | undefined;
-  #comparedAt = 0;
   /** Who was unreached at the last tick. */
   #unreached = "";
   #ticker: NodeJS.Timeout | undefined;
@@ -85,6 +83,7 @@ export class Presence {
     this.#intervalMs = options.intervalMs ?? 1000;
     this.#deps = deps;
     this.#pings = new PingSchedule(this.#intervalMs);
+    this.#comparisons = new CompareSchedule(this.#intervalMs);
     // A later run has a higher number; should the clock have been set back, the first accusation raises it.
     const self = { peer: deps.mesh.self, incarnation: Math.max(0, Math.floor(deps.now())) };
     this.#core = new PresenceCore(timingsFor(this.#intervalMs), self);
@@ -268,8 +267,7 @@ export class Presence {
   /** Of many members, now and then learn from a neighbour what this node missed. */
   #compare(now: number): void {
     if (this.#overlay === undefined || this.#overlay.full) return;
-    if (Math.abs(now - this.#comparedAt) < compareEvery * this.#intervalMs) return;
-    this.#comparedAt = now;
+    if (!this.#comparisons.take(now)) return;
     const near = this.#deps.mesh.connected().filter((other) => this.#core.isWatched(other));
     const chosen = near[Math.floor(this.#deps.random() * near.length)];
     if (chosen !== undefined) this.#track(this.#pull(chosen));
@@ -281,7 +279,9 @@ export class Presence {
       const body = { digests: this.#core.digests() };
       const reply = await this.#deps.mesh.request(from, methods.compare, body, options);
       for (const record of recordsSchema.parse(reply).records) {
-        this.#tell(this.#core.hear(record, from, this.#deps.now()));
+        const changes = this.#core.hear(record, from, this.#deps.now(), true);
+        if (changes.length > 0) this.#comparisons.broughtNews();
+        this.#tell(changes);
       }
     } catch (error) {
       this.#deps.log.trace(

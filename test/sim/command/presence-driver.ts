@@ -1,6 +1,7 @@
 import type { PeerId } from "../../../src/ids/ids.ts";
 import type { Overlay } from "../../../src/mesh/overlay/overlay.ts";
 import { routesTo } from "../../../src/mesh/overlay/routes.ts";
+import { CompareSchedule } from "../../../src/mesh/presence/compare-schedule.ts";
 import type { LocalHealth } from "../../../src/mesh/presence/local-health.ts";
 import { PingSchedule } from "../../../src/mesh/presence/ping-schedule.ts";
 import {
@@ -37,7 +38,6 @@ export interface PresenceChanges {
 }
 
 const intervalMs = 1_000;
-const compareEvery = 10;
 /** JSON of a ping, its answer, a question to a witness and its answer, each in a stream of its own. */
 const bytes = {
   ping: 250,
@@ -57,8 +57,8 @@ export class PresenceDriver {
   readonly #deps: PresenceDriverDeps;
   readonly #changes: PresenceChanges;
   readonly #pings = new PingSchedule(intervalMs);
+  readonly #comparisons = new CompareSchedule(intervalMs);
   #overlay: Overlay | undefined;
-  #comparedAt = 0;
 
   constructor(deps: PresenceDriverDeps, incarnation: number, changes: PresenceChanges = {}) {
     this.#deps = deps;
@@ -94,9 +94,12 @@ export class PresenceDriver {
     this.#tell(this.core.heard(peer, this.#deps.now()));
   }
 
-  hear(rumour: Rumour, by: PeerId): void {
-    if (this.#changes.isMute && rumour.peer === this.#deps.self) return;
-    this.#tell(this.core.hear(rumour, by, this.#deps.now()));
+  /** @returns whether the rumour changed the state of a member */
+  hear(rumour: Rumour, by: PeerId, isPulled = false): boolean {
+    if (this.#changes.isMute && rumour.peer === this.#deps.self) return false;
+    const changes = this.core.hear(rumour, by, this.#deps.now(), isPulled);
+    this.#tell(changes);
+    return changes.length > 0;
   }
 
   #tick(): void {
@@ -163,8 +166,7 @@ export class PresenceDriver {
 
   #compare(now: number): void {
     if (this.#overlay === undefined || this.#overlay.full) return;
-    if (Math.abs(now - this.#comparedAt) < compareEvery * intervalMs) return;
-    this.#comparedAt = now;
+    if (!this.#comparisons.take(now)) return;
     const near = this.#deps.connected().filter((other) => this.core.isWatched(other));
     if (near.length === 0) return;
     const from = this.#deps.random.pick(near);
@@ -174,7 +176,7 @@ export class PresenceDriver {
       const parts = theirs.flatMap((digest, part) => (digest === digests[part] ? [] : [part]));
       const records = parts.length === 0 ? [] : there.core.records(new Set(parts));
       there.#deps.send([this.#deps.self], bytes.records + records.length * bytes.record, () => {
-        for (const record of records) this.hear(record, from);
+        for (const record of records) if (this.hear(record, from, true)) this.#comparisons.broughtNews();
       });
     });
   }
