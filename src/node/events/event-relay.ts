@@ -77,6 +77,11 @@ export class EventRelay {
     return { ...this.#counters };
   }
 
+  /** The number of the latest event that this node has published. */
+  get head(): number {
+    return this.#head;
+  }
+
   /** An event of this node, for every member's stream. */
   tell<T extends ToldType>(type: T, data: EventData<T>): void {
     const { seq, at } = this.#deps.events.emit(type, data, { told: true });

@@ -45,6 +45,7 @@ import {
 } from "./member-parts.ts";
 import { MemberUpkeep } from "./member-upkeep.ts";
 import type { MonitorWatch } from "./monitor-watch.ts";
+import { NewsPoll } from "./news-poll.ts";
 import type { QuorumView } from "./quorum-view.ts";
 import { serveMembers } from "./serve-members.ts";
 import type { Survivor } from "./survivor.ts";
@@ -79,6 +80,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
   readonly clusterEvents: ClusterEvents;
   readonly #pulse: CephPulse;
   readonly #news: MemberNews;
+  readonly #newsPoll: NewsPoll;
 
   constructor(options: ClusterOptions, deps: ClusterDeps) {
     super();
@@ -89,6 +91,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     const { store, now, steadyNow, log } = deps;
     const { cluster, identity, settings } = options;
     this.#news = new MemberNews(this);
+    this.#newsPoll = new NewsPoll(this, this.#news);
     this.#links = new MemberLinks(this, () => this.#noteLosses());
     this.journal = journalOf(options, deps);
     this.document = documentOf(this);
@@ -155,6 +158,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
         ),
       onChange: () => this.#news.cephChanged(),
       onLook: (look) => {
+        if (look) this.#news.epochsSeen(look.epochs);
         this.clusterEvents.cephChanged(look?.snapshot ?? null);
         this.monitors.note(look?.snapshot.quorum ?? null);
         if (look) this.losses.noteMonitors(decidedMonitors(journal.entries()), look.snapshot.quorum);
@@ -207,6 +211,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     this.journalSync.start();
     this.presence.start();
     this.lobby.start();
+    this.#newsPoll.start();
     await this.voter.start();
     this.quorum.start();
     this.#survivor.start();
@@ -227,6 +232,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
       this.quorum.stop(),
       this.cephView.stop(),
       this.#pulse.stop(),
+      this.#newsPoll.stop(),
       this.relay.stop(),
       this.#renewal.stop(),
     ]);
@@ -257,6 +263,10 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
   tellVote(lost: boolean): void {
     this.#news.voteHeard(this.self, { lost });
     this.mesh.publish("seats", { lost }).catch(() => undefined);
+  }
+
+  ownNews(): Json {
+    return this.#news.own();
   }
 
   /**

@@ -17,10 +17,12 @@ export interface LobbyExchangeDeps {
 /** Milliseconds between two reports when nothing changes, and until a silent member's report is forgotten. */
 const repeatMs = 5_000;
 const forgetMs = 20_000;
+/** A report of this age should have been repeated, so its gossip has probably been lost. */
+const overdueMs = 7_000;
 
 /**
  * Who sees whom in the lobby, from all members: told by gossip on every change, repeated while somebody is in
- * sight, kept in memory only. A lost report costs time, nothing else.
+ * sight, kept in memory only. A lost report costs only time, because `NewsPoll` also pulls the reports.
  */
 export class LobbyExchange {
   readonly #deps: LobbyExchangeDeps;
@@ -66,6 +68,20 @@ export class LobbyExchange {
     if (parsed.data.length > 0) this.#received.set(from, { at: this.#deps.now(), neighbours: parsed.data });
     else if (!this.#received.delete(from)) return;
     this.#deps.onChange();
+  }
+
+  /** The members whose report has not been repeated in time, starting with the oldest report. */
+  overdue(): PeerId[] {
+    const now = this.#deps.now();
+    return [...this.#received]
+      .filter(([, { at }]) => now - at > overdueMs)
+      .sort(([, a], [, b]) => a.at - b.at)
+      .map(([peer]) => peer);
+  }
+
+  /** This node's report, for a member that pulls it. */
+  answer(): Json {
+    return this.#deps.own() as unknown as Json;
   }
 
   get dropped(): number {

@@ -113,6 +113,8 @@ export interface MemberContext {
   wake(reason: string): void;
   /** Publishes whether this voter has lost its etcd data. */
   tellVote(lost: boolean): void;
+  /** The current state of what this member gossips about itself, for members that pull it. */
+  ownNews(): Json;
   /** The voters according to the journal. Until the journal has arrived, only a founder lists itself. */
   voters(): PeerId[];
   publicNetwork(): string | null;

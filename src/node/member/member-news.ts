@@ -1,4 +1,6 @@
-import type { PeerId } from "../../ids/ids.ts";
+import type { CephStatus } from "../../ceph/command/commands.ts";
+import { kinds } from "../../control/decisions.ts";
+import type { EntryId, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { fieldsOf } from "../../ids/json.ts";
 import type { MemberContext } from "./member-context.ts";
@@ -9,16 +11,21 @@ type Hint = "ceph" | "lease";
 /** What members tell each other in a word, and nobody keeps. */
 export class MemberNews {
   readonly #member: MemberContext;
-  readonly #lostVoters = new Set<PeerId>();
+  /** Each member that has reported a loss, with the decision that had last made it a voter at that time. */
+  readonly #losses = new Map<PeerId, EntryId | undefined>();
+  #cephEpochs: string | undefined;
   #cephChanges = 0;
 
   constructor(member: MemberContext) {
     this.#member = member;
   }
 
-  /** Voters that told of the loss of their etcd's data, until they vote again. */
+  /**
+   * The voters that have reported the loss of their etcd data. A report expires once the journal shows that the vote
+   * was replaced. Otherwise a lost withdrawal of the report would make the leader replace the new vote too.
+   */
   get lostVoters(): ReadonlySet<PeerId> {
-    return this.#lostVoters;
+    return new Set([...this.#losses.keys()].filter((peer) => this.#isLost(peer)));
   }
 
   /** Grows with every change in Ceph's maps that this node hears of. */
@@ -29,6 +36,19 @@ export class MemberNews {
   cephChanged(): void {
     this.#cephChanges += 1;
     this.#member.wake("ceph");
+  }
+
+  /** Ceph's status was read. A new epoch counts as a change, because the hint that announced it may have been lost. */
+  epochsSeen({ monitors, osds }: CephStatus["epochs"]): void {
+    const before = this.#cephEpochs;
+    this.#cephEpochs = `${monitors} ${osds}`;
+    if (before !== undefined && before !== this.#cephEpochs) this.cephChanged();
+  }
+
+  /** The answer to another member's `NewsPoll`. */
+  own(): Json {
+    const { self, lobby, relay } = this.#member;
+    return { lost: this.#losses.has(self), neighbours: lobby.answer(), eventHead: relay.head };
   }
 
   hint(what: Hint): void {
@@ -48,11 +68,21 @@ export class MemberNews {
 
   voteHeard(from: PeerId, body: Json): void {
     if (body === null || typeof body !== "object" || Array.isArray(body)) return;
-    const before = this.#lostVoters.has(from);
-    if (body.lost === true) this.#lostVoters.add(from);
-    else this.#lostVoters.delete(from);
-    if (this.#lostVoters.has(from) === before) return;
+    const before = this.#isLost(from);
+    if (body.lost === true) this.#losses.set(from, this.#lastVote(from));
+    else this.#losses.delete(from);
+    if (this.#losses.has(from) === before) return;
     if (!before) this.#member.clusterEvents.voterLost(from);
     this.#member.wake("seat");
+  }
+
+  #isLost(peer: PeerId): boolean {
+    return this.#losses.has(peer) && this.#losses.get(peer) === this.#lastVote(peer);
+  }
+
+  #lastVote(peer: PeerId): EntryId | undefined {
+    return this.#member.journal
+      .entries()
+      .findLast(({ kind, agent, state }) => kind === kinds.voter && agent === peer && state === "done")?.id;
   }
 }

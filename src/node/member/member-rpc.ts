@@ -16,6 +16,7 @@ export const methods = {
   deliverRelease: "lobby.release",
   forward: "api.forward",
   eventsPull: "events.pull",
+  news: "member.news",
   certificate: "member.certificate",
   survivor: "voter.survivor",
   monitorReport: "monitor.report",

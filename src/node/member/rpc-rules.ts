@@ -18,6 +18,7 @@ export const rpcRules: Readonly<Record<MemberMethod, RpcRule>> = {
   "journal.confirm": "member",
   "lease.status": "member",
   "events.pull": "member",
+  "member.news": "member",
   "monitor.report": "member",
   "agent.obey": "decided",
   "agent.cancel": "decided",

@@ -82,6 +82,7 @@ export function serveMembers(runtime: MemberContext): void {
   });
   serve(methods.monitorReport, () => ownMonitorReport(runtime));
   serve(methods.eventsPull, async (_from, body) => runtime.relay.answer(body));
+  serve(methods.news, async () => runtime.ownNews());
   serve(methods.forward, async (from, body) => {
     if (!runtime.journal.members().has(from)) {
       throw new MicrocephError(

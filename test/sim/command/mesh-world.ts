@@ -50,6 +50,8 @@ export interface MeshChanges {
   readonly realDocuments?: boolean;
   readonly presence?: PresenceChanges;
   readonly muteDocuments?: boolean;
+  /** Every gossip message is lost. */
+  readonly dropGossip?: boolean;
 }
 
 const epochMs = 1_700_000_000_000;
@@ -95,7 +97,9 @@ export class MeshWorld {
     this.#gossip = new GossipModel(
       {
         peers: (self) => this.#links.peers(self),
-        send: (from, to, bytes, arrived) => void this.#links.send(from, to, "gossip", bytes, arrived),
+        send: (from, to, bytes, arrived) => {
+          if (!changes.dropGossip) this.#links.send(from, to, "gossip", bytes, arrived);
+        },
       },
       this.#random,
       (to, from, body) => {

@@ -248,6 +248,7 @@ describe("what only some members may ask", () => {
       "journal.confirm",
       "journal.pull",
       "lease.status",
+      "member.news",
       "monitor.report",
     ]);
   });

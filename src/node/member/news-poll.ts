@@ -1,0 +1,74 @@
+import { z } from "zod";
+import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import type { PeerId } from "../../ids/ids.ts";
+import type { Json } from "../../ids/json.ts";
+import { Poller } from "../poller.ts";
+import type { MemberContext } from "./member-context.ts";
+import type { MemberNews } from "./member-news.ts";
+import { methods } from "./member-rpc.ts";
+
+const deadlineMs = 5_000;
+/** These limits keep the cost of a round independent of the cluster's size. */
+const membersInTurn = 4;
+const mostRenewedReports = 8;
+
+const newsSchema = z.looseObject({
+  lost: z.boolean(),
+  neighbours: z.array(z.custom<Json>()),
+  eventHead: z.int().min(0),
+});
+
+/**
+ * Pulls what other members otherwise only gossip: the loss of their etcd data, the nodes in their lobby, and the number
+ * of their latest event. `MemberNews.own` is the answer.
+ */
+export class NewsPoll extends Poller {
+  protected readonly everyMs = 10_000;
+  readonly #member: MemberContext;
+  readonly #news: MemberNews;
+  /** The member whose turn was last. Each node starts after itself, so that not all ask the same members. */
+  #lastAsked: PeerId;
+
+  constructor(member: MemberContext, news: MemberNews) {
+    super();
+    this.#member = member;
+    this.#news = news;
+    this.#lastAsked = member.self;
+  }
+
+  protected async poll(signal: AbortSignal): Promise<void> {
+    const { self, journal, mesh, lobby } = this.#member;
+    const isOther = (peer: PeerId): boolean => peer !== self && mesh.reaches(peer);
+    const voters = this.#member.voters();
+    const peers = new Set([
+      ...this.#nextInTurn([...journal.members().keys()].filter(isOther)),
+      // Any voter may be the leader, which replaces a lost vote.
+      ...(voters.includes(self) ? voters.filter(isOther) : []),
+      ...lobby.overdue().filter(isOther).slice(0, mostRenewedReports),
+    ]);
+    await Promise.all([...peers].map((peer) => this.#pull(peer, signal)));
+  }
+
+  #nextInTurn(members: readonly PeerId[]): PeerId[] {
+    const sorted = members.toSorted();
+    const later = sorted.filter((peer) => peer > this.#lastAsked);
+    const next = [...new Set([...later, ...sorted])].slice(0, membersInTurn);
+    this.#lastAsked = next.at(-1) ?? this.#lastAsked;
+    return next;
+  }
+
+  async #pull(peer: PeerId, signal: AbortSignal): Promise<void> {
+    const { mesh, lobby, relay, deps } = this.#member;
+    try {
+      const reply = await mesh.request(peer, methods.news, null, { deadlineMs, signal, mayComeLate: true });
+      const { lost, neighbours, eventHead } = newsSchema.parse(reply);
+      this.#news.voteHeard(peer, { lost });
+      lobby.receive(peer, neighbours);
+      relay.hear(peer, { v: 1, head: eventHead });
+    } catch (error) {
+      // An older member offers only its events for pulling. It repeats its other news by gossip.
+      if (isMicrocephError(error, "UNSUPPORTED_BY_PEER")) relay.onConnect(peer);
+      else deps.log.debug({ peer, error: messageOf(error) }, "could not fetch the news of another member");
+    }
+  }
+}
