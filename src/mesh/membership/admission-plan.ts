@@ -154,7 +154,7 @@ function planStranger(draft: Draft, facts: AdmissionFacts, node: SeenNode): void
     if (ours) draft.steps.push({ do: "release", peer, via });
     draft.conflicts.push({
       kind: "removed-node",
-      detail: `${nameOf(node)} was removed from this cluster, but is still running with its old identity; to clear this warning, switch that node off, or log in to it and run: microceph cluster reset`,
+      detail: `${nameOf(node)} was removed from this cluster, but is still running with its old identity; to clear this warning, run \`microceph cluster reset\` on that node, or switch that node off`,
     });
     return;
   }
