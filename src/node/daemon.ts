@@ -324,7 +324,7 @@ export class Daemon implements NodeContext {
   }
 
   async availableDisks(): Promise<readonly AvailableDisk[]> {
-    await Promise.all([this.disks.look(), this.versions.ceph === "" && this.cephRuntime.readVersions()]);
+    await Promise.all([this.disks.scan(), this.versions.ceph === "" && this.cephRuntime.readVersions()]);
     return this.disks.available;
   }
 

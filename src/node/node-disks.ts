@@ -24,6 +24,8 @@ export class NodeDisks {
   readonly #sharedLook = sharedLook(() => this.#look());
   #looking: Promise<void> | null = null;
   #seen = false;
+  /** Why the last scan failed; null if it succeeded. */
+  #failure: { readonly error: unknown } | null = null;
 
   constructor(deps: NodeDisksDeps) {
     this.#deps = deps;
@@ -61,14 +63,23 @@ export class NodeDisks {
     await this.#looking;
   }
 
+  /** Scans the disks, and throws the error of a failed scan instead of returning an old or empty list. */
+  async scan(): Promise<readonly InventoryDisk[]> {
+    await this.look();
+    if (this.#failure !== null) throw this.#failure.error;
+    return this.#disks;
+  }
+
   async #look(): Promise<void> {
     try {
       const disks = (await surveyDisks(await this.#deps.owners())).map(shown);
       const before = this.#disks;
       this.#disks = disks;
+      this.#failure = null;
       if (this.#seen && JSON.stringify(before) !== JSON.stringify(disks)) this.#deps.onChange();
       this.#seen = true;
     } catch (error) {
+      this.#failure = { error };
       this.#deps.log.warn({ error: messageOf(error) }, "could not list the disks of this node");
     }
   }

@@ -65,8 +65,12 @@ export async function judge(
     for (const part of partitions) parts.push(await readDevice(part, deps));
     return { claimed, self, parts };
   };
-  const looked = await readInTurn(device.path, read, lookMs).catch(() => undefined);
-  if (looked === undefined) return judged({ ...found, unreadable: "cannot be read" });
+  const looked = await readInTurn(device.path, read, lookMs).catch(({ code }: NodeJS.ErrnoException) =>
+    code === "ETIMEDOUT"
+      ? "cannot be read yet, because it did not answer in time; if it is only busy or spinning up, try again"
+      : "cannot be read",
+  );
+  if (typeof looked === "string") return judged({ ...found, unreadable: looked });
   const { claimed, self, parts } = looked;
   return judged({
     osds: osdsOn(self, { partitions: parts, beneath }, others),

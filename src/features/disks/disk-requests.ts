@@ -48,13 +48,10 @@ function auxOf(kind: "wal" | "db", request: DiskRequest): AuxRequest | null {
 
 /** The members' disks: this node's as they are now, the others' as each last said. */
 export const diskInventory: Handler<"diskInventory"> = async (_, { cluster, daemon }) => {
-  await daemon.disks.look();
+  const disks = await daemon.disks.scan();
   const own = cluster.document.view().labels[cluster.self]?.name ?? daemon.settings.name;
   const asOf = new Date(daemon.now()).toISOString();
-  return [
-    { location: own, asOf, disks: daemon.disks.all },
-    ...inventories(cluster).filter(({ location }) => location !== own),
-  ];
+  return [{ location: own, asOf, disks }, ...inventories(cluster).filter(({ location }) => location !== own)];
 };
 
 /** Begin to restart, stop or start one OSD of this node, or to change its key. Throws NOT_FOUND, naming the node that has it. */

@@ -8,7 +8,7 @@ import { BlockDevices, hasLoopDevices } from "../../../support/block-devices.ts"
 import { canSlowDisks, SlowDisk } from "../../../support/slow-disk.ts";
 
 const checkout = join(import.meta.dirname, "../../../..");
-const unreadable = "cannot be read";
+const unreadable = expect.stringMatching(/^cannot be read yet, .* try again$/);
 
 describe.skipIf(!hasLoopDevices || !canSlowDisks)("disks that hang", () => {
   let devices: BlockDevices;
