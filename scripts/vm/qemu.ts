@@ -17,6 +17,14 @@ export function acceleratorArguments(accelerator: Accelerator): string[] {
     : ["-accel", "tcg,thread=multi", "-cpu", emulatedProcessor];
 }
 
+/**
+ * Emulation in which the clock of a working guest advances by one nanosecond for each instruction. A busy host then slows
+ * the guest's clock together with the guest, so no timeout in the guest depends on the host's speed.
+ */
+export function instructionClockArguments(): string[] {
+  return ["-accel", "tcg", "-cpu", emulatedProcessor, "-icount", "shift=0,sleep=on", "-rtc", "clock=vm"];
+}
+
 /** The serial port on which agent.sh receives commands. */
 export function controlPortArguments(socketPath: string): string[] {
   return [

@@ -35,6 +35,8 @@ vmSuite("encrypted OSDs in a virtual machine", () => {
     ]);
     vm = new VirtualMachine({
       ...{ name: "v1", dir, disks: ["state", "secret", "volume"].map(image) },
+      // On a busy host, the daemon's requests would otherwise time out and be repeated until nothing else runs.
+      hasInstructionClock: true,
       extra: ["-device", "virtio-scsi-pci,id=scsi0", ...paths],
     });
     await vm.boot();
@@ -51,11 +53,21 @@ vmSuite("encrypted OSDs in a virtual machine", () => {
     );
   }
 
-  /** The CLI gives a question up after two seconds, which here is little. */
-  const patiently = (args: string): Promise<string> =>
-    vm.ok(`until ${root}/bin/microceph ${args} >/tmp/answer 2>/dev/null; do sleep 1; done; cat /tmp/answer`);
-  const diskLists = async (): Promise<DiskLists> =>
-    JSON.parse(await patiently("disk list --json")) as DiskLists;
+  /** Repeats a question until it is answered in time. Any other error fails the test. */
+  async function patiently(args: string): Promise<string> {
+    for (;;) {
+      const { code, output } = await vm.run(`${root}/bin/microceph ${args}`);
+      if (code === 0) return output;
+      if (!output.includes("[DEADLINE_EXCEEDED]")) throw new Error(`microceph ${args}: ${output}`);
+    }
+  }
+  /** The first listing in which every disk has answered. */
+  async function diskLists(): Promise<DiskLists> {
+    for (;;) {
+      const output = await patiently("disk list --json");
+      if (!output.includes("cannot be read yet")) return JSON.parse(output) as DiskLists;
+    }
+  }
   const microceph = (args: string): Promise<string> => vm.ok(`${root}/bin/microceph ${args}`);
   const ceph = (args: string): Promise<string> =>
     vm.ok(`ceph -c /var/lib/microceph/conf/ceph.conf --connect-timeout 60 ${args}`);
@@ -82,6 +94,8 @@ vmSuite("encrypted OSDs in a virtual machine", () => {
   });
   afterEach(async ({ task }) => {
     if (task.result?.state !== "fail") return;
+    // Vitest prints the errors only after the last test, which can be many minutes later.
+    for (const { message } of task.result.errors ?? []) process.stderr.write(`${message}\n`);
     const logs = "daemon.log logs/ceph-osd.1.log supervisors/*/{log,root-reason}";
     process.stderr.write((await vm.run(`cd /var/lib/microceph; tail -n 15 ${logs}`)).output);
   });
@@ -99,16 +113,19 @@ vmSuite("encrypted OSDs in a virtual machine", () => {
       "vgchange -qq -ay shelf && multipath -a /dev/sda; multipath -v0; udevadm settle; test -e /dev/mapper/shelf-book",
     );
     const list = await diskLists();
+    // LVM leaves its metadata on the disk, which the next test needs empty.
+    await vm.ok(
+      "vgremove -qq -f shelf && pvremove -qq /dev/vdc && dd if=/dev/zero of=/dev/vdc bs=1M count=2 conv=fsync",
+    );
     // Of a disk on two paths only the whole is offered.
     const available = [...list.AvailableDisks.map(({ Path }) => Path)];
-    expect(available.sort()).toEqual([
+    expect(available.sort(), JSON.stringify(list)).toEqual([
       expect.stringMatching(/^\/dev\/(?:mapper\/mpath|disk\/by-id\/(?:dm-|wwn-|scsi-))/),
       "/dev/disk/by-id/virtio-secret",
     ]);
     const reasons = JSON.stringify(list.UnavailableDisks);
     expect(reasons).toMatch(/LVM|shelf-book/);
     expect(reasons).toMatch(/multipath/i);
-    await vm.ok("vgremove -qq -f shelf && pvremove -qq /dev/vdc");
   });
 
   it("are made, with the key in the monitors' store only", async () => {
@@ -214,7 +231,7 @@ vmSuite("encrypted OSDs in a virtual machine", () => {
     const named = expect.objectContaining({ Path: "/dev/disk/by-id/virtio-secret" });
     // udev names it anew after its content has changed.
     await expect
-      .poll(diskLists, { timeout: 120_000 })
+      .poll(diskLists, { timeout: 600_000 })
       .toMatchObject({ AvailableDisks: expect.arrayContaining([named]) });
   });
 });

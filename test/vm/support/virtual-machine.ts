@@ -2,7 +2,12 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { join, resolve } from "node:path";
 import { type CommandResult, GuestAgent } from "../../../scripts/vm/guest-agent.ts";
-import { acceleratorArguments, controlPortArguments, diskArguments } from "../../../scripts/vm/qemu.ts";
+import {
+  acceleratorArguments,
+  controlPortArguments,
+  diskArguments,
+  instructionClockArguments,
+} from "../../../scripts/vm/qemu.ts";
 
 const root = resolve(import.meta.dirname, "../../..");
 const cache = join(root, "node_modules", ".cache", "vm");
@@ -16,6 +21,8 @@ export interface VirtualMachineOptions {
   /** More arguments for QEMU: other buses and controllers. */
   readonly extra?: readonly string[];
   readonly memoryMiB?: number;
+  /** True for a guest whose timeouts must not depend on the host's load. Such a guest has one processor. */
+  readonly hasInstructionClock?: boolean;
   /** The tree that the guest shows as its own, read-only beneath a tmpfs; default: this host's. */
   readonly tree?: string;
   /** The script there that becomes number 1 and takes commands in the end; default: scripts/vm/agent.sh. */
@@ -54,8 +61,10 @@ export class VirtualMachine {
     const qemu = spawn(
       "qemu-system-x86_64",
       [
-        ...acceleratorArguments("tcg"),
-        ...["-smp", "2", "-m", String(memoryMiB)],
+        ...(this.#options.hasInstructionClock
+          ? [...instructionClockArguments(), "-smp", "1"]
+          : [...acceleratorArguments("tcg"), "-smp", "2"]),
+        ...["-m", String(memoryMiB)],
         ...["-nic", "none", "-nographic", "-no-reboot", "-device", "virtio-rng-pci"],
         ...["-kernel", join(cache, "vmlinuz"), "-initrd", join(cache, "initramfs.gz")],
         ...["-append", `console=ttyS0 quiet panic=-1 hostname=${name} agent=${agent} ${kernel}`],
