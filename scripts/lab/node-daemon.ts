@@ -24,6 +24,9 @@ export function daemonCommand(options: DaemonOptions, environment = process.env)
     ...["--extra-ceph-config", environment.MICROCEPH_LAB_CEPH_CONFIG ?? labConfig],
     ...(options.admission === undefined ? [] : ["--admission", options.admission]),
     ...(options.expect === undefined ? [] : ["--expect", String(options.expect)]),
+    ...(environment.MICROCEPH_LAB_FORMAT === undefined
+      ? []
+      : ["--hold-format", environment.MICROCEPH_LAB_FORMAT]),
   ];
 }
 

@@ -2,6 +2,7 @@ import { hostname } from "node:os";
 import { parseArgs } from "node:util";
 import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import { closest } from "../ids/closest.ts";
+import { initialFormat } from "../version/formats.ts";
 import { nameProblem, oneOf, settingNames } from "./setting-names.ts";
 import { readSettingsFile, wordsOf } from "./settings-file.ts";
 import { parsePeer, type StaticPeer } from "./static-peers.ts";
@@ -16,6 +17,8 @@ export interface DaemonSettings {
   readonly name: string;
   /** Admission mode that a cluster founded by this node starts with; undefined: auto for 24 h. */
   readonly admission: AdmissionMode | undefined;
+  /** The setting `format` of a cluster founded by this node. Absent: the cluster uses the newest format. */
+  readonly holdFormat?: number;
   /** Fresh nodes that must see each other before a cluster forms by itself. */
   readonly expect: number;
   /** Whether this node's window for claims stays shut. */
@@ -63,6 +66,7 @@ const flags = {
   "mesh-port": { type: "string" },
   interface: { type: "string", multiple: true },
   "cluster-name": { type: "string" },
+  "hold-format": { type: "string" },
   "log-level": { type: "string" },
   runner: { type: "string" },
   "run-as": { type: "string" },
@@ -90,6 +94,8 @@ The MicroCeph Mesh daemon discovers other nodes, joins or creates a cluster, and
                            ("microceph mesh add" does the same at run time)
   --name NAME              Name of this node, without a domain (default: the host name)
   --cluster-name NAME      Name of a cluster created on this node (default: microceph)
+  --hold-format N          Keep a cluster created on this node in format N, so that earlier versions can join
+                           (default: the newest format)
   --lobby-port PORT        Port for join requests (default: 7443)
   --mesh-port PORT         Port for traffic between members (default: 7444)
   --lease-ttl SECONDS      Time after which an unresponsive leader can be replaced (default: 10)
@@ -239,6 +245,9 @@ function settingsOf(args: readonly string[], environment: Environment): DaemonSe
     name: values.name === undefined ? hostName() : shownName(values.name.split(".")[0] ?? "", "--name"),
     admission: admission === undefined ? undefined : oneOf(admission, "--admission", admissionModes),
     expect: wholeNumber(values.expect ?? environment.MICROCEPH_EXPECT, "--expect", 3, 2, 1000),
+    ...(values["hold-format"] !== undefined && {
+      holdFormat: wholeNumber(values["hold-format"], "--hold-format", 0, initialFormat, 1000),
+    }),
     windowShut:
       oneOf(window, "the join window", ["shut", "closed", "open"]) !== "open" ||
       values["window-shut"] === true,

@@ -11,7 +11,7 @@ import { configureClient, connect } from "../lab/support/connected-client.ts";
 import { conditionTexts } from "../lab/support/extra-networks.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { rootSuite } from "../lab/support/lab-suite.ts";
-import { releasedBinary, useVersion } from "../lab/support/released.ts";
+import { inReleasedFormat, releasedBinary, useVersion } from "../lab/support/released.ts";
 import { addUser, SmbClient } from "../lab/support/smb-client.ts";
 import { WebPage } from "../lab/support/web-page.ts";
 
@@ -77,7 +77,7 @@ rootSuite("access to shares and buckets", "a private list of trusted certificate
   };
 
   beforeAll(async () => {
-    lab = await Lab.up("access", { nodes: 2, admission: "approve" });
+    lab = await inReleasedFormat(() => Lab.up("access", { nodes: 2, admission: "approve" }));
     cluster = new LabCluster(lab);
     await Promise.all(
       (["n1", "n2"] as const).map(async (node) => {

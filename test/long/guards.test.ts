@@ -2,7 +2,7 @@
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
 import { defaultGateLimits } from "../../src/discovery/packet-gate.ts";
 import type { Json } from "../../src/ids/json.ts";
-import { pulseProtocol } from "../../src/mesh/host/links.ts";
+import { pulseProtocol } from "../../src/mesh/host/link-format.ts";
 import { rpcProtocol } from "../../src/mesh/host/rpc.ts";
 import { tunnelProtocol } from "../../src/mesh/host/tunnel.ts";
 import { defaultLobbyLimits, lobbyProtocol } from "../../src/mesh/lobby/lobby-host.ts";

@@ -12,7 +12,7 @@ import { picture, visit } from "../lab/support/browser.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
-import { useVersion } from "../lab/support/released.ts";
+import { inReleasedFormat, useVersion } from "../lab/support/released.ts";
 import { WebPage } from "../lab/support/web-page.ts";
 
 const three = ["n1", "n2", "n3"];
@@ -69,7 +69,7 @@ labSuite("accounts of the web page", () => {
 
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), "microceph-accounts-"));
-    lab = await Lab.up("accounts", { nodes: 1, admission: "approve" });
+    lab = await inReleasedFormat(() => Lab.up("accounts", { nodes: 1, admission: "approve" }));
     cluster = new LabCluster(lab);
     await lab.add(desktop, { bare: true });
     ip.n1 = (await lab.node("n1")).ip;

@@ -6,7 +6,7 @@ import { ntHash } from "../../src/features/users/nt-hash.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
-import { useVersion } from "../lab/support/released.ts";
+import { inReleasedFormat, useVersion } from "../lab/support/released.ts";
 import { addUser, gatewayLog, passwordOf, SmbClient } from "../lab/support/smb-client.ts";
 
 labSuite("shares", () => {
@@ -23,7 +23,7 @@ labSuite("shares", () => {
   const onClient = (script: string): Promise<string> => lab.run("n2", ["sh", "-ec", script], minutes(1));
 
   beforeAll(async () => {
-    lab = await Lab.up("shares", { nodes: 1 });
+    lab = await inReleasedFormat(() => Lab.up("shares", { nodes: 1 }));
     cluster = new LabCluster(lab);
     await lab.add("n2", { bare: true });
     await run("cluster", "bootstrap");

@@ -44,6 +44,10 @@ const memberStatus = z.object({
     .boolean()
     .optional()
     .describe("true if the member is being removed and its data and roles are moving to other members"),
+  outdated: z
+    .boolean()
+    .optional()
+    .describe("true if the member is running, but is refused because its version lacks the cluster's format"),
 });
 export type MemberStatus = Shape<typeof memberStatus>;
 
@@ -83,10 +87,19 @@ const monitorCounts = z.object({
 });
 export type MonitorCounts = Shape<typeof monitorCounts>;
 
+const formatStatus = z.object({
+  inForce: z.int().describe("the format of what the members store and send to each other"),
+  next: z.int().nullable().describe("the format that the cluster switches to next; null if there is none"),
+  obstacles: z.array(text).describe("why the cluster has not switched to the next format yet"),
+});
+export type FormatStatus = Shape<typeof formatStatus>;
+
 /** `microceph mesh status --format json`: these keys are public and stable. */
 export const meshStatus = z.object({
   asOf: time,
-  cluster: z.object({ id: z.string(), name, fsid: z.string().nullable(), admission }).nullable(),
+  cluster: z
+    .object({ id: z.string(), name, fsid: z.string().nullable(), admission, format: formatStatus.optional() })
+    .nullable(),
   self: selfStatus,
   lease: leaseStatus,
   monitors: monitorCounts

@@ -78,8 +78,9 @@ export function presenceText({
   presence,
   maintenance,
   leaving,
-}: Pick<MemberStatus, "presence" | "maintenance" | "leaving">): string {
+  outdated,
+}: Pick<MemberStatus, "presence" | "maintenance" | "leaving" | "outdated">): string {
   const words = [leaving ? "leaving" : [], maintenance ? "maintenance" : []].flat();
-  if (words.length === 0 || presence !== "alive") words.push(presence);
+  if (words.length === 0 || presence !== "alive") words.push(outdated ? "outdated" : presence);
   return words.join(", ");
 }

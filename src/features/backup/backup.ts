@@ -8,7 +8,9 @@ import type { Handler } from "../../node/feature.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import { relayedFor } from "../../node/member/electorate.ts";
 import type { MemberContext } from "../../node/member/member-context.ts";
+import { formatOf } from "../../node/member/member-format.ts";
 import type { KnowsMembers } from "../../node/member/member-roles.ts";
+import { initialFormat } from "../../version/formats.ts";
 import { productVersion } from "../../version/version.ts";
 import { configDump } from "../config/ceph-config.ts";
 import { PageHost } from "../ui/page-host.ts";
@@ -85,8 +87,9 @@ async function gather(cluster: MemberContext, at: string, signal: AbortSignal): 
   const { commands, access: cephAccess } = deps.cephNode;
   const records =
     commands === null ? null : await recordsOf(cluster, commands, { deadlineMs: callMs, signal });
+  const format = formatOf(cluster);
   return {
-    ...{ v: 1, name: options.cluster.name, at, key },
+    ...{ v: format > initialFormat ? format : 1, name: options.cluster.name, at, key },
     generation: Math.max(1, journal.head()?.generation ?? 1),
     publicNetwork: cluster.publicNetwork() ?? "",
     voters: cluster.voters(),

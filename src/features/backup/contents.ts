@@ -4,6 +4,7 @@ import { z } from "zod";
 import { cephAccess } from "../../control/decisions.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { type ClusterId, type Handle, isClusterId, isHandle, isPeerId, type PeerId } from "../../ids/ids.ts";
+import { newestFormat } from "../../version/formats.ts";
 import { type SharedState, sharedState } from "../ui/shared/state.ts";
 
 /** Bytes of a backup once it is unpacked. */
@@ -40,7 +41,8 @@ const base64 = z.base64().transform((text): Buffer => Buffer.from(text, "base64"
 
 /** All that a cluster is, but for its data. */
 const contentsSchema = z.object({
-  v: z.literal(1),
+  /** 1, or the cluster's format once it has switched, so that an earlier version refuses the backup. */
+  v: z.int().min(1),
   name: z.string().max(64),
   /** RFC 3339. */
   at: z.string().max(40),
@@ -73,10 +75,18 @@ export async function pack(contents: Contents): Promise<Buffer> {
 
 /** Throws BACKUP_REFUSED. */
 export async function unpack(packed: Buffer): Promise<Contents> {
+  let version: number;
   try {
     const text = await promisify(gunzip)(packed, { maxOutputLength: maxBytes });
-    return contentsSchema.parse(JSON.parse(text.toString("utf8")));
+    const contents: unknown = JSON.parse(text.toString("utf8"));
+    version = contentsSchema.pick({ v: true }).parse(contents).v;
+    if (version <= newestFormat) return contentsSchema.parse(contents);
   } catch (error) {
     throw new MicrocephError("BACKUP_REFUSED", "the contents of the backup are invalid", { cause: error });
   }
+  throw new MicrocephError(
+    "BACKUP_REFUSED",
+    `the backup has format ${version}, but this version supports only formats up to ${newestFormat}`,
+    { hint: "Upgrade MicroCeph Mesh on this node, then restore the backup again." },
+  );
 }

@@ -12,7 +12,14 @@ import {
 } from "./rules/ceph.ts";
 import { daemons, noLeader, noMonitors, unplacedServices } from "./rules/daemons.ts";
 import { disks } from "./rules/disks.ts";
-import { disconnectedHosts, lostMajority, maintenance, shutdown, silentHosts } from "./rules/hosts.ts";
+import {
+  disconnectedHosts,
+  lostMajority,
+  maintenance,
+  outdatedHosts,
+  shutdown,
+  silentHosts,
+} from "./rules/hosts.ts";
 import { rollback } from "./rules/rollback.ts";
 import { consequences, unexplained } from "./rules/unexplained.ts";
 import { type Cause, type Rule, type Situation, situationOf } from "./situation.ts";
@@ -23,6 +30,7 @@ import { asTyped } from "./words.ts";
 const rules: readonly Rule[] = [
   shutdown,
   lostMajority,
+  outdatedHosts,
   maintenance,
   silentHosts,
   disconnectedHosts,

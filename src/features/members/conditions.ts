@@ -14,8 +14,15 @@ import { revocationConditions } from "./unrotated-keys.ts";
 /** Who does not answer, and what is missing before the next one may fail. */
 export function memberConditions({ cluster }: NodeContext, mesh: MeshStatus): Condition[] {
   const found = mesh.members
-    .filter(({ presence }) => presence === "failed")
-    .map(({ name }) => warning("MEMBER_FAILED", `${name} does not answer`));
+    .filter(({ presence, outdated }) => presence === "failed" || outdated)
+    .map(({ name, outdated }) =>
+      outdated
+        ? warning(
+            "MEMBER_OUTDATED",
+            `${name} runs a version that is too old for this cluster, so the other members refuse it; upgrade MicroCeph Mesh on ${name}`,
+          )
+        : warning("MEMBER_FAILED", `${name} does not answer`),
+    );
   if (mesh.members.filter(({ voter }) => voter).length === 2) {
     const text =
       "the cluster has two voters, so it cannot tolerate the failure of either one until a third voter has joined";

@@ -31,7 +31,9 @@ function fewMonitors(
 ): string {
   const spare = inQuorum - Math.floor(total / 2) - 1;
   const names = missing.length === 0 ? "" : ` (${missing.join(", ")} missing)`;
-  const dead = members.find(({ name, presence }) => presence === "failed" && missing.includes(name));
+  const dead = members.find(
+    ({ name, presence, outdated }) => presence === "failed" && !outdated && missing.includes(name),
+  );
   const help =
     dead === undefined
       ? "for details, run: microceph explain mon"

@@ -78,7 +78,7 @@ export const commands: CliCommand[] = [
       await print(admission, (clean) => `${admissionText(clean, asOf)}\n`);
     }),
 
-  command("mesh setting", "Manage cluster settings: grace periods and eligible voters"),
+  command("mesh setting", "Manage cluster settings: grace periods, eligible voters and the format"),
 
   command("mesh setting list", "List the settings that are set").list(({ client, print }) =>
     print(client.settings(), settingTable),
@@ -90,7 +90,7 @@ export const commands: CliCommand[] = [
 
   command(
     "mesh setting set",
-    "Change a setting: grace.monitor or grace.service (seconds), or voters (the hosts that are allowed to be voters)",
+    "Change a setting: grace.monitor or grace.service (seconds), voters (the hosts that are allowed to be voters), or format (auto, or the newest format that the cluster may switch to)",
   )
     .argument("<key>", "name of the setting")
     .argument("<value>", "new value")

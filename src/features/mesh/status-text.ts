@@ -1,4 +1,5 @@
 import type {
+  FormatStatus,
   MemberStatus,
   MeshStatus,
   MonitorCounts,
@@ -79,6 +80,7 @@ function overview(mesh: MeshStatus, paint: Paint): string {
     rows.push(["Decisions", decisionsText(mesh, paint)]);
     rows.push(["Voters", tolerance(mesh, paint)]);
     if (mesh.monitors) rows.push(["Monitors", monitorsText(mesh.monitors, paint)]);
+    if (cluster.format) rows.push(...formatRows(cluster.format));
   } else {
     rows.push(["Cluster", paint("yellow", "none yet")]);
   }
@@ -86,6 +88,15 @@ function overview(mesh: MeshStatus, paint: Paint): string {
   if (self.state === "fresh" || self.state === "claimed") rows.push(["Window", windowText(mesh)]);
   if (self.waitingFor !== null) rows.push(["Waiting", paint("yellow", self.waitingFor)]);
   return labelled(rows, paint);
+}
+
+function formatRows({ inForce, next, obstacles }: FormatStatus): [string, string][] {
+  if (next === null) return [["Format", String(inForce)]];
+  const state = obstacles.length === 0 ? "is due" : "is waiting:";
+  return [
+    ["Format", `${inForce}; the switch to format ${next} ${state}`],
+    ...obstacles.map((text): [string, string] => ["", `- ${text}`]),
+  ];
 }
 
 export function labelled(rows: readonly [string, string][], paint: Paint): string {

@@ -4,7 +4,9 @@ import { peerId } from "../../ids/ids.ts";
 import type { Feature } from "../../node/feature.ts";
 import { configuredDisks } from "../../node/member/cluster-report.ts";
 import { limitVoters, settingsOf, votersSetting } from "../../node/member/electorate.ts";
+import { checkFormatSetting, formatSetting } from "../../node/member/format-plan.ts";
 import { checkSetting } from "../../node/member/losses.ts";
+import { formatOf } from "../../node/member/member-format.ts";
 import type { KnowsMembers } from "../../node/member/member-roles.ts";
 import { meshStatusOf, waitingFor } from "../../node/mesh-status.ts";
 import type { NodeContext } from "../../node/node-context.ts";
@@ -77,6 +79,7 @@ export const feature: Feature<typeof statusEndpoints> = {
     },
     setSetting: async ({ key, value }, { cluster, signal }) => {
       checkSetting(key, value);
+      if (key === formatSetting) checkFormatSetting(value, formatOf(cluster));
       if (key === votersSetting) await limitVoters(cluster, value, signal);
       else cluster.document.setSetting(key, value);
       return { key, value };

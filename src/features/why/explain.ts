@@ -36,6 +36,7 @@ const planned = [
   "departures",
   "removals",
   "hosts",
+  "format",
   "failure-domain",
   "topology",
   "pool-profile",

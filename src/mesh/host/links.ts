@@ -2,12 +2,10 @@ import type { Connection, Stream } from "@libp2p/interface";
 import type { Logger } from "pino";
 import { messageOf } from "../../errors/microceph-error.ts";
 import { type PeerId, peerId } from "../../ids/ids.ts";
-import { meshProtocol } from "../../version/protocol.ts";
 import { cutConnection } from "./cut-connection.ts";
 import { chooseLink, type LinkFacts, simultaneousMs } from "./link-choice.ts";
+import type { LinkFormats } from "./link-format.ts";
 import { LinkHealth } from "./link-health.ts";
-
-export const pulseProtocol = `/microceph/pulse/${meshProtocol}`;
 
 interface Link extends LinkFacts {
   readonly peer: PeerId;
@@ -31,6 +29,7 @@ export interface LinksDeps {
   readonly now: () => number;
   readonly log: Logger;
   readonly admits: (peer: PeerId) => boolean;
+  readonly formats: LinkFormats;
   /** The first connection to a peer is proven, or the last one is gone. */
   readonly onChange: (peer: PeerId, up: boolean) => void;
   /** A pulse of the peer came. */
@@ -116,6 +115,11 @@ export class Links {
     for (const link of this.#of(peer)) if (link.connection.direction === "outbound") cutLink(link, reason);
   }
 
+  /** Cuts the connections to members that lack the required format. */
+  cutOutdated(): void {
+    for (const link of [...this.#links.values()]) if (link.pulse) this.#checkFormat(link, link.pulse);
+  }
+
   /** A connection was opened, by either side. */
   opened(connection: Connection): void {
     const peer = peerId(connection.remotePeer.toString());
@@ -154,7 +158,7 @@ export class Links {
   async #openPulse(link: Link): Promise<void> {
     try {
       const signal = AbortSignal.timeout(provingTicks * this.#options.pulseMs);
-      this.#attach(link, await link.connection.newStream(pulseProtocol, { signal }));
+      this.#attach(link, await link.connection.newStream(this.#deps.formats.protocols, { signal }));
     } catch (error) {
       this.#deps.log.debug(
         { peer: link.peer, error: messageOf(error) },
@@ -164,7 +168,22 @@ export class Links {
     }
   }
 
+  /** Returns false after cutting a connection whose ends do not both support the required format. */
+  #checkFormat(link: Link, { protocol }: Stream): boolean {
+    const { formats, log } = this.#deps;
+    const wasKnown = formats.isOutdated(link.peer);
+    if (formats.accepts(link.peer, protocol)) return true;
+    log[wasKnown ? "debug" : "warn"](
+      { peer: link.peer },
+      "refused a connection to a member, because one of the two versions does not support the cluster's format",
+    );
+    cutLink(link, "the cluster's format is not supported");
+    return false;
+  }
+
   #attach(link: Link, stream: Stream): void {
+    // No version sends a request or opens a tunnel before it has received a heartbeat on the connection.
+    if (!this.#checkFormat(link, stream)) return;
     link.pulse = stream;
     stream.addEventListener("message", () => {
       link.health.heard();

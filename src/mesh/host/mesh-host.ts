@@ -4,12 +4,14 @@ import type { Logger } from "pino";
 import { messageOf } from "../../errors/microceph-error.ts";
 import { type ClusterId, isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
+import { newestFormat } from "../../version/formats.ts";
 import type { NodeIdentity } from "../identity/node-identity.ts";
 import type { Overlay } from "../overlay/overlay.ts";
 import { routesTo } from "../overlay/routes.ts";
 import { Dialer } from "./dialer.ts";
 import { Gossip, type GossipListener } from "./gossip.ts";
-import { Links, pulseProtocol } from "./links.ts";
+import { LinkFormats } from "./link-format.ts";
+import { Links } from "./links.ts";
 import { createMemberHost } from "./member-host.ts";
 import type { Endpoint } from "./redial.ts";
 import { Relay, relayMethod } from "./relay.ts";
@@ -31,6 +33,8 @@ export interface MeshHostOptions {
   readonly cluster: ClusterId;
   /** Time between pulses on each connection, milliseconds; one that is silent for 3 to 4 of them is cut. */
   readonly pulseMs?: number;
+  /** The newest format that this host offers. Default: the newest that this version supports. */
+  readonly format?: number;
 }
 
 export interface MeshHostDeps {
@@ -58,6 +62,7 @@ export class MeshHost {
   readonly #options: MeshHostOptions;
   readonly #log: Logger;
   readonly #door = new TcpDoor({ maxConnections: 512, idleMs: 60_000 });
+  readonly #formats: LinkFormats;
   readonly #links: Links;
   readonly #dialer: Dialer;
   readonly #rpc: Rpc;
@@ -97,12 +102,14 @@ export class MeshHost {
     this.#rpc.handle(relayMethod, this.#relay.handle);
     this.#tunnels = new Tunnels({ connectionTo, log });
     this.#gossip = new Gossip({ cluster: options.cluster }, { admits, log });
+    this.#formats = new LinkFormats(options.format ?? newestFormat, now);
     this.#links = new Links(
       { self, pulseMs: options.pulseMs ?? 1000 },
       {
         now,
         log,
         admits,
+        formats: this.#formats,
         onChange: (peer, up) => this.#changed(peer, up),
         onHeard: (peer) => {
           for (const listener of this.#hearers) listener(peer);
@@ -133,7 +140,9 @@ export class MeshHost {
       refuses: (remote, inbound) => this.#refuses(remote, inbound),
     });
     this.#host.addEventListener("connection:open", ({ detail }) => this.#links.opened(detail));
-    await this.#host.handle(pulseProtocol, (stream, connection) => this.#links.accept(stream, connection));
+    await this.#host.handle(this.#formats.protocols, (stream, connection) =>
+      this.#links.accept(stream, connection),
+    );
     await this.#host.handle(rpcProtocol, (stream, from) => this.#rpc.accept(stream, from), streamLimits);
     await this.#host.handle(
       tunnelProtocol,
@@ -176,6 +185,16 @@ export class MeshHost {
   deny(peer: PeerId): void {
     this.#roster.deny(peer);
     this.#apply();
+  }
+
+  /** Refuses members that lack this format from now on. Their connections are cut before this returns. */
+  requireFormat(format: number): void {
+    if (this.#formats.require(format)) this.#links.cutOutdated();
+  }
+
+  /** Whether a member is running, but is refused because it lacks the required format. */
+  isOutdated(peer: PeerId): boolean {
+    return this.#formats.isOutdated(peer);
   }
 
   /**

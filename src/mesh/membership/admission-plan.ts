@@ -29,6 +29,9 @@ const routineWaits = {
   queued: "other nodes are being admitted first",
 } as const;
 
+const tooOld =
+  "the node's version is too old for the format or the services of this cluster: upgrade MicroCeph Mesh on that node";
+
 /** What keeps a node waiting apart from its join window and the admission mode; undefined if nothing does. */
 export function obstacleOf({ stage, reason }: Pick<PendingNode, "stage" | "reason">): string | undefined {
   return stage === "waiting" && !Object.values<string>(routineWaits).includes(reason) ? reason : undefined;
@@ -109,6 +112,7 @@ function whyAbandoned(
 ): string | undefined {
   if (facts.journal.tombstones.has(peer)) return "a node with this ID was removed from the cluster earlier";
   if (facts.verdicts.get(peer)?.verdict === "deny") return "an operator denied the node";
+  if (node !== undefined && isTooOld(node, facts)) return tooOld;
   const outcome = facts.outcomes.get(entry);
   if (outcome?.outcome === "refused") return `the node refused to join: ${refusalText(outcome.code)}`;
   if (outcome?.outcome === "accepted") return undefined;
@@ -181,8 +185,7 @@ function planStranger(draft: Draft, facts: AdmissionFacts, node: SeenNode): void
 function whyNot(draft: Draft, facts: AdmissionFacts, node: SeenNode, ours: boolean): string | undefined {
   const { peer, report } = node;
   const { now, steadyNow, cluster } = facts;
-  if ((report.format ?? baseJournalFormat) < (facts.journal.format ?? baseJournalFormat))
-    return "the node's version is too old for the services of this cluster: upgrade MicroCeph Mesh on that node";
+  if (isTooOld(node, facts)) return tooOld;
   if (!ours) {
     if (!report.windowOpen) return routineWaits.windowClosed;
     if (report.joining !== null && report.joining !== cluster.id)
@@ -225,6 +228,10 @@ function isRefusalOver(
 ): boolean {
   if (heardAt <= refusal.at) return false;
   return report.joining === cluster.id || (refusal.code === "window-closed" && report.windowOpen);
+}
+
+function isTooOld({ report }: SeenNode, { journal }: AdmissionFacts): boolean {
+  return (report.format ?? baseJournalFormat) < (journal.format ?? baseJournalFormat);
 }
 
 function isAllowed(facts: AdmissionFacts, peer: PeerId): boolean {

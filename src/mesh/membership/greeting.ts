@@ -1,4 +1,4 @@
-import { journalFormat } from "../../version/protocol.ts";
+import { newestFormat } from "../../version/formats.ts";
 import { type Greeting, lobbyVersion } from "../lobby/messages.ts";
 import type { Context } from "./context.ts";
 import type { Lifecycle } from "./lifecycle.ts";
@@ -23,7 +23,7 @@ export function greetingOf(
     id: self,
     name: name.slice(0, 63),
     version: version.slice(0, 63),
-    format: journalFormat,
+    format: newestFormat,
     state: shownState(state.state),
     window: { open, until: timeText(until) },
     disks,

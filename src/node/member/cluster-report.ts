@@ -1,6 +1,12 @@
 import { z } from "zod";
 import { type ConfiguredDisk, inventoryDisk, type NodeInventory } from "../../api/contract/disks.ts";
-import type { Admission, MemberStatus, MeshStatus, MonitorCounts } from "../../api/contract/mesh-status.ts";
+import type {
+  Admission,
+  FormatStatus,
+  MemberStatus,
+  MeshStatus,
+  MonitorCounts,
+} from "../../api/contract/mesh-status.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import { shellWord } from "../../ids/shell-word.ts";
 import { fingerprintWords } from "../../mesh/identity/fingerprint.ts";
@@ -13,6 +19,7 @@ import { admissionFacts } from "./admission-planner.ts";
 import { fsidOf } from "./cluster-facts.ts";
 import { isMaintained } from "./maintained.ts";
 import type { MemberContext } from "./member-context.ts";
+import { formatOf, formatPlanOf } from "./member-format.ts";
 import { leavingNow } from "./member-labels.ts";
 import type { HasClocks, KnowsMembers, ReadsDocument } from "./member-roles.ts";
 
@@ -20,13 +27,18 @@ import type { HasClocks, KnowsMembers, ReadsDocument } from "./member-roles.ts";
 export function clusterFacts(runtime: MemberContext): Omit<MeshStatus, "asOf" | "self"> {
   const { journal, options } = runtime;
   const admission = admissionInSight(runtime);
-  const members = memberStatuses(runtime);
+  const members = memberStatuses(runtime).map((member) =>
+    member.presence !== "alive" && runtime.mesh.isOutdated(member.id as PeerId)
+      ? { ...member, outdated: true }
+      : member,
+  );
   return {
     cluster: {
       id: options.cluster.id,
       name: options.cluster.name,
       fsid: fsidOf(journal.entries()),
       admission: admissionOf(runtime),
+      format: formatStatus(runtime),
     },
     lease: leaseStatus(runtime),
     monitors: monitorsOf(runtime, members),
@@ -48,6 +60,16 @@ export function clusterFacts(runtime: MemberContext): Omit<MeshStatus, "asOf" | 
       ...admission.pending.filter(({ stage }) => stage === "denied").map(denial),
     ],
   };
+}
+
+function formatStatus(runtime: MemberContext): FormatStatus | undefined {
+  // A new member knows nothing of the format until the journal has arrived.
+  if (runtime.journal.head() === null) return undefined;
+  const inForce = formatOf(runtime);
+  const { next, obstacles } = formatPlanOf(runtime);
+  return next !== null && next > inForce
+    ? { inForce, next, obstacles }
+    : { inForce, next: null, obstacles: [] };
 }
 
 export function leaseStatus(

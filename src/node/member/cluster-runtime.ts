@@ -30,6 +30,7 @@ import { LobbyExchange } from "./lobby-exchange.ts";
 import { Losses } from "./losses.ts";
 import { mapGatherer, offerMaps } from "./map-parcels.ts";
 import type { ClusterDeps, ClusterOptions, MemberContext } from "./member-context.ts";
+import { enforceFormat } from "./member-format.ts";
 import { MemberKnowledge } from "./member-knowledge.ts";
 import { MemberNews } from "./member-news.ts";
 import {
@@ -204,6 +205,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
       this.presence.onUnreached(() => this.upkeep.unreachedChanged()),
       this.deps.cephNode.deps.runner.onChange(() => this.upkeep.publishFacts()),
     );
+    enforceFormat(this);
     await this.mesh.start();
     this.#followExpulsions();
     this.#links.follow();
@@ -299,6 +301,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
   #journalChanged(): void {
     const tombstone = this.journal.tombstones().get(this.self);
     if (tombstone) this.deps.membership.removed(tombstone);
+    enforceFormat(this);
     this.#followExpulsions();
     this.#links.follow();
     this.clusterEvents.journalChanged();

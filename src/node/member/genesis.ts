@@ -13,7 +13,9 @@ import { EntryKind } from "../../state/document/entry-kind.ts";
 import { wholeValue } from "../../state/document/merge-rule.ts";
 import type { Decider } from "../../state/journal/decider.ts";
 import { admitKind } from "../../state/journal/members.ts";
+import { newestFormat } from "../../version/formats.ts";
 import { type FoundBody, foundingOf } from "./cluster-facts.ts";
+import { formatSetting, foundingFormat } from "./format-plan.ts";
 import { contactsOf } from "./lobby-answers.ts";
 import type { MemberContext } from "./member-context.ts";
 import type { HasClocks, KnowsAddresses, KnowsMembers } from "./member-roles.ts";
@@ -70,6 +72,7 @@ export function genesisPlanner(
       await decider.ensureSecret(clusterKeySecret, () => ({ id, publicKey, privateKey }));
       const { secrets } = specOf(runtime);
       if (secrets !== undefined) await decider.ensureSecret(cephSecret, () => secrets);
+      const format = firstFormat(runtime, founded.acceptors);
       const body: FoundBody = {
         founder: runtime.self,
         name: cluster.name,
@@ -85,7 +88,7 @@ export function genesisPlanner(
           : "created automatically by new nodes that discovered each other";
       const draft = {
         kind: foundKind,
-        body: { ...body, acceptors: [...body.acceptors], ...specOf(runtime).origin } as Json,
+        body: { ...body, acceptors: [...body.acceptors], format, ...specOf(runtime).origin } as Json,
         agent: null,
         reason,
       };
@@ -122,6 +125,18 @@ export function bootstrapPlanner(runtime: MemberContext): Planner {
     if (founding.founder === runtime.self) welcome(runtime);
     return bootstrapProposal(runtime);
   };
+}
+
+/** Chooses the new cluster's format. A hold is stored first, so that no switch can follow the founding. */
+function firstFormat(
+  { deps, document, options }: Pick<MemberContext, "deps" | "document" | "options">,
+  acceptors: readonly PeerId[],
+): number {
+  const { holdFormat } = options.settings;
+  if (holdFormat !== undefined) document.setSetting(formatSetting, String(holdFormat));
+  const seen = deps.membership.neighbours();
+  const supported = acceptors.map((acceptor) => seen.find(({ peer }) => peer === acceptor)?.format);
+  return foundingFormat([newestFormat, ...supported], holdFormat);
 }
 
 async function admitSelf(

@@ -22,6 +22,8 @@ export const methods = {
   monitorReport: "monitor.report",
   judge: "member.judge",
   electorate: "voter.electorate",
+  allowedFormat: "format.allowed",
+  formatInUse: "format.in-use",
 } as const;
 
 const number = z.object({ generation: z.int().min(0), revision: z.int().min(0) });

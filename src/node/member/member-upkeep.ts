@@ -17,6 +17,7 @@ import type {
 } from "../../state/document/cluster-document.ts";
 import { mostOfFacts } from "../../state/document/entry-schemas.ts";
 import { fitFacts } from "../../state/document/fit-facts.ts";
+import { newestFormat } from "../../version/formats.ts";
 import { productVersion } from "../../version/version.ts";
 import { publishedAddresses } from "../interface-facts.ts";
 import { fetchAccess } from "./ceph-access.ts";
@@ -25,6 +26,7 @@ import { networksOf } from "./cluster-facts.ts";
 import { CrashLoops, hasStarted } from "./crash-loops.ts";
 import { type DaemonFacts, readDaemonFacts } from "./daemon-facts.ts";
 import { documentUpkeep } from "./document-upkeep.ts";
+import { reportFormatInUse } from "./format-switch.ts";
 import { heldVirtualIps } from "./held-virtual-ips.ts";
 import { KillWatch } from "./kill-watch.ts";
 import { LinkUpkeep } from "./link-upkeep.ts";
@@ -90,7 +92,9 @@ export class MemberUpkeep {
     this.#runtime = runtime;
     this.links = new LinkUpkeep(runtime);
     const { cephNode, log, upkeep } = runtime.deps;
-    const tasks = [fetchAccess, dropMonitor, documentUpkeep, ...upkeep].flatMap((make) => make(runtime));
+    const tasks = [fetchAccess, dropMonitor, documentUpkeep, reportFormatInUse, ...upkeep].flatMap((make) =>
+      make(runtime),
+    );
     this.#rollback = new RollbackWatch(runtime);
     this.#tasks = [...tasks, this.#rollback.task].map((task) => new TaskRunner(task, log));
     this.#crashLoops = new CrashLoops({
@@ -265,6 +269,7 @@ export class MemberUpkeep {
       meshPort: this.#runtime.mesh.port,
       lobbyPort: settings.lobbyPort,
       version: productVersion,
+      format: newestFormat,
       cephVersion: versions.ceph,
       etcdVersion: versions.etcd,
       disks: disks(),

@@ -20,6 +20,7 @@ export const rpcRules: Readonly<Record<MemberMethod, RpcRule>> = {
   "events.pull": "member",
   "member.news": "member",
   "monitor.report": "member",
+  "format.allowed": "member",
   "agent.obey": "decided",
   "agent.cancel": "decided",
   "document.sync": "trusted",
@@ -32,4 +33,5 @@ export const rpcRules: Readonly<Record<MemberMethod, RpcRule>> = {
   "member.judge": "trusted",
   "voter.survivor": "trusted",
   "voter.electorate": "trusted",
+  "format.in-use": "trusted",
 };

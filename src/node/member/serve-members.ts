@@ -6,6 +6,7 @@ import { checkOrder, type GivenOrder } from "../../state/journal/order-check.ts"
 import { votersToBe } from "./cluster-facts.ts";
 import { relayedFor, takeElectorate } from "./electorate.ts";
 import { requireSay, takeJudgement } from "./expulsions.ts";
+import { allowedFormat, takeFormatInUse } from "./format-switch.ts";
 import type { MemberContext } from "./member-context.ts";
 import type { CallsMembers } from "./member-roles.ts";
 import {
@@ -95,6 +96,11 @@ export function serveMembers(runtime: MemberContext): void {
   });
   serve(methods.electorate, async (from, body) => {
     await takeElectorate(runtime, from, body);
+    return null;
+  });
+  serve(methods.allowedFormat, async () => allowedFormat(runtime));
+  serve(methods.formatInUse, async (from, body) => {
+    await takeFormatInUse(runtime, from, body);
     return null;
   });
   serve(methods.judge, async (from, body) => {

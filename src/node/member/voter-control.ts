@@ -24,6 +24,7 @@ import type { EtcdMember } from "../../state/etcd/etcd-api.ts";
 import type { EtcdClient } from "../../state/etcd/etcd-client.ts";
 import { addLearner, handleOf, promoteLearner, removeMember } from "../../state/etcd/voters.ts";
 import type { Decider } from "../../state/journal/decider.ts";
+import { formatKind } from "../../state/journal/format.ts";
 import { replaceKeyKind } from "../../state/journal/seals.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import type { LeaseKeeper } from "../../state/lease/lease-keeper.ts";
@@ -33,6 +34,7 @@ import { ClusterKeys } from "./cluster-keys.ts";
 import { isAlive } from "./cluster-report.ts";
 import { electorateKind, votersNamed, votersSetting } from "./electorate.ts";
 import { expelKind, expelledBy, judgementExecutor, spareKind, standDownPlanner } from "./expulsions.ts";
+import { formatExecutor, formatPlanner } from "./format-switch.ts";
 import { bootstrapPlanner, cephSecret, genesisPlanner } from "./genesis.ts";
 import { holderContext } from "./holder-context.ts";
 import { keyReplacementExecutor, keyReplacementPlanner } from "./key-replacement.ts";
@@ -187,6 +189,7 @@ export class VoterControl {
           recovery: recoveryPlanner(runtime),
           lostVotes: () => this.#planLostVotes(),
           keyReplacement: keyReplacementPlanner(runtime),
+          format: formatPlanner(runtime, (reasons) => this.#explain("format", reasons)),
           standDown: standDownPlanner(runtime, () => lease.resign()),
           ...Object.fromEntries(features.flatMap(({ planners }) => Object.entries(planners))),
           ...cephPlanners({ daemonLimit }, holder),
@@ -198,6 +201,7 @@ export class VoterControl {
           [expelKind]: judgementExecutor,
           [spareKind]: judgementExecutor,
           [electorateKind]: judgementExecutor,
+          [formatKind]: formatExecutor(runtime),
           [replaceKeyKind]: keyReplacementExecutor(
             (entry) => this.keys.successorBy(entry),
             async () => {

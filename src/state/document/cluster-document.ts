@@ -91,6 +91,8 @@ export interface NodeFacts {
    * upgrade. Absent from nodes of an earlier version.
    */
   readonly namesMemory?: boolean | undefined;
+  /** The newest format that its version supports. Absent from nodes that support only the initial format. */
+  readonly format?: number | undefined;
   /** It bootstraps no Ceph where one is adopted or deferred. Absent from nodes of an earlier version. */
   readonly knowsOrigin?: boolean | undefined;
   /** The types of the services that its version knows. Absent from nodes of an earlier version. */

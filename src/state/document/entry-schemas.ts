@@ -163,6 +163,7 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
     )
     .max(mostOfFacts.notAnswering)
     .optional(),
+  format: z.int().min(1).optional(),
   namesMemory: z.boolean().optional(),
   knowsOrigin: z.boolean().optional(),
   serviceKinds: z.array(z.string().max(128)).max(mostOfFacts.services).optional(),

@@ -6,10 +6,11 @@ import type { Entry } from "./types.ts";
 export const formatKind = "cluster.format";
 
 /** The format that members may store and send: the cluster's first format, or that of its last completed switch. */
-export function formatInForce(entries: readonly Entry[]): number {
+export function formatInForce(entries: readonly Entry[], { includeOpen = false } = {}): number {
   let inForce = initialFormat;
   for (const { kind, state, body } of entries) {
-    if (kind !== "cluster.found" && (kind !== formatKind || state !== "done")) continue;
+    const isSwitch = kind === formatKind && (state === "done" || (includeOpen && state === "open"));
+    if (!isSwitch && kind !== "cluster.found") continue;
     const { format } = fieldsOf(body);
     if (typeof format === "number" && format > inForce) inForce = format;
   }

@@ -25,3 +25,13 @@ export function useVersion(version: ReleasedCommit | "current"): void {
   if (version === "current") delete process.env.MICROCEPH_LAB_DAEMON;
   else process.env.MICROCEPH_LAB_DAEMON = releasedBinary(version, "microcephd");
 }
+
+/** The clusters of the daemons that `start` starts stay in the format of the releases, so that those can join. */
+export async function inReleasedFormat<T>(start: () => Promise<T>): Promise<T> {
+  process.env.MICROCEPH_LAB_FORMAT = "3";
+  try {
+    return await start();
+  } finally {
+    delete process.env.MICROCEPH_LAB_FORMAT;
+  }
+}

@@ -61,6 +61,8 @@ export const lostMajority: Rule = (situation) => {
     down.length === 0
       ? `Start microcephd on ${listed(names)}, where Ceph is still running.`
       : `Check the power and the network of ${listed(names)}${isAlone ? `, and the network of ${mesh.self.name}` : ""}.`;
+  const outdated = silent.filter((member) => member.outdated).map(({ name }) => name);
+  const others = names.filter((name) => !outdated.includes(name));
   const { explains, absorbs, services } = outageOf(situation, down);
   return [
     {
@@ -72,7 +74,10 @@ export const lostMajority: Rule = (situation) => {
       services,
       automatic: "The cluster continues by itself as soon as most voters are back.",
       action: {
-        text: `${check} Only if the hosts are permanently lost, run \`microceph cluster recover --dry-run\`.`,
+        text:
+          outdated.length > 0
+            ? `Upgrade MicroCeph Mesh on ${listed(outdated)}, where the installed version is too old for this cluster.${others.length > 0 ? ` Check the power, the network and microcephd of ${listed(others)}.` : ""}`
+            : `${check} Only if the hosts are permanently lost, run \`microceph cluster recover --dry-run\`.`,
         command: null,
       },
       nodes: names,
@@ -81,6 +86,27 @@ export const lostMajority: Rule = (situation) => {
     },
   ];
 };
+
+/** A member that is refused for its version looks like a silent one, but neither a restart nor a removal helps. */
+export const outdatedHosts: Rule = (situation) =>
+  situation.mesh.members
+    .filter(({ outdated }) => outdated)
+    .map((member): Cause => {
+      const { name, handle } = member;
+      const outage = outageOf(situation, situation.down.includes(member) ? [member] : []);
+      return {
+        id: `version:${handle}`,
+        code: "MEMBER_OUTDATED",
+        title: `${name} runs a version of MicroCeph Mesh that is too old for this cluster, so the other members refuse it.`,
+        data: situation.data(),
+        services: outage.services,
+        automatic: `${name} rejoins by itself after the upgrade.`,
+        action: { text: `Upgrade MicroCeph Mesh on ${name}.`, command: null },
+        nodes: [name],
+        absorbs: [hostId(member), ...outage.absorbs],
+        explains: [...withCodes(situation.symptoms, "MEMBER_OUTDATED"), ...outage.explains],
+      };
+    });
 
 export const maintenance: Rule = (situation, open) =>
   situation.mesh.members

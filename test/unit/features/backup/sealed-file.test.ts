@@ -70,7 +70,10 @@ describe("what is in it", () => {
 
   it("is refused when it is not understood", async () => {
     await expect(unpack(Buffer.from("no gzip"))).rejects.toMatchObject(refused);
-    const later = { ...contents, v: 2 } as unknown as Contents;
-    await expect(unpack(await pack(later))).rejects.toMatchObject(refused);
+    const later = { ...contents, v: 99 } as unknown as Contents;
+    await expect(unpack(await pack(later))).rejects.toMatchObject({
+      ...refused,
+      message: expect.stringContaining("the backup has format 99"),
+    });
   });
 });

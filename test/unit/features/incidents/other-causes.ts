@@ -35,6 +35,10 @@ const maintained = all(
   condition("IN_MAINTENANCE", "n3 is in maintenance", { severity: "info" }),
   check("OSD_FLAGS", "1 OSDs or CRUSH nodes have flags set", "host n3 has flags noout"),
 );
+const outdated = all(
+  member("n3", { presence: "failed", lastSeen: null, outdated: true }),
+  condition("MEMBER_OUTDATED", "n3 runs a version that is too old"),
+);
 const wider = await threeHosts({ size: 4 });
 const widerErasure = await threeHosts({ size: 4, dataShards: 2, minSize: 3 });
 const whole = await threeHosts({ size: 3 });
@@ -129,6 +133,18 @@ export const otherCauses: Case[] = [
     "warning host:n3 DAEMON_DOWN",
     "with all its copies",
     "systemctl restart microcephd",
+  ],
+  [
+    "a member that is too old",
+    outdated,
+    "warning version:n3 MEMBER_OUTDATED",
+    "Upgrade MicroCeph Mesh on n3.",
+  ],
+  [
+    "a member that is too old, and whose Ceph daemons are down",
+    all(outdated, osdDown(3), monitorDown("n3")),
+    "warning version:n3 MEMBER_OUTDATED",
+    "Upgrade MicroCeph Mesh on n3.",
   ],
   [
     "two dead hosts",

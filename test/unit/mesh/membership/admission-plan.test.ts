@@ -169,6 +169,11 @@ describe("planAdmission, step by step", () => {
       [],
     ],
     ["ignores old reports", facts([report({ answeredAgoMs: 46_000 })]), []],
+    [
+      "abandons the reservation of a node that lacks the format that the cluster has switched to",
+      facts([report({ format: 3 })], journal({ ...reserved.journal, format: 4 })),
+      [expect.objectContaining({ do: "abandon", reason: expect.stringContaining("too old") })],
+    ],
     ["claims a reserved one", facts([report()], reserved), [claim]],
     [
       "leaves it to the node's answer whether another's claim stands",

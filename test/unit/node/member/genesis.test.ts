@@ -91,6 +91,9 @@ let addresses: Map<PeerId, string>;
 let admission: "auto" | "approve" | "closed" | undefined;
 let membershipDies: boolean;
 let woken: string[];
+let holdFormat: number | undefined;
+let acceptorFormat: number;
+let settings: Map<string, string | null>;
 
 beforeEach(() => {
   state = new FakeState();
@@ -103,6 +106,9 @@ beforeEach(() => {
   admission = undefined;
   membershipDies = false;
   woken = [];
+  holdFormat = undefined;
+  acceptorFormat = 4;
+  settings = new Map();
 });
 
 function runtime(founded: boolean, as: PeerId = self): MemberContext {
@@ -115,7 +121,7 @@ function runtime(founded: boolean, as: PeerId = self): MemberContext {
     handle: handle("n1"),
     options: {
       cluster: { id: key.id, name: "c", publicKey: key.publicKey },
-      settings: { name: "host-1", admission },
+      settings: { name: "host-1", admission, ...(holdFormat && { holdFormat }) },
       founded: founded ? { acceptors: [other], publicNetwork: "10.0.0.0/24" } : null,
     },
     journal: {
@@ -126,6 +132,7 @@ function runtime(founded: boolean, as: PeerId = self): MemberContext {
     mesh: { port: 7444, connected: () => [] },
     document: {
       view: () => ({ admission: { specs }, nodes: {} }),
+      setSetting: (name: string, value: string | null) => void settings.set(name, value),
       setAdmission: (mode: string, until: string | null) => {
         saidAdmission.push([mode, until]);
         specs.push({ mode });
@@ -137,6 +144,7 @@ function runtime(founded: boolean, as: PeerId = self): MemberContext {
       now: () => now,
       membership: {
         lifecycle: { state: lifecycle },
+        neighbours: () => [{ peer: other, format: acceptorFormat }],
         admitted: (given: { certificate: MemberCertificate }) => {
           if (membershipDies) throw new Error("killed before the certificate is kept");
           admitted.push(given);
@@ -170,6 +178,7 @@ function expectFounded(): void {
   ]);
   expect(state.entries[0]?.body).toEqual({
     announcesName: true,
+    format: 4,
     founder: self,
     name: "c",
     publicNetwork: "10.0.0.0/24",
@@ -233,6 +242,20 @@ describe("a founder", () => {
     store.set(foundingRequestKey, { monIp: null, clusterNetwork: "10.1.0.0/24", v2Only: true });
     await found();
     expect(state.entries[0]?.body).toMatchObject({ clusterNetwork: "10.1.0.0/24", v2Only: true });
+  });
+
+  it("creates the cluster in the format of an older founding node, without a hold", async () => {
+    acceptorFormat = 3;
+    await found();
+    expect(state.entries[0]?.body).toMatchObject({ format: 3 });
+    expect(settings.size).toBe(0);
+  });
+
+  it("creates the cluster in the format that its operator holds, and stores the hold", async () => {
+    holdFormat = 3;
+    await found();
+    expect(state.entries[0]?.body).toMatchObject({ format: 3 });
+    expect(settings.get("format")).toBe("3");
   });
 
   it("is nobody but the founder, and stops between two steps when its term ends", async () => {

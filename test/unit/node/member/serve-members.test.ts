@@ -245,6 +245,7 @@ describe("what only some members may ask", () => {
       "agent.cancel",
       "agent.obey",
       "events.pull",
+      "format.allowed",
       "journal.confirm",
       "journal.pull",
       "lease.status",

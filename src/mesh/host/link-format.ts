@@ -1,0 +1,64 @@
+import type { PeerId } from "../../ids/ids.ts";
+import { formats, initialFormat } from "../../version/formats.ts";
+import { meshProtocol } from "../../version/protocol.ts";
+
+/** The heartbeat protocol of the initial format, which every version speaks. */
+export const pulseProtocol = `/microceph/pulse/${meshProtocol}`;
+
+/** Members redial at least every 30 s, so a member that has not been refused for this long has gone offline. */
+const rememberMs = 90_000;
+
+/**
+ * Which members are too old to connect. Each format has its own name for the heartbeat protocol, so the negotiation of
+ * that protocol yields the newest format that both ends support, before either end uses the connection.
+ */
+export class LinkFormats {
+  /** The formats by protocol name, newest first. */
+  readonly #formats: ReadonlyMap<string, number>;
+  readonly #newest: number;
+  readonly #now: () => number;
+  readonly #refusedAt = new Map<PeerId, number>();
+  #required = initialFormat;
+
+  constructor(newest: number, now: () => number) {
+    const supported = Object.keys(formats)
+      .map(Number)
+      .filter((format) => format <= newest)
+      .reverse();
+    this.#formats = new Map(
+      supported.map((format) => [
+        format === initialFormat ? pulseProtocol : `${pulseProtocol}/format/${format}`,
+        format,
+      ]),
+    );
+    this.#newest = newest;
+    this.#now = now;
+  }
+
+  /** The names of the heartbeat protocol, in the order of preference. */
+  get protocols(): string[] {
+    return [...this.#formats.keys()];
+  }
+
+  /** Returns whether the requirement was raised. It is never lowered. */
+  require(format: number): boolean {
+    if (format <= this.#required) return false;
+    this.#required = format;
+    return true;
+  }
+
+  /** Whether a connection that has negotiated this protocol may be used. */
+  accepts(peer: PeerId, protocol: string): boolean {
+    const format = this.#formats.get(protocol) ?? initialFormat;
+    const isAccepted = format >= this.#required;
+    // If the common format is this node's newest, then this node is the outdated one.
+    if (!isAccepted && format < this.#newest) this.#refusedAt.set(peer, this.#now());
+    else this.#refusedAt.delete(peer);
+    return isAccepted;
+  }
+
+  /** Whether the peer was recently refused because it lacks the required format. */
+  isOutdated(peer: PeerId): boolean {
+    return this.#now() - (this.#refusedAt.get(peer) ?? Number.NEGATIVE_INFINITY) < rememberMs;
+  }
+}

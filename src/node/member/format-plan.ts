@@ -1,0 +1,82 @@
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import { initialFormat } from "../../version/formats.ts";
+
+/** The setting that delays a switch: `auto`, or the number of the newest format that the cluster may use. */
+export const formatSetting = "format";
+
+export interface FormatFacts {
+  readonly inForce: number;
+  /** The newest format that this member supports. */
+  readonly newest: number;
+  /** The value of `formatSetting`. */
+  readonly hold: string | undefined;
+  readonly members: readonly {
+    readonly name: string;
+    readonly isOnline: boolean;
+    /** The newest format that the member has published support for. */
+    readonly format: number;
+  }[];
+  /** Whether a node is on its way into the cluster, so that it has not published its support yet. */
+  readonly isAdmitting: boolean;
+}
+
+export interface FormatPlan {
+  /** The format that comes next; null if this member supports no newer one. */
+  readonly next: number | null;
+  /** Why the cluster does not switch to that format now. */
+  readonly obstacles: readonly string[];
+}
+
+/** The newest format that the setting allows. An invalid value allows no switch, because a switch cannot be undone. */
+export function formatLimit(hold: string | undefined): number {
+  if (hold === undefined || hold === "auto") return Number.POSITIVE_INFINITY;
+  return /^\d{1,9}$/.test(hold) ? Math.max(initialFormat, Number(hold)) : initialFormat;
+}
+
+/** Throws USAGE for a value of the setting that the cluster cannot apply. */
+export function checkFormatSetting(value: string, inForce: number): void {
+  if (value === "auto") return;
+  if (!/^\d{1,9}$/.test(value)) {
+    throw new MicrocephError(
+      "USAGE",
+      `${formatSetting} must be "auto" or the number of a format, not "${value.slice(0, 40)}"`,
+      { hint: `To keep the current format, run \`microceph mesh setting set ${formatSetting} ${inForce}\`.` },
+    );
+  }
+  if (Number(value) >= inForce) return;
+  throw new MicrocephError(
+    "USAGE",
+    `the cluster already uses format ${inForce}, and cannot return to format ${value}`,
+    { hint: `To delay later switches, run \`microceph mesh setting set ${formatSetting} ${inForce}\`.` },
+  );
+}
+
+/** The cluster switches one format at a time. An offline member delays that, because it may have been downgraded. */
+export function planFormat({ inForce, newest, hold, members, isAdmitting }: FormatFacts): FormatPlan {
+  const next = inForce + 1;
+  if (next > newest) return { next: null, obstacles: [] };
+  const namesOf = (list: FormatFacts["members"]): string =>
+    list
+      .map(({ name }) => name)
+      .sort()
+      .join(", ");
+  const older = members.filter(({ format }) => format < next);
+  const offline = members.filter(({ format, isOnline }) => format >= next && !isOnline);
+  const obstacles = [
+    formatLimit(hold) < next &&
+      `the setting ${formatSetting} delays the switch; to allow it, run: microceph mesh setting reset ${formatSetting}`,
+    older.length > 0 && `MicroCeph Mesh must first be upgraded on ${namesOf(older)}`,
+    offline.length > 0 && `every member must be online, but there is no answer from ${namesOf(offline)}`,
+    isAdmitting && "a node is joining the cluster",
+  ];
+  return { next, obstacles: obstacles.filter((text) => text !== false) };
+}
+
+/** The format of a new cluster: the newest one that the hold allows and that all founding nodes support. */
+export function foundingFormat(supported: readonly (number | undefined)[], hold: number | undefined): number {
+  const limits = [
+    ...supported.map((format) => format ?? initialFormat),
+    ...(hold === undefined ? [] : [hold]),
+  ];
+  return Math.max(initialFormat, Math.min(...limits));
+}

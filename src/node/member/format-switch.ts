@@ -1,0 +1,135 @@
+import { z } from "zod";
+import { laneOf } from "../../control/decisions.ts";
+import type { Executor, Planner } from "../../control/engine/controller.ts";
+import { done } from "../../control/engine/done.ts";
+import { messageOf } from "../../errors/microceph-error.ts";
+import type { PeerId } from "../../ids/ids.ts";
+import type { Json } from "../../ids/json.ts";
+import { formatInForce, formatKind } from "../../state/journal/format.ts";
+import { formats, newestFormat } from "../../version/formats.ts";
+import { askHolder } from "./ask-holder.ts";
+import { formatLimit, formatSetting } from "./format-plan.ts";
+import type { MemberContext } from "./member-context.ts";
+import { formatOf, formatPlanOf } from "./member-format.ts";
+import type { HasClocks, KnowsMembers, ReadsDocument, ReadsJournal } from "./member-roles.ts";
+import { methods } from "./member-rpc.ts";
+import type { Upkeep } from "./upkeep-task.ts";
+
+type Leader = KnowsMembers & HasClocks & Pick<MemberContext, "mesh">;
+
+const askTimeoutMs = 5_000;
+const withFormat = z.object({ format: z.int().min(1) });
+const switchBody = withFormat.extend({
+  /** A member already uses the format, because the journal has lost the original decision. */
+  inUse: z.boolean().optional(),
+});
+
+/** A member's answer to the leader: the newest format that its version and its copy of the setting allow. */
+export function allowedFormat({ document }: ReadsDocument): { format: number } {
+  return { format: Math.min(newestFormat, formatLimit(document.view().settings[formatSetting])) };
+}
+
+/** Proposes the next format once nothing delays it. */
+export function formatPlanner(leader: Leader, explain: (reasons: readonly string[]) => void): Planner {
+  return async (signal) => {
+    const inForce = formatInForce(leader.journal.entries());
+    const current = `the cluster uses ${described(inForce)}`;
+    const next = inForce + 1;
+    if (next > newestFormat) {
+      explain([current]);
+      return [];
+    }
+    const obstacles = await obstaclesTo(next, leader, signal);
+    explain([current, `the next format is ${described(next)}`, ...obstacles]);
+    if (obstacles.length > 0) return [];
+    const reason = `every member supports format ${next}`;
+    const draft = { kind: formatKind, body: { format: next }, agent: null, reason };
+    return [{ ...draft, lane: laneOf(draft) }];
+  };
+}
+
+/** Checks again, because a decision can stay open for any time while a leader of an earlier version ignores it. */
+export function formatExecutor(leader: Leader): Executor {
+  return async ({ body }, signal) => {
+    const { format, inUse } = switchBody.parse(body);
+    const isDecided = inUse === true || format <= formatInForce(leader.journal.entries());
+    const [obstacle] = isDecided ? [] : await obstaclesTo(format, leader, signal);
+    if (obstacle === undefined) return done(`the cluster switched to ${described(format)}`);
+    const reason = `the switch to format ${format} was postponed: ${obstacle}`.slice(0, 1000);
+    return { state: "abandoned", reason, cancelAcknowledged: false };
+  };
+}
+
+/** Published facts and settings can be outdated, so each member is also asked directly. */
+async function obstaclesTo(format: number, leader: Leader, signal: AbortSignal): Promise<readonly string[]> {
+  if (format > newestFormat) return ["the leader's version does not support that format"];
+  const known = formatPlanOf(leader).obstacles;
+  if (known.length > 0) return known;
+  const { journal, mesh, self } = leader;
+  const asked = new Map(journal.members());
+  const refusals = await Promise.all(
+    [...asked].map(async ([peer, { handle }]) => {
+      if (peer === self) return [];
+      try {
+        const reply = await mesh.request(peer, methods.allowedFormat, null, {
+          deadlineMs: askTimeoutMs,
+          signal,
+        });
+        if (withFormat.parse(reply).format >= format) return [];
+        return [`the version or the setting ${formatSetting} on ${handle} does not allow the switch`];
+      } catch (error) {
+        signal.throwIfAborted();
+        return [`${handle} has not confirmed that it supports the format (${messageOf(error)})`];
+      }
+    }),
+  );
+  const joined = [...journal.members()].filter(([peer]) => !asked.has(peer));
+  return [
+    ...formatPlanOf(leader).obstacles,
+    ...refusals.flat(),
+    ...joined.map(([, { handle }]) => `${handle} has only just joined the cluster`),
+  ];
+}
+
+/**
+ * A restore or a recovery can remove a switch from the journal. A member whose state is already in the newer format
+ * cannot go back, so it has the leader record the switch again.
+ */
+export const reportFormatInUse: Upkeep = (member) => [
+  {
+    follows: ["journal"],
+    trouble: "could not report to the leader that this member already uses a newer format",
+    level: "debug",
+    run: async (signal) => {
+      const format = formatOf(member);
+      if (!member.journal.members().has(member.self) || !isUnrecorded(member, format)) return;
+      await askHolder(
+        member,
+        { method: methods.formatInUse, body: { format }, take: takeFormatInUse },
+        signal,
+      );
+    },
+  },
+];
+
+/** The leader's part of `reportFormatInUse`. */
+export async function takeFormatInUse(
+  leader: ReadsJournal & Pick<MemberContext, "voter">,
+  from: PeerId,
+  body: Json,
+): Promise<void> {
+  const { format } = withFormat.parse(body);
+  if (format > newestFormat || !isUnrecorded(leader, format)) return;
+  const reason = `${leader.journal.members().get(from)?.handle ?? "a member"} already uses format ${format}`;
+  await leader.voter.decide({ kind: formatKind, body: { format, inUse: true }, agent: null, reason });
+}
+
+function isUnrecorded({ journal }: ReadsJournal, format: number): boolean {
+  const entries = journal.entries();
+  const isSwitching = entries.some(({ kind, state }) => kind === formatKind && state === "open");
+  return format > formatInForce(entries) && !isSwitching;
+}
+
+function described(format: number): string {
+  return formats[format] === undefined ? `format ${format}` : `format ${format}, in which ${formats[format]}`;
+}

@@ -1,0 +1,141 @@
+// A cluster of the last release without format 4 is upgraded, switches its format, and then meets that release again.
+// The tests run in order.
+import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import { nodeStateDir } from "../../scripts/lab/layout.ts";
+import type { FormatStatus } from "../../src/api/contract/mesh-status.ts";
+import type { Incident } from "../../src/features/incidents/contract.ts";
+import { newestFormat } from "../../src/version/formats.ts";
+import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
+import { useVersion } from "../lab/support/released.ts";
+
+const released = "9f8c854";
+const trio = ["n1", "n2", "n3"];
+
+labSuite(`the switch of format in a cluster of the release ${released}`, () => {
+  let lab: Lab;
+  let cluster: LabCluster;
+
+  const soon = <T>(look: () => Promise<T>) => expect.poll(look, { timeout: 120_000, interval: 500 });
+  const run = (node: string, line: string): Promise<string> => cluster.run(node, ...line.split(" "));
+  const sh = (node: string, script: string): Promise<string> =>
+    lab.run(node, ["env", "MICROCEPH_PASSPHRASE=a long passphrase", "sh", "-ec", script], minutes(2));
+  const format = async (node: string): Promise<FormatStatus | undefined> =>
+    (await lab.mesh(node)).cluster?.format;
+  const quorum = async (node: string): Promise<string> => (await lab.mesh(node)).lease.quorum;
+  const incidents = async (): Promise<readonly Incident[]> => (await lab.cephStatus("n1")).incidents ?? [];
+  const waitsFor = (reason: string): object => ({
+    inForce: 3,
+    next: 4,
+    obstacles: [expect.stringContaining(reason)],
+  });
+  async function restart(node: string, version: typeof released | "current"): Promise<void> {
+    await lab.kill(node, "daemon");
+    useVersion(version);
+    await lab.start(node).finally(() => useVersion("current"));
+  }
+
+  beforeAll(async () => {
+    useVersion(released);
+    lab = await Lab.up("format", { nodes: 3 }).finally(() => useVersion("current"));
+    cluster = new LabCluster(lab);
+    await cluster.formed(trio);
+    await cluster.seated("n1", 3);
+    await cluster.settled("n1");
+    await lab.kill("n3", "all");
+    await sh("n3", `cd ${nodeStateDir}; tar --sparse -cf before-upgrade.tar state.db* etcd`);
+  });
+  afterEach(({ task }) => {
+    if (task.result?.state === "fail") process.stderr.write(lab.logs(25));
+  });
+  afterAll(() => lab?.down());
+
+  it("does not switch while one member runs the release", async () => {
+    await restart("n3", "current");
+    await restart("n1", "current");
+    await cluster.formed(trio);
+    await soon(() => format("n1")).toEqual(waitsFor("must first be upgraded on n2"));
+  });
+
+  it("does not switch while the hold is set, so that a member can be downgraded", async () => {
+    await run("n2", "mesh setting set format 3");
+    await restart("n2", "current");
+    await cluster.formed(trio);
+    await soon(() => format("n1")).toEqual(waitsFor("microceph mesh setting reset format"));
+    await soon(() => run("n1", "explain format")).toContain("the setting format delays the switch");
+    expect(await run("n1", "mesh status")).toMatch(/^Format +3; the switch to format 4 is waiting/m);
+    await restart("n2", released);
+    await cluster.formed(trio);
+    await run("n1", "mesh setting reset format");
+    await soon(() => format("n1")).toEqual(waitsFor("must first be upgraded on n2"));
+  });
+
+  it("switches after the last upgrade, and cannot go back", async () => {
+    await restart("n2", "current");
+    for (const node of trio)
+      await soon(() => format(node)).toEqual({ inForce: newestFormat, next: null, obstacles: [] });
+    const refused = await cluster.cli("n1", "mesh", "setting", "set", "format", "3");
+    expect(refused.stderr).toContain("cannot return to format 3");
+  });
+
+  it("makes the release refuse the state of a member, and leaves that state intact", async () => {
+    await expect(restart("n2", released)).rejects.toThrow("STATE_TOO_NEW");
+    expect(await sh("n2", `ls ${nodeStateDir}`)).not.toContain("corrupt");
+    await lab.start("n2");
+    await cluster.formed(trio);
+  });
+
+  it("does not admit a fresh node of the release, which cannot restore the cluster's backup either", async () => {
+    useVersion(released);
+    await lab.add("n4").finally(() => useVersion("current"));
+    await soon(async () => (await lab.mesh("n1")).pending).toMatchObject([
+      { name: "n4", obstacle: expect.stringContaining("version is too old") },
+    ]);
+    await cluster.holder("n1");
+    const backup = await sh("n1", "microceph cluster backup /run/backup >&2; base64 /run/backup");
+    await lab.run("n4", ["sh", "-c", "base64 -d >/run/backup"], { input: backup });
+    await expect(sh("n4", "microceph cluster restore /run/backup")).rejects.toThrow(
+      "the contents of the backup are invalid",
+    );
+    expect((await lab.mesh("n4")).self.state).toBe("fresh");
+    await lab.kill("n4", "all");
+  });
+
+  it("gives the release no vote and no say when it returns with its earlier state", async () => {
+    await lab.kill("n3", "all");
+    await sh("n3", `cd ${nodeStateDir}; rm -r state.db* etcd; tar -xf before-upgrade.tar`);
+    await restart("n3", released);
+    await run("n3", "mesh setting set grace.service 77");
+    await soon(incidents).toContainEqual(
+      expect.objectContaining({
+        code: "MEMBER_OUTDATED",
+        action: { text: "Upgrade MicroCeph Mesh on n3.", command: null },
+      }),
+    );
+    expect(JSON.stringify(await incidents())).not.toMatch(/HOST_DOWN|DAEMON_DOWN|--dead/);
+
+    // With an etcd tunnel, n1 and n3 would be a majority.
+    await lab.kill("n2", "daemon");
+    await soon(async () => (await incidents()).map(({ code }) => code)).toContain("QUORUM_LOST");
+    expect([await quorum("n1"), await quorum("n3")]).toEqual(["lost", "lost"]);
+    expect(await run("n1", "mesh setting list")).not.toContain("grace.service");
+    expect((await cluster.journal("n3")).map(({ kind }) => kind)).not.toContain("cluster.format");
+    await lab.start("n2");
+    await cluster.holder("n1");
+  });
+
+  it("takes that member back, with its vote, once it is upgraded", async () => {
+    await restart("n3", "current");
+    await cluster.formed(trio);
+    await soon(() => format("n3")).toMatchObject({ inForce: newestFormat });
+    await soon(async () => JSON.stringify(await incidents())).not.toContain("MEMBER_OUTDATED");
+    await soon(async () =>
+      (await lab.cephStatus("n3")).conditions.map(({ code }) => code),
+    ).not.toContainEqual(expect.stringMatching(/^VOTER_/));
+    await cluster.seated("n3", 3);
+    await cluster.settled("n1");
+    await lab.kill("n2", "daemon");
+    await cluster.holder("n3", ({ name }) => name !== "n2");
+  });
+});
