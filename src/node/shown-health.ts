@@ -5,6 +5,7 @@ const beforeCeph = new Map([
   ["LINK_BROKEN", "some members cannot reach each other"],
   ["DUPLICATE_RUNNING", "two machines are running as the same member"],
   ["MONITOR_ROLLED_BACK", "the monitors have older maps than the OSDs"],
+  ["VOTER_DAMAGED", "a voter has damaged data that it cannot repair"],
   ["DISK_KEY_LOST", "an encrypted OSD will stay locked after its next restart"],
   ["OSD_DOWN", "an OSD is not running"],
   ["OSD_FAILING", "an OSD is failing"],

@@ -74,6 +74,14 @@ labSuite("the keys after a rollback", () => {
     }
   });
 
+  it("has the signing key that the revocation created", async () => {
+    const list =
+      "ETCDCTL_API=3 etcdctl --endpoints unix://client:1 get --prefix --keys-only /microceph/secret/";
+    const secrets = (): Promise<string> =>
+      lab.run("n1", ["sh", "-c", `cd /var/lib/microceph/etcd && ${list}`]);
+    await expect.poll(secrets, { timeout: 60_000, interval: 1_000 }).toContain("cluster-key-after-");
+  });
+
   it("ends the warning with a key rotation", async () => {
     await lab.pause("n1", "etcd");
     cpSync(etcd(), etcdCopy(), { recursive: true, filter: (path) => !statSync(path).isSocket() });

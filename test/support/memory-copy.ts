@@ -1,5 +1,6 @@
+import type { EntryId } from "../../src/ids/ids.ts";
 import { checkChain, type Tail, tailOf } from "../../src/state/journal/chain.ts";
-import { foldRecords } from "../../src/state/journal/fold.ts";
+import { entryAfter, foldRecords } from "../../src/state/journal/fold.ts";
 import type { RecordSink } from "../../src/state/journal/read-records.ts";
 import { hashOf, numberOf, parseRecord } from "../../src/state/journal/record.ts";
 import type { DecisionNumber, Entry, JournalRecord } from "../../src/state/journal/types.ts";
@@ -8,6 +9,7 @@ import type { DecisionNumber, Entry, JournalRecord } from "../../src/state/journ
 export class MemoryCopy implements RecordSink {
   readonly records: JournalRecord[] = [];
   #tail: Tail | null = null;
+  readonly #entries = new Map<EntryId, Entry>();
   /** Until another record comes. */
   #folded: readonly Entry[] | null = null;
 
@@ -21,6 +23,18 @@ export class MemoryCopy implements RecordSink {
     return record ? hashOf(record) : "";
   }
 
+  recordAt(revision: number): JournalRecord | undefined {
+    return this.records[revision - 1];
+  }
+
+  entry(id: EntryId): Entry | undefined {
+    return this.#entries.get(id);
+  }
+
+  isSigned(): boolean {
+    return true;
+  }
+
   append(values: readonly unknown[]): number {
     let taken = 0;
     for (const value of values) {
@@ -32,6 +46,8 @@ export class MemoryCopy implements RecordSink {
       if (verdict === "forked") throw new Error(`record ${record.revision} forks the journal`);
       this.records.push(record);
       this.#tail = tailOf(record);
+      const after = entryAfter(this.#entries.get(record.entry), record);
+      if (after.ok) this.#entries.set(record.entry, after.entry);
       this.#folded = null;
       taken += 1;
     }

@@ -6,6 +6,7 @@ import { isElecting } from "../mesh/election.ts";
 import { publishedWitnesses } from "../rollback/halt-record.ts";
 import { fault, warning } from "./condition.ts";
 import { documentConditions } from "./document-conditions.ts";
+import { etcdConditions } from "./etcd-conditions.ts";
 
 /** Askings of Ceph in a row without an answer: an election ends sooner. */
 const missesShown = 4;
@@ -38,6 +39,7 @@ export function statusConditions({ cluster, loop }: NodeContext, mesh: MeshStatu
     const text = "etcd on this node does not respond, so this voter counts as offline";
     found.push(warning("VOTER_SILENT", text));
   }
+  if (cluster !== null) found.push(...etcdConditions(cluster));
   if (loop.slow) {
     const text =
       "microcephd on this node is overloaded or short of CPU time, so it is slow to respond and slow to detect failures";

@@ -45,6 +45,12 @@ export function keyPairFrom(seed: Uint8Array): KeyPair {
   return { publicKey: rawPublicKey(createPublicKey(privateKeyObject(privateKey))), privateKey };
 }
 
+/** Whether the private key belongs to the public key. False for a malformed key. */
+export function isKeyPair({ publicKey, privateKey }: KeyPair): boolean {
+  const seed = rawBytes(privateKey, 32);
+  return seed !== undefined && keyPairFrom(seed).publicKey === publicKey;
+}
+
 /** Lower-case hex of the first 16 bytes of SHA-256 over the raw public key. Throws when it is no key. */
 export function clusterIdOf(publicKey: string): ClusterId {
   const raw = rawBytes(publicKey, 32);

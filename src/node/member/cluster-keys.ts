@@ -1,9 +1,18 @@
+import { hkdfSync } from "node:crypto";
 import { z } from "zod";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { EntryId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
-import { type ClusterKey, generateKeyPair, type KeyPair } from "../../mesh/identity/cluster-key.ts";
+import {
+  type ClusterKey,
+  clusterIdOf,
+  isKeyPair,
+  type KeyPair,
+  keyPairFrom,
+} from "../../mesh/identity/cluster-key.ts";
+import { damagedError } from "../../state/journal/damage.ts";
 import type { Decider } from "../../state/journal/decider.ts";
+import { secretKey } from "../../state/journal/keys.ts";
 import { keyReplacementOf } from "./cluster-facts.ts";
 import { clusterKeySecret } from "./genesis.ts";
 import type { MemberContext } from "./member-context.ts";
@@ -14,7 +23,21 @@ const keyPairSchema = z.object({ publicKey: z.string(), privateKey: z.string() }
 const clusterKeySchema = keyPairSchema.extend({ id: z.string() });
 
 /** Name of the secret that holds the key of one replacement. */
-const successorSecret = (entry: EntryId): string => `${clusterKeySecret}-after-${entry}`;
+export const successorSecret = (entry: EntryId): string => `${clusterKeySecret}-after-${entry}`;
+
+/** Whether the parts of a stored signing key belong together. Earlier versions stored keys without a checksum. */
+export function isIntactKey(name: string, secret: Json | undefined): boolean {
+  const pair = keyPairSchema.safeParse(secret).data;
+  if (pair === undefined || !isKeyPair(pair)) return false;
+  return (
+    name !== clusterKeySecret || clusterKeySchema.safeParse(secret).data?.id === clusterIdOf(pair.publicKey)
+  );
+}
+
+function verifiedKey(name: string, secret: Json | undefined): Json | undefined {
+  if (!isIntactKey(name, secret)) throw damagedError(secretKey(name));
+  return secret;
+}
 
 /** The cluster's own key, which voters keep in etcd, and what took its place. */
 export class ClusterKeys {
@@ -54,18 +77,21 @@ export class ClusterKeys {
 
   /** As `key`, and read from etcd where it is not here yet, or was replaced. */
   async read(): Promise<ClusterKey> {
-    const secret = this.#first ?? (await this.#secrets.getSecret(clusterKeySecret));
-    this.#first = clusterKeySchema.parse(secret) as ClusterKey;
+    if (this.#first === null) {
+      const secret = await this.#secrets.getSecret(clusterKeySecret);
+      this.#first = clusterKeySchema.parse(verifiedKey(clusterKeySecret, secret)) as ClusterKey;
+    }
     const replacement = keyReplacementOf(this.#member.journal.entries());
     if (replacement === null) this.#successor = null;
     else if (this.#successor?.entry !== replacement.entry) {
       const { entry, publicKey } = replacement;
-      const kept = await this.#secrets.getSecret(successorSecret(entry));
-      const pair = keyPairSchema.safeParse(kept).data ?? null;
+      const name = successorSecret(entry);
+      const kept = await this.#secrets.getSecret(name);
+      const pair = kept === undefined ? this.#derive(entry) : keyPairSchema.parse(verifiedKey(name, kept));
       // Without it decisions are still signed: only proofs of membership are the former ones.
-      if (pair?.publicKey !== publicKey)
+      if (pair.publicKey !== publicKey)
         this.#member.deps.log.error({ entry }, "the cluster's new key is missing from the secret store");
-      this.#successor = { entry, pair: pair?.publicKey === publicKey ? pair : null };
+      this.#successor = { entry, pair: pair.publicKey === publicKey ? pair : null };
     }
     return this.key();
   }
@@ -80,7 +106,28 @@ export class ClusterKeys {
 
   /** The key that takes its place by this decision: made once. */
   async successorBy(entry: EntryId): Promise<KeyPair> {
-    const make = (): Json => ({ ...generateKeyPair() });
-    return keyPairSchema.parse(await this.#secrets.ensureSecret(successorSecret(entry), make));
+    const name = successorSecret(entry);
+    const secret = await this.#secrets.ensureSecret(name, () => ({ ...this.#derive(entry) }));
+    return keyPairSchema.parse(verifiedKey(name, secret));
+  }
+
+  /** The key that belongs in this secret, if this node knows it without etcd. */
+  knownSecret(name: string): KeyPair | null {
+    if (name === clusterKeySecret) return this.#first;
+    const replacement = keyReplacementOf(this.#member.journal.entries());
+    if (replacement === null || name !== successorSecret(replacement.entry)) return null;
+    const pairs = [this.#successor?.pair, this.#derive(replacement.entry)];
+    return pairs.find((pair) => pair?.publicKey === replacement.publicKey) ?? null;
+  }
+
+  /**
+   * A new key is derived from the leader's own private key, which no other member and no backup has. If that leader's
+   * host is rolled back to a time before the replacement, it can therefore derive the same key again.
+   */
+  #derive(entry: EntryId): KeyPair {
+    const { options, journal } = this.#member;
+    const purpose = `cluster-key-successor ${entry} ${journal.entry(entry)?.openedAt}`;
+    const seed = hkdfSync("sha256", options.identity.privateKey.raw, options.cluster.id, purpose, 32);
+    return keyPairFrom(new Uint8Array(seed));
   }
 }

@@ -18,7 +18,7 @@ import type { Fellow } from "../../mesh/membership/context.ts";
 import type { Founded } from "../../mesh/membership/lifecycle.ts";
 import type { Membership } from "../../mesh/membership/membership.ts";
 import type { Presence } from "../../mesh/presence/presence.ts";
-import type { FailedProbe, MemoryFacts } from "../../state/document/cluster-document.ts";
+import type { EtcdFacts, FailedProbe, MemoryFacts } from "../../state/document/cluster-document.ts";
 import type { DocumentStore } from "../../state/document/document-store.ts";
 import type { DocumentSync } from "../../state/document/document-sync.ts";
 import type { EntryKind } from "../../state/document/entry-kind.ts";
@@ -146,6 +146,8 @@ export interface VoterContext {
   readonly lost: string | null;
   /** Why this voter's etcd waits for another version of etcd to be installed. */
   readonly refused: string | null;
+  /** What is wrong in this voter's etcd and could not be repaired. */
+  readonly etcdFacts: EtcdFacts | undefined;
   /** The reasons of this voter's planners, by subject. */
   reasons(): ReadonlyMap<string, readonly string[]>;
   /** The error of the last attempt of each open decision. */

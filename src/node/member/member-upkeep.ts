@@ -253,6 +253,7 @@ export class MemberUpkeep {
     this.#virtualIps = heldVirtualIps(cephNode.deps.memory, this.#virtualIps, now());
     const virtualIps = this.#virtualIps.slice(0, mostOfFacts.virtualIps);
     const rollback = this.#rollback.facts;
+    const etcd = this.#runtime.voter.etcdFacts;
     const killed = this.#kills.note(this.#daemons.units, this.#runtime.deps.steadyNow());
     const networks = networksOf(this.#runtime.journal.entries());
     const slow = slowLinks(interfaces(), [networks?.publicNetwork, networks?.clusterNetwork].join());
@@ -278,6 +279,7 @@ export class MemberUpkeep {
       ...(unreached.length > 0 && { unreached }),
       ...(virtualIps.length > 0 && { virtualIps }),
       ...(rollback && { rollback }),
+      ...(etcd && { etcd }),
       ...(this.#failedProbes.size > 0 && { notAnswering: [...this.#failedProbes.values()] }),
       ...(killed.length > 0 && { killed: killed.slice(0, mostOfFacts.exits) }),
       ...(slow.length > 0 && { slowLinks: slow }),

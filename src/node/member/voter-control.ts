@@ -53,6 +53,8 @@ export interface VoterControlDeps {
   readonly followVoters: () => Promise<void>;
   /** Called once the cluster's key has been read, so that decisions can be signed. */
   readonly onKey: () => void;
+  /** Checks and repairs this voter's etcd. Returns false if damage remains. */
+  readonly isIntact: () => Promise<boolean>;
 }
 
 const taskTimeoutMs = 180_000;
@@ -220,19 +222,22 @@ export class VoterControl {
 
   /** Replaces the etcd member of each voter that has reported the loss of its etcd data. */
   async #planLostVotes(): Promise<Proposal[]> {
-    const { journal, presence, lostVoters } = this.#runtime;
+    const { journal, presence, lostVoters, self } = this.#runtime;
     if (lostVoters.size === 0) return [];
     const members = await this.#deps.client.memberList();
     const expelled = expelledBy(journal.entries());
-    return [...lostVoters].flatMap((peer): Proposal[] => {
+    const proposals = [...lostVoters].flatMap((peer): Proposal[] => {
       const handle = journal.members().get(peer)?.handle;
       const voter = members.find((member) => handle !== undefined && handleOf(member) === handle);
       if (handle === undefined || voter === undefined || presence.stateOf(peer) !== "alive") return [];
-      if (expelled.has(peer)) return [];
+      if (expelled.has(peer) || peer === self) return [];
       const body = { peer, handle, replaces: voter.id };
-      const reason = `the etcd of ${handle} has lost its data`;
+      const reason = `the etcd of ${handle} has lost its data or is damaged`;
       return [{ kind: kinds.voter, body, agent: peer, reason, lane: lanes.votes }];
     });
+    if (proposals.length === 0 || journal.openEntries().some(({ kind }) => kind === kinds.voter)) return [];
+    // The other voter may have the only intact copy of a secret that is damaged here.
+    return (await this.#deps.isIntact()) ? proposals : [];
   }
 
   /** The planners' reasons, by subject. They cover only what this voter has planned as the leader. */

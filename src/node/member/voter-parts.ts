@@ -1,11 +1,14 @@
+import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { Controller } from "../../control/engine/controller.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { Handle, PeerId } from "../../ids/ids.ts";
+import type { Json } from "../../ids/json.ts";
 import { type ClusterKey, signWithClusterKey } from "../../mesh/identity/cluster-key.ts";
 import { EtcdClient } from "../../state/etcd/etcd-client.ts";
 import { EtcdProcess } from "../../state/etcd/etcd-process.ts";
 import { PeerSockets } from "../../state/etcd/peer-sockets.ts";
+import { placeRestored } from "../../state/etcd/snapshot.ts";
 import { Decider } from "../../state/journal/decider.ts";
 import { JournalFeed } from "../../state/journal/journal-feed.ts";
 import { headKey } from "../../state/journal/keys.ts";
@@ -13,12 +16,15 @@ import { restoreEtcd } from "../../state/journal/restore-etcd.ts";
 import { sealDomain } from "../../state/journal/seals.ts";
 import { LeaseKeeper } from "../../state/lease/lease-keeper.ts";
 import { votersToBe } from "./cluster-facts.ts";
+import { EtcdAudit } from "./etcd-audit.ts";
 import { hasLivingFellow } from "./living-fellow.ts";
 import type { MemberContext } from "./member-context.ts";
 import type { KnowsMembers } from "./member-roles.ts";
+import { partFromOthers } from "./part-from-others.ts";
 import { recoveryRequestOf } from "./recovery.ts";
-import { VoterControl } from "./voter-control.ts";
-import type { VoterRecord } from "./voter-record.ts";
+import type { OwnEtcd } from "./survivor-plan.ts";
+import { VoterControl, votersAmong } from "./voter-control.ts";
+import { recordKey, type VoterRecord } from "./voter-record.ts";
 
 /** What a member has while it votes. */
 export interface VoterParts {
@@ -30,6 +36,7 @@ export interface VoterParts {
   readonly decider: Decider<ClusterKey>;
   readonly control: VoterControl;
   readonly controller: Controller;
+  readonly audit: EtcdAudit;
   /** Ends the subscriptions. */
   readonly undo: () => void;
 }
@@ -39,11 +46,15 @@ interface VoterHooks {
   readonly onEtcd: (etcd: EtcdProcess) => void;
   /** The etcd ended for good while it ran. */
   readonly onLost: (reason: string) => void;
+  /** The audit's findings have changed. */
+  readonly onAudit: () => void;
   readonly wake: () => void;
 }
 
 const tunnelService = "etcd-peer";
 const electionTimeoutMs = 60_000;
+/** Milliseconds for what the own etcd knows by itself. */
+const ownMs = 2_000;
 
 /** Start the etcd of this voter, and make what acts with it; feed, lease and controller are for the caller to start. */
 export async function openParts(
@@ -54,6 +65,7 @@ export async function openParts(
   const { mesh, deps, options, handle } = runtime;
   const { log } = deps;
   const dir = join(options.settings.stateDir, "etcd");
+  await prepareData(runtime, record, dir);
   const peers = record.members.map((member) => ({ name: member.handle }));
   const etcd = new EtcdProcess(
     { dir, name: handle, peers, mode: record.mode, token: options.cluster.id },
@@ -85,7 +97,7 @@ export async function openParts(
   }
   const lease = new LeaseKeeper(
     { self: runtime.self, ttlSeconds: options.settings.leaseTtlSeconds },
-    { etcd: client, now: () => performance.now(), log },
+    { etcd: client, now: () => performance.now(), mayLead: () => audit.mayLead, log },
   );
   // etcd may go on for long in the room that it has reserved, but a holder decides from its copy.
   const onFull = (): void => {
@@ -111,7 +123,21 @@ export async function openParts(
   /** Offer a socket for every other member that votes, or is being given a vote. */
   const followVoters = (): Promise<void> => sockets.setVoters(otherVoters(runtime));
   const onKey = hooks.wake;
-  const control: VoterControl = new VoterControl(runtime, { decider, lease, client, followVoters, onKey });
+  const isIntact = (): Promise<boolean> => audit.checkAll();
+  const control: VoterControl = new VoterControl(runtime, {
+    decider,
+    lease,
+    client,
+    followVoters,
+    onKey,
+    isIntact,
+  });
+  const audit: EtcdAudit = new EtcdAudit(runtime, {
+    etcd: client,
+    keys: control.keys,
+    resign: () => lease.resign(),
+    onChange: hooks.onAudit,
+  });
   const controller = control.controller();
   const undo = [
     closeTunnel,
@@ -140,11 +166,36 @@ export async function openParts(
     }),
   ];
   return {
-    ...{ etcd, sockets, client, lease, feed, decider, control, controller },
+    ...{ etcd, sockets, client, lease, feed, decider, control, controller, audit },
     undo: () => {
       for (const end of undo) end();
     },
   };
+}
+
+export async function ownEtcd({ journal }: KnowsMembers, client: EtcdClient): Promise<OwnEtcd> {
+  const call = { deadlineMs: ownMs };
+  const [{ term, member, leader }, members] = await Promise.all([
+    client.status(call),
+    client.memberList(call),
+  ]);
+  return { voters: votersAmong(members, journal.members()), term, leads: member === leader };
+}
+
+/** Completes a restore or a recovery that the record announces. */
+async function prepareData(runtime: MemberContext, record: VoterRecord, dir: string): Promise<void> {
+  const { store } = runtime.deps;
+  await mkdir(dir, { recursive: true, mode: 0o700 });
+  if (record.restored === true) {
+    await placeRestored(dir);
+    const { restored: _done, ...placed } = record;
+    store.put(recordKey, placed as unknown as Json);
+  }
+  if (record.alone === true) {
+    await partFromOthers(runtime);
+    const { alone: _done, ...parted } = record;
+    store.put(recordKey, parted as unknown as Json);
+  }
 }
 
 /** Runs before the lease keeper and the controller start, so nothing else writes to etcd. */

@@ -1,15 +1,16 @@
-import { mkdir, rm } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { type CephAccess, kinds, laneOf, lanes, voterPayload } from "../../control/decisions.ts";
+import { type CephAccess, kinds, laneOf, lanes, voterBody, voterPayload } from "../../control/decisions.ts";
 import type { Step } from "../../control/engine/agent.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { EntryId, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { MemberCertificate } from "../../mesh/identity/certificate.ts";
 import type { ClusterKey } from "../../mesh/identity/cluster-key.ts";
+import type { EtcdFacts } from "../../state/document/cluster-document.ts";
 import type { EtcdClient } from "../../state/etcd/etcd-client.ts";
 import type { EtcdProcess } from "../../state/etcd/etcd-process.ts";
-import { placeRestored, saveSnapshot } from "../../state/etcd/snapshot.ts";
+import { saveSnapshot } from "../../state/etcd/snapshot.ts";
 import { recordKey as journalKey } from "../../state/journal/keys.ts";
 import type { DecisionNumber, Draft } from "../../state/journal/types.ts";
 import { decodeLease, leaseKey } from "../../state/lease/lease-value.ts";
@@ -17,11 +18,9 @@ import { votesNoMore } from "./cluster-facts.ts";
 import { cephSecret } from "./genesis.ts";
 import { certificateFor } from "./member-certificate.ts";
 import type { MemberContext } from "./member-context.ts";
-import { partFromOthers } from "./part-from-others.ts";
 import { recoveryRequestOf } from "./recovery.ts";
 import type { OwnEtcd } from "./survivor-plan.ts";
-import { votersAmong } from "./voter-control.ts";
-import { openParts, type VoterParts } from "./voter-parts.ts";
+import { openParts, ownEtcd, type VoterParts } from "./voter-parts.ts";
 import { recordKey, recordSchema, type VoterRecord } from "./voter-record.ts";
 
 /** Set, with the reason, from the loss of the etcd's data until the node votes again. */
@@ -29,8 +28,6 @@ const lostKey = "voter-seat-lost";
 /** Set from the end of a vote until the etcd's data is gone: no etcd may start on what an earlier one left. */
 const clearKey = "voter-seat-clear";
 const repeatMs = 5_000;
-/** Milliseconds for what the own etcd knows by itself. */
-const ownMs = 2_000;
 
 /** The part of a member that votes: its etcd, the lease, and the controller that acts with it. */
 export class Voter {
@@ -67,6 +64,10 @@ export class Voter {
     return this.#refused;
   }
 
+  get etcdFacts(): EtcdFacts | undefined {
+    return this.#parts?.audit.facts;
+  }
+
   async start(): Promise<void> {
     const { store } = this.#runtime.deps;
     const { founded } = this.#runtime.options;
@@ -98,7 +99,7 @@ export class Voter {
     this.#parts = null;
     if (!parts) return false;
     parts.undo();
-    await parts.controller.stop();
+    await Promise.all([parts.audit.stop(), parts.controller.stop()]);
     await parts.lease.stop();
     await parts.feed.stop();
     await parts.sockets.stop();
@@ -149,7 +150,9 @@ export class Voter {
   /** What only voters have, for a backup. Throws NO_QUORUM on any other member. */
   async secrets(signal: AbortSignal): Promise<{ readonly key: ClusterKey; readonly snapshot: Buffer }> {
     if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is not a voter");
-    const key = await this.#parts.control.keys.read();
+    const { audit, control } = this.#parts;
+    await audit.checkAll();
+    const key = await control.keys.read();
     const dir = join(this.#runtime.options.settings.stateDir, "etcd");
     return { key, snapshot: await saveSnapshot(dir, signal) };
   }
@@ -198,18 +201,24 @@ export class Voter {
   /** Steps of this member's agent that concern its vote. */
   steps(): Record<string, Step> {
     return {
-      [kinds.voter]: async ({ entry, payload, number }, { confirm }) => {
+      [kinds.voter]: async ({ entry, body, payload, number }, { confirm }) => {
         const { members } = voterPayload.parse(payload);
         await Promise.all([this.#beginning, this.#ending]);
         const { store } = this.#runtime.deps;
         const { generation } = number;
         if (this.#parts) {
-          const { by = entry } = recordSchema.safeParse(store.get(recordKey)).data ?? {};
+          const isReplaced = voterBody.safeParse(body).data?.replaces !== undefined;
+          const { by = isReplaced ? null : entry } = recordSchema.safeParse(store.get(recordKey)).data ?? {};
           if (this.generation >= generation && by === entry) return null;
           // Its etcd is one that a recovery has left behind, or that the others took out while this node was away.
           await confirm();
-          await this.#stopParts();
-          store.put(clearKey, true);
+          if (isReplaced) {
+            this.#endVoting("the leader is replacing this voter's damaged etcd");
+            await this.#ending;
+          } else {
+            await this.#stopParts();
+            store.put(clearKey, true);
+          }
         }
         await this.#clear();
         await confirm();
@@ -266,7 +275,7 @@ export class Voter {
     };
     const made = this.#beginning.then(async () => {
       const isStill = await this.#stopParts(async (client) => {
-        return survivor === undefined || survivor.isStill(await this.#view(client));
+        return survivor === undefined || survivor.isStill(await ownEtcd(this.#runtime, client));
       });
       if (survivor !== undefined && !isStill) return false;
       // From here on no start of this etcd decides anything under an earlier generation.
@@ -288,16 +297,7 @@ export class Voter {
 
   /** What the own etcd says without asking the others; null on a member that has none. */
   async etcd(): Promise<OwnEtcd | null> {
-    return this.#parts === null ? null : this.#view(this.#parts.client);
-  }
-
-  async #view(client: EtcdClient): Promise<OwnEtcd> {
-    const call = { deadlineMs: ownMs };
-    const [{ term, member, leader }, members] = await Promise.all([
-      client.status(call),
-      client.memberList(call),
-    ]);
-    return { voters: votersAmong(members, this.#runtime.journal.members()), term, leads: member === leader };
+    return this.#parts === null ? null : ownEtcd(this.#runtime, this.#parts.client);
   }
 
   /** What the journal has decided about this vote. */
@@ -357,7 +357,7 @@ export class Voter {
   /** Told again and again while it lasts, as news among members may be lost. */
   #tellLoss(): void {
     clearInterval(this.#teller);
-    const lost = this.lost !== null && this.#parts === null;
+    const lost = this.#parts?.audit.needsReplacement ?? this.lost !== null;
     this.#runtime.tellVote(lost);
     if (!lost) return;
     this.#teller = setInterval(() => this.#runtime.tellVote(true), repeatMs);
@@ -371,30 +371,22 @@ export class Voter {
   }
 
   async #openVote(record: VoterRecord): Promise<void> {
-    const runtime = this.#runtime;
-    const { deps, options } = runtime;
-    const dir = join(options.settings.stateDir, "etcd");
-    await mkdir(dir, { recursive: true, mode: 0o700 });
-    if (record.restored === true) {
-      await placeRestored(dir);
-      const { restored: _done, ...placed } = record;
-      deps.store.put(recordKey, placed as unknown as Json);
-    }
-    if (record.alone === true) {
-      await partFromOthers(runtime);
-      const { alone: _done, ...parted } = record;
-      deps.store.put(recordKey, parted as unknown as Json);
-    }
-    const parts = await openParts(runtime, record, {
+    const parts = await openParts(this.#runtime, record, {
       onEtcd: (etcd) => {
         this.#etcd = etcd;
       },
       onLost: (reason) => this.#endVoting(reason),
+      onAudit: () => {
+        this.#tellLoss();
+        this.#runtime.upkeep.publishFacts();
+      },
       wake: () => this.wake(),
     });
     this.#parts = parts;
     parts.feed.start();
     parts.lease.start();
     parts.controller.start();
+    parts.audit.start();
+    void parts.audit.look();
   }
 }

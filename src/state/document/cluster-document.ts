@@ -109,6 +109,8 @@ export interface NodeFacts {
   readonly virtualIps?: readonly HeldVirtualIp[] | undefined;
   /** Absent unless the node has evidence that a monitor or the only voter was rolled back. */
   readonly rollback?: RollbackFacts | undefined;
+  /** Absent unless the node is a voter whose etcd has a fault that it cannot repair. */
+  readonly etcd?: EtcdFacts | undefined;
   /** Absent from nodes of an earlier version, which do not budget their memory. */
   readonly memory?: MemoryFacts | undefined;
   /** How many addresses, disks, OSDs and services it has besides, for which there is no room. */
@@ -134,6 +136,13 @@ export interface MemoryFacts {
     /** "default", "budget", "pending", "operator" or "estimate". */
     readonly source: string;
   }[];
+}
+
+export interface EtcdFacts {
+  /** The first keys whose values are damaged. */
+  readonly damaged: readonly string[];
+  /** A key that replaced the cluster's first key is lost. */
+  readonly keyLost: boolean;
 }
 
 export interface RollbackFacts {

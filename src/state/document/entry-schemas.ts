@@ -194,6 +194,7 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
       journalGeneration: z.int().min(1).optional(),
     })
     .optional(),
+  etcd: z.object({ damaged: z.array(z.string().max(200)).max(5), keyLost: z.boolean() }).optional(),
   memory: memoryFacts.optional(),
   leftOut: z.record(z.string().max(32), z.int().min(1)).optional(),
 });

@@ -5,6 +5,7 @@ import type { ClusterId, EntryId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { EtcdApi } from "../etcd/etcd-api.ts";
 import type { Lease } from "../lease/lease-value.ts";
+import { damagedError } from "./damage.ts";
 import { mustBeAcknowledged } from "./fold.ts";
 import { JournalWriter, type RecordDraft, type View } from "./journal-writer.ts";
 import { entryKey, entryPrefix } from "./keys.ts";
@@ -156,9 +157,7 @@ export class Decider<Key = unknown> {
       await catchUp(etcd, copy);
       const before = await this.#openEntries();
       const entries: Entry[] = [];
-      for (const stored of before) {
-        entries.push(stored.epoch === lease.epoch ? stored.entry : await this.#restampUnder(lease, stored));
-      }
+      for (const stored of before) entries.push(await this.#restampUnder(lease, stored));
       // Even with nothing to stamp the lease must have been ours when the entries were read.
       await this.#writer.read(lease, null);
       this.#readyEpoch = lease.epoch;
@@ -171,11 +170,21 @@ export class Decider<Key = unknown> {
    * Throws without a majority, and then nothing irreversible may be done.
    */
   async confirm(id: EntryId, number: DecisionNumber, signal?: AbortSignal): Promise<boolean> {
-    const { kvs } = await this.#deps.etcd.range(entryKey(id), signal ? { signal } : {});
-    const [kv] = kvs;
-    if (!kv) return false;
-    const { entry } = decodeEntry(kv.value);
-    return entry.state === "open" && sameNumber(entry.number, number);
+    const { etcd, copy } = this.#deps;
+    const options = signal ? { signal } : {};
+    const isOpen = (entry: Entry | undefined): boolean =>
+      entry?.state === "open" && sameNumber(entry.number, number);
+    const isOpenInEtcd = async (): Promise<boolean> => {
+      const [kv] = (await etcd.range(entryKey(id), options)).kvs;
+      return isOpen(kv && decodeEntry(kv.value).entry);
+    };
+    const answer = await isOpenInEtcd();
+    if (answer === isOpen(copy.entry(id))) return answer;
+    // Either the copy is behind, or etcd's value is damaged. The caller asks another voter after an error.
+    await catchUp(etcd, copy, options);
+    if (!isOpen(copy.entry(id))) return false;
+    if (answer || (await isOpenInEtcd())) return true;
+    throw damagedError(entryKey(id));
   }
 
   /** Fenced by the lease as decisions are. */

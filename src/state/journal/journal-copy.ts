@@ -132,6 +132,11 @@ export class JournalCopy implements RecordSink {
     return this.#table.hashAt(revision) ?? "";
   }
 
+  recordAt(revision: number): JournalRecord | undefined {
+    if (revision === this.#last?.revision) return this.#last;
+    return revision < 1 ? undefined : this.#table.read(revision - 1, 1)[0];
+  }
+
   /** Take what the own etcd has, as `take` does. @returns how many were taken; they are durable */
   append(records: readonly unknown[]): number {
     return this.take(records, { fromVoter: true }).taken;
@@ -177,7 +182,7 @@ export class JournalCopy implements RecordSink {
       if (before?.same) continue;
       const protectedRecord = replacesRival ? null : (before?.replaced ?? null);
       const verdict = checkChain(before ? before.tail : tail, record, protectedRecord);
-      if (verdict !== "continues" || !this.#isSigned(record)) {
+      if (verdict !== "continues" || !this.isSigned(record)) {
         this.#refuse(record, verdict);
         break;
       }
@@ -271,7 +276,7 @@ export class JournalCopy implements RecordSink {
     return this.#last === null ? (this.#deps.witness?.() ?? null) : null;
   }
 
-  #isSigned(record: JournalRecord): boolean {
+  isSigned(record: JournalRecord): boolean {
     const { verify } = this.#deps;
     return verify(this.#options.clusterKey, recordDomain, signedText(record), record.signature);
   }
@@ -291,8 +296,7 @@ export class JournalCopy implements RecordSink {
         return;
       case "forked":
         this.#counters.forked += 1;
-        if (generation === this.#tail?.generation && this.#isSigned(record))
-          this.#contradictedIn = generation;
+        if (generation === this.#tail?.generation && this.isSigned(record)) this.#contradictedIn = generation;
         this.#deps.log.error(
           { revision, generation },
           "a received record contradicts this node's copy of the decision journal",

@@ -4,12 +4,13 @@ import type { ClusterId, EntryId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { Compare, EtcdApi, Kv, Operation } from "../etcd/etcd-api.ts";
 import { type Lease, leaseKey } from "../lease/lease-value.ts";
+import { damagedError, isEntryIntact } from "./damage.ts";
 import { entryAfter } from "./fold.ts";
 import { closedKey, entryKey, headKey, recordKey } from "./keys.ts";
 import { entryIdOf } from "./numbers.ts";
 import { catchUp, type RecordSink } from "./read-records.ts";
 import { hashOf, maxRecordBytes, parseRecord, parseRecordText, signedText, withoutSeal } from "./record.ts";
-import { decodeEntry, decodeHead, encodeEntry, encodeHead, type Head } from "./stored.ts";
+import { decodeEntry, decodeHead, encodeEntry, encodeHead, type Head, headOf } from "./stored.ts";
 import type { DecisionNumber, Entry, JournalRecord, RecordEvent } from "./types.ts";
 
 /** What the journal says, in one linearizable read under our lease. */
@@ -86,12 +87,14 @@ export class JournalWriter {
     }
     const entryKv = openKv ?? closedKv;
     const stored = entryKv ? decodeEntry(entryKv.value) : null;
-    return {
+    const view = {
       head,
       headRevision: headKv?.modRevision ?? 0,
       entry: stored?.entry ?? null,
       stampedUnder: stored?.epoch ?? null,
     };
+    this.#assertEntryIntact(view);
+    return view;
   }
 
   /**
@@ -170,6 +173,8 @@ export class JournalWriter {
         );
       }
     }
+    this.#assertHeadIntact(view);
+    this.#assertEntryIntact(view);
     const seal = await this.#deps.sealRecord(withoutSeal(said));
     const unsigned = seal === null ? said : { ...said, seal };
     const text = signedText(unsigned);
@@ -181,7 +186,35 @@ export class JournalWriter {
     const record = parseRecord({ ...unsigned, signature: this.#deps.signRecord(text) });
     if (!record)
       throw new TypeError(`a record of the decision journal is not valid: ${event} of ${unsigned.entry}`);
+    if (!copy.isSigned(record)) {
+      // No member would accept the record, and no record could follow it.
+      throw new MicrocephError(
+        "STATE_CORRUPT",
+        "the decision was not recorded, because this node's copy of the cluster's key is damaged",
+        { hint: "Restart microcephd on this node, and then run `microceph status`." },
+      );
+    }
     return record;
+  }
+
+  /** The next record takes its number and the previous hash from the head. The copy must have caught up. */
+  #assertHeadIntact({ head }: View): void {
+    if (head === null) return;
+    const { copy } = this.#deps;
+    const { generation, revision, hash } = head;
+    if (copy.hashAt(revision) !== hash || copy.recordAt(revision)?.generation !== generation) {
+      throw damagedError(headKey);
+    }
+  }
+
+  /** A damaged entry would be signed into the next record, and written back to every voter. */
+  #assertEntryIntact({ head, entry, stampedUnder }: View): void {
+    const { copy } = this.#deps;
+    if (head === null || entry === null || stampedUnder === null) return;
+    if (copy.head()?.revision !== head.revision || copy.hashAt(head.revision) !== head.hash) return;
+    if (!isEntryIntact({ entry, epoch: stampedUnder }, copy.entry(entry.id), copy)) {
+      throw damagedError(entry.state === "open" ? entryKey(entry.id) : closedKey(entry.id));
+    }
   }
 
   /** The copy would refuse the record, so the decision would be carried out unrecorded, again and again. */
@@ -204,8 +237,8 @@ export class JournalWriter {
   }
 
   async #try(lease: Lease, view: View, record: JournalRecord, entry: Entry): Promise<boolean> {
-    const { generation, revision, epoch } = record;
-    const head = { cluster: this.#options.cluster, generation, revision, hash: hashOf(record), epoch };
+    const { revision, epoch } = record;
+    const head = headOf(this.#options.cluster, record);
     // Handing over or ending an entry leaves its number, and so the epoch of that number, as they are.
     const stampedUnder = record.event === "handed" ? (view.stampedUnder ?? epoch) : epoch;
     const value = encodeEntry({ epoch: stampedUnder, entry });

@@ -1,13 +1,18 @@
 import { MicrocephError } from "../../errors/microceph-error.ts";
+import type { EntryId } from "../../ids/ids.ts";
 import type { EtcdApi } from "../etcd/etcd-api.ts";
 import { recordKey, recordPrefix } from "./keys.ts";
-import type { DecisionNumber } from "./types.ts";
+import type { DecisionNumber, Entry, JournalRecord } from "./types.ts";
 
 /** Where records are kept beside etcd: the node's copy of the journal. */
 export interface RecordSink {
   head(): DecisionNumber | null;
   /** The hash of the record with this revision; "" if there is none. */
   hashAt(revision: number): string;
+  recordAt(revision: number): JournalRecord | undefined;
+  entry(id: EntryId): Entry | undefined;
+  /** Whether the record has a valid signature by the cluster's key. */
+  isSigned(record: JournalRecord): boolean;
   /** Takes the records that continue what is there, in order; others are left. @returns how many it took */
   append(records: readonly unknown[]): number;
 }

@@ -2,15 +2,12 @@ import type { ClusterId } from "../../ids/ids.ts";
 import type { EtcdApi, Operation } from "../etcd/etcd-api.ts";
 import { foldRecords } from "./fold.ts";
 import { closedKey, closedPrefix, entryKey, entryPrefix, headKey, recordKey, recordPrefix } from "./keys.ts";
-import { hashOf } from "./record.ts";
-import { decodeHead, encodeEntry, encodeHead } from "./stored.ts";
+import { decodeHead, encodeEntry, encodeHead, headOf, noEpoch } from "./stored.ts";
 import type { JournalRecord } from "./types.ts";
 
 const keysPerRead = 200;
 /** etcd accepts 1.5 MiB per request, and a record or an entry has at most a few hundred KiB. */
 const operationsPerWrite = 4;
-/** No lease has this epoch, so the next leader gives every open entry a new number. */
-const noEpoch = 1;
 
 /**
  * Makes the journal in a rolled-back etcd equal to the verified records of this node's copy. Nothing else may write to
@@ -43,9 +40,7 @@ export async function restoreEtcd(
     }
   }
   for (const [key, value] of desired) operations.push({ do: "put", key, value });
-  const { revision, epoch } = last;
-  const value = encodeHead({ cluster, generation: last.generation, revision, hash: hashOf(last), epoch });
-  operations.push({ do: "put", key: headKey, value });
+  operations.push({ do: "put", key: headKey, value: encodeHead(headOf(cluster, last)) });
   while (operations.length > 0) {
     await etcd.txn({ compare: [], success: operations.splice(0, operationsPerWrite), failure: [] });
   }

@@ -1,9 +1,11 @@
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import type { Json } from "../../ids/json.ts";
-import type { EtcdApi, TransactionResult } from "../etcd/etcd-api.ts";
+import type { EtcdApi, Kv, TransactionResult } from "../etcd/etcd-api.ts";
 import { type Lease, leaseKey } from "../lease/lease-value.ts";
+import { damagedError } from "./damage.ts";
 import { holds, requireLease } from "./journal-writer.ts";
 import { secretKey } from "./keys.ts";
+import { decodeSecret, encodeSecret } from "./secret-value.ts";
 
 /**
  * What the journal must not hold: keys of the cluster and of Ceph. Only on voters, in etcd; written only
@@ -18,13 +20,13 @@ export class Secrets {
 
   async get(name: string): Promise<Json | undefined> {
     const { kvs } = await this.#deps.etcd.range(secretKey(name));
-    return kvs[0] ? (JSON.parse(kvs[0].value) as Json) : undefined;
+    return kvs[0] ? verifiedValue(kvs[0]) : undefined;
   }
 
   async put(name: string, value: Json): Promise<void> {
     const key = secretKey(name);
     const lease = this.#deps.lease();
-    const text = JSON.stringify(value);
+    const text = encodeSecret(value);
     // Writing the same value again changes nothing, so an unknown outcome is answered by a second try.
     const result = await twice(() =>
       this.#deps.etcd.txn({
@@ -45,7 +47,7 @@ export class Secrets {
     const result = await twice(() =>
       this.#deps.etcd.txn({
         compare: [...holds(lease), { key, target: "create", result: "equal", revision: 0 }],
-        success: [{ do: "put", key, value: JSON.stringify(value) }],
+        success: [{ do: "put", key, value: encodeSecret(value) }],
         failure: [
           { do: "range", key: leaseKey },
           { do: "range", key },
@@ -55,10 +57,16 @@ export class Secrets {
     if (result.succeeded) return value;
     const [leaseKv, secretKv] = result.responses.map((response) => response.kvs[0]);
     // Somebody's, or our own first try: either way the one that counts.
-    if (secretKv) return JSON.parse(secretKv.value) as Json;
+    if (secretKv) return verifiedValue(secretKv);
     requireLease(leaseKv, lease);
     throw new MicrocephError("INTERNAL", `the secret ${name} could not be stored in etcd`);
   }
+}
+
+function verifiedValue({ key, value }: Kv): Json {
+  const secret = decodeSecret(value);
+  if (secret === undefined) throw damagedError(key);
+  return secret.value;
 }
 
 async function twice(attempt: () => Promise<TransactionResult>): Promise<TransactionResult> {

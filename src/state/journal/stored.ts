@@ -8,7 +8,8 @@ import {
   type PeerId,
 } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
-import type { DecisionNumber, Entry } from "./types.ts";
+import { hashOf } from "./record.ts";
+import type { DecisionNumber, Entry, JournalRecord } from "./types.ts";
 
 /** Newest record: what the next one continues. */
 export interface Head extends DecisionNumber {
@@ -23,6 +24,9 @@ export interface StoredEntry {
   readonly epoch: number;
   readonly entry: Entry;
 }
+
+/** No lease has this epoch, so the next leader gives an open entry that is stored with it a new number. */
+export const noEpoch = 1;
 
 const count = z.int().min(1);
 const number = z.object({ generation: count, revision: count });
@@ -50,6 +54,11 @@ const storedEntrySchema = z.object({
     openedNumber: number,
   }),
 });
+
+export function headOf(cluster: ClusterId, record: JournalRecord): Head {
+  const { generation, revision, epoch } = record;
+  return { cluster, generation, revision, hash: hashOf(record), epoch };
+}
 
 export function encodeHead(head: Head): string {
   return JSON.stringify({ v: 1, ...head });

@@ -18,6 +18,8 @@ export interface LeaseKeeperDeps {
   /** Monotonic milliseconds. */
   readonly now: () => number;
   readonly log: Logger;
+  /** This node does not take a free lease while this returns false. Default: true. */
+  readonly mayLead?: () => boolean;
   /** Wall clock in milliseconds; only its progress beside `now` is used. Default: Date.now. */
   readonly wall?: () => number;
   /** Resolves after that many milliseconds, or early when aborted. Default: timers. */
@@ -180,7 +182,8 @@ export class LeaseKeeper {
       return;
     }
     this.#setHolder(null);
-    if (this.#deps.now() < this.#yieldsUntil) await this.#sleep(retryMs.first, signal);
+    const yields = this.#deps.now() < this.#yieldsUntil || this.#deps.mayLead?.() === false;
+    if (yields) await this.#sleep(retryMs.first, signal);
     else await this.#take(signal);
   }
 

@@ -23,6 +23,16 @@ export function encodeLease(holder: PeerId, leaseId: string): string {
   return JSON.stringify({ holder, leaseId });
 }
 
+/** Whether the value names a voter, and the TTL lease that the key is bound to. */
+export function isLeaseIntact(kv: Kv, isVoter: (peer: PeerId) => boolean): boolean {
+  try {
+    const { holder, leaseId } = decodeLease(kv);
+    return leaseId === kv.lease && isVoter(holder);
+  } catch {
+    return false;
+  }
+}
+
 /** The lease in a key; throws when the value is not one of ours. */
 export function decodeLease(kv: Kv): Lease {
   const { holder, leaseId } = leaseValue.parse(JSON.parse(kv.value));

@@ -45,6 +45,8 @@ const journal = {
   entry: (id: Parameters<typeof copy.entry>[0]) => copy.entry(id),
   head: () => copy.head(),
   hashAt: (revision: number) => copy.hashAt(revision),
+  recordAt: copy.recordAt.bind(copy),
+  isSigned: copy.isSigned.bind(copy),
   append: (values: readonly unknown[]) => copy.append(values),
   members: () => new Map(names.map(({ peer, handle: name }) => [peer, { handle: name, name }])),
   tombstones: () => new Map(),
@@ -77,6 +79,7 @@ const runtime = partialMember({
   document: { view: () => ({ labels: {}, nodes: {}, settings: {}, services: {}, removals: {} }) },
   quorum: { refresh: () => undefined, report: () => ({ ok: false }) },
   voters: () => votersOf(copy.entries()),
+  upkeep: { publishFacts: () => undefined },
   tellVote: () => undefined,
   wake: () => seat.wake(),
 });

@@ -154,6 +154,7 @@ function runtime(): MemberContext {
         settings: { "client-config._all.rbd_cache": "true", "client-config.n2.rbd_cache": "false" },
       }),
     },
+    voter: {},
     voters: () => [voter],
     publicNetwork: () => "10.0.0.0/24",
     publicAddress: () => "10.0.0.2",

@@ -123,6 +123,7 @@ function runtime(): MemberContext {
     },
     quorum: { refresh: () => undefined },
     voters: () => [],
+    upkeep: { publishFacts: () => undefined },
     tellVote: () => undefined,
   });
 }

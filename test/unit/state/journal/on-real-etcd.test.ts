@@ -1,10 +1,15 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { verifyCertificate, verifyTombstone } from "../../../../src/mesh/identity/certificate.ts";
-import { signWithClusterKey, verifyWithClusterKey } from "../../../../src/mesh/identity/cluster-key.ts";
+import {
+  generateKeyPair,
+  signWithClusterKey,
+  verifyWithClusterKey,
+} from "../../../../src/mesh/identity/cluster-key.ts";
 import { Decider } from "../../../../src/state/journal/decider.ts";
 import { JournalCopy } from "../../../../src/state/journal/journal-copy.ts";
 import { JournalFeed } from "../../../../src/state/journal/journal-feed.ts";
+import { entryKey, headKey, secretKey } from "../../../../src/state/journal/keys.ts";
 import { LeaseKeeper } from "../../../../src/state/lease/lease-keeper.ts";
 import { LocalStore } from "../../../../src/state/store/local-store.ts";
 import { EtcdCluster, quiet, testPeer, until } from "../../../support/etcd-cluster.ts";
@@ -21,7 +26,7 @@ afterAll(async () => {
 });
 
 /** A node's parts on the one etcd: as if each had its own. */
-function node(number: number) {
+function node(number: number, clusterKey = () => key) {
   const store = LocalStore.open(join(cluster.root, `${number}.db`));
   const proofs = {
     certificate: (value: unknown) => verifyCertificate(value, { cluster: key.id }),
@@ -40,7 +45,7 @@ function node(number: number) {
   const feed = new JournalFeed({ etcd, copy, log: quiet });
   const decider = new Decider(
     { cluster: key.id, generation: 1 },
-    { etcd, lease, copy, clusterKey: () => key, sign: signWithClusterKey, now: Date.now, log: quiet },
+    { etcd, lease, copy, clusterKey, sign: signWithClusterKey, now: Date.now, log: quiet },
   );
   feed.start();
   stop.push(
@@ -82,4 +87,40 @@ test("decisions of one holder after the other reach every copy, verified", async
   expect(last.copy.entry(entry.id)).toMatchObject({ state: "done", result: { epoch: 2 } });
   const late = node(3);
   await until("caught up", () => late.copy.head()?.revision === 4);
+  await Promise.all([a.lease.stop(), b.lease.stop()]);
+});
+
+/** Changes a stored value as a flipped bit would. test/long/flipped-bits.test.ts changes the database file itself. */
+async function alter(name: string, from: string, to: string): Promise<void> {
+  const value = (await host.client.range(name)).kvs[0]?.value.replace(from, to) ?? "";
+  await host.client.txn({ compare: [], success: [{ do: "put", key: name, value }], failure: [] });
+}
+
+test("nothing is written, confirmed or handed out from damaged data", async () => {
+  let signingKey = key;
+  const { lease, decider } = node(4, () => signingKey);
+  lease.start();
+  await until("taken", () => lease.held() !== null);
+  await decider.restampOpen();
+  const draft = { kind: "test.thing", body: null, agent: null, reason: "intact" };
+  const entry = await decider.open(draft);
+  await decider.putSecret("ceph", { adminKey: "secret" });
+  const corrupt = { code: "STATE_CORRUPT" };
+  const head = async () => (await host.client.range(headKey)).kvs[0]?.value ?? "";
+  const before = await head();
+  await alter(secretKey("ceph"), "secret", "secreu");
+  await expect(decider.getSecret("ceph")).rejects.toMatchObject(corrupt);
+
+  signingKey = { ...key, privateKey: generateKeyPair().privateKey };
+  await expect(decider.open(draft)).rejects.toMatchObject(corrupt);
+  signingKey = key;
+
+  await alter(entryKey(entry.id), '"generation":1', '"generation":3');
+  await expect(decider.confirm(entry.id, entry.number)).rejects.toMatchObject(corrupt);
+  expect(await decider.confirm(entry.id, { ...entry.number, generation: 3 })).toBe(false);
+  await expect(decider.handed(entry.id)).rejects.toMatchObject(corrupt);
+  expect(await head()).toBe(before);
+
+  await alter(headKey, '"generation":1', '"generation":3');
+  await expect(decider.open(draft)).rejects.toMatchObject(corrupt);
 });

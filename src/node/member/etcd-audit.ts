@@ -1,0 +1,162 @@
+import { messageOf } from "../../errors/microceph-error.ts";
+import type { PeerId } from "../../ids/ids.ts";
+import { signWithClusterKey } from "../../mesh/identity/cluster-key.ts";
+import type { EtcdFacts } from "../../state/document/cluster-document.ts";
+import type { EtcdApi } from "../../state/etcd/etcd-api.ts";
+import type { Damage } from "../../state/journal/damage.ts";
+import { auditJournal } from "../../state/journal/journal-audit.ts";
+import { recordDomain } from "../../state/journal/record.ts";
+import { isLeaseIntact, leaseKey } from "../../state/lease/lease-value.ts";
+import { Poller } from "../poller.ts";
+import { everyVoter, successionOf } from "./cluster-facts.ts";
+import type { ClusterKeys } from "./cluster-keys.ts";
+import { expelledBy } from "./expulsions.ts";
+import type { MemberContext } from "./member-context.ts";
+import { SecretAudit } from "./secret-audit.ts";
+
+type Member = Pick<
+  MemberContext,
+  "deps" | "handle" | "journal" | "lostVoters" | "options" | "presence" | "self" | "voters"
+>;
+
+export interface EtcdAuditDeps {
+  readonly etcd: EtcdApi;
+  readonly keys: ClusterKeys;
+  readonly resign: () => void;
+  /** Called when `facts` or `needsReplacement` has changed. */
+  readonly onChange: () => void;
+}
+
+/** Only a restore reads old records and closed entries, so they are checked rarely, and before each backup. */
+const fullAuditEveryMs = 6 * 3_600_000;
+const mostNamedKeys = 5;
+
+/**
+ * Finds damaged values in this voter's etcd, and rewrites those whose right value is known. A database that has changed
+ * one value may have changed more than the audit can see, so the voter then resigns and asks to be replaced, unless that
+ * would put the quorum at risk. Its etcd keeps voting until the leader has removed it.
+ */
+export class EtcdAudit extends Poller {
+  protected readonly everyMs = 10_000;
+  readonly #member: Member;
+  readonly #deps: EtcdAuditDeps;
+  readonly #secrets: SecretAudit;
+  #fullAuditAt: number | null = null;
+  #unrepaired: readonly string[] = [];
+  #wasDamaged = false;
+  #isKeyLost = false;
+  #needsReplacement = false;
+
+  constructor(member: Member, deps: EtcdAuditDeps) {
+    super();
+    this.#member = member;
+    this.#deps = deps;
+    this.#secrets = new SecretAudit(member, deps.etcd, deps.keys);
+  }
+
+  get needsReplacement(): boolean {
+    return this.#needsReplacement;
+  }
+
+  /** A voter with a damaged database leads only if no other voter can. */
+  get mayLead(): boolean {
+    return !this.#wasDamaged || !this.#otherVoters().some((peer) => this.#canLead(peer));
+  }
+
+  /** Undefined while nothing is wrong. */
+  get facts(): EtcdFacts | undefined {
+    const damaged = this.#unrepaired.slice(0, mostNamedKeys).map((key) => key.slice(0, 200));
+    return damaged.length > 0 || this.#isKeyLost ? { damaged, keyLost: this.#isKeyLost } : undefined;
+  }
+
+  /** Checks and repairs every value now. Returns false if damage is known to remain. */
+  async checkAll(): Promise<boolean> {
+    await this.look();
+    this.#fullAuditAt = null;
+    await this.look();
+    return this.#unrepaired.length === 0;
+  }
+
+  protected async poll(signal: AbortSignal): Promise<void> {
+    const state = (): string => JSON.stringify([this.facts, this.#needsReplacement]);
+    const before = state();
+    try {
+      await this.#audit(signal);
+    } catch (error) {
+      this.#member.deps.log.debug(
+        { error: messageOf(error) },
+        "could not check this voter's etcd for damage",
+      );
+    }
+    if (signal.aborted) return;
+    this.#needsReplacement = this.#wasDamaged && this.#shouldBeReplaced();
+    if (!this.#needsReplacement && this.#unrepaired.length === 0) this.#wasDamaged = false;
+    if (!this.mayLead) this.#deps.resign();
+    if (state() !== before) this.#deps.onChange();
+  }
+
+  async #audit(signal: AbortSignal): Promise<void> {
+    const { log, steadyNow } = this.#member.deps;
+    const isFull = this.#fullAuditAt === null || steadyNow() - this.#fullAuditAt > fullAuditEveryMs;
+    let found = await this.#find(isFull, signal);
+    for (const { key, repair, isCommitted } of found) {
+      if (!isCommitted) this.#wasDamaged = true;
+      if (!this.#unrepaired.includes(key)) {
+        const advice = "check the memory and the system disk of";
+        log.error(
+          { key, canRepair: repair !== null },
+          isCommitted
+            ? `the newest decision has an invalid signature and is being signed again; ${advice} the previous leader`
+            : `a value in this voter's etcd is damaged; ${advice} this host`,
+        );
+      }
+      await repair?.().catch((error: unknown) =>
+        log.warn({ key, error: messageOf(error) }, "could not repair a damaged value in etcd"),
+      );
+    }
+    if (found.some(({ repair }) => repair !== null)) found = await this.#find(isFull, signal);
+    this.#unrepaired = found.map(({ key }) => key);
+    if (isFull) this.#fullAuditAt = steadyNow();
+  }
+
+  /** The secrets come first, because the repair of a record may need the cluster's key. */
+  async #find(isFull: boolean, signal: AbortSignal): Promise<Damage[]> {
+    const { journal, options } = this.#member;
+    const { etcd, keys } = this.#deps;
+    const { damage, isSuccessorLost } = await this.#secrets.check(signal);
+    // A key that replaced a lost key was not signed by it, so the members do not accept the new key's seals.
+    const steps = successionOf(journal.entries());
+    this.#isKeyLost =
+      isSuccessorLost || steps.slice(1).some(({ before }, index) => before !== steps[index]?.key);
+    const signRecord = async (text: string): Promise<string> =>
+      signWithClusterKey(await keys.read(), recordDomain, text);
+    const [lease] = (await etcd.range(leaseKey, { signal })).kvs;
+    const cluster = options.cluster.id;
+    const records = await auditJournal({ cluster, etcd, copy: journal, signRecord, signal }, isFull);
+    // The copy now has the decision that made the lease holder a voter, unless a record is still refused.
+    const isVoter = (peer: PeerId): boolean =>
+      peer === this.#member.self || records.length > 0 || everyVoter(journal.entries()).has(peer);
+    if (lease === undefined || isLeaseIntact(lease, isVoter)) return [...damage, ...records];
+    // Ending a lease early is always safe, and the next leader writes a new value.
+    return [...damage, ...records, { key: leaseKey, repair: () => etcd.leaseRevoke(lease.lease) }];
+  }
+
+  #shouldBeReplaced(): boolean {
+    const others = this.#otherVoters();
+    // A repaired voter is replaced only as a precaution, so two healthy voters must remain meanwhile.
+    if (this.#unrepaired.length === 0)
+      return others.length >= 2 && others.every((peer) => this.#canLead(peer));
+    return others.length > 0 && others.every((peer) => this.#member.presence.stateOf(peer) === "alive");
+  }
+
+  #otherVoters(): PeerId[] {
+    return this.#member.voters().filter((peer) => peer !== this.#member.self);
+  }
+
+  #canLead(peer: PeerId): boolean {
+    const { presence, lostVoters, journal } = this.#member;
+    return (
+      presence.stateOf(peer) === "alive" && !lostVoters.has(peer) && !expelledBy(journal.entries()).has(peer)
+    );
+  }
+}

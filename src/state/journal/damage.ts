@@ -1,0 +1,33 @@
+import { MicrocephError } from "../../errors/microceph-error.ts";
+import { canonicalJson } from "../../ids/canonical-json.ts";
+import type { Json } from "../../ids/json.ts";
+import type { RecordSink } from "./read-records.ts";
+import { noEpoch, type StoredEntry } from "./stored.ts";
+import type { Entry } from "./types.ts";
+
+/** A key whose value in this voter's etcd is not the value that was written. */
+export interface Damage {
+  readonly key: string;
+  /** Writes the right value through Raft, so every voter gets it. Null if the right value is unknown. */
+  readonly repair: (() => Promise<unknown>) | null;
+  /** The value was committed like this, so it does not show that this voter's database is faulty. */
+  readonly isCommitted?: true;
+}
+
+export function damagedError(key: string): MicrocephError {
+  return new MicrocephError("STATE_CORRUPT", `the value of ${key} in this node's etcd is damaged`, {
+    hint: "The voter repairs its etcd within a minute if it can. If the error remains, run `microceph status`.",
+    data: { key },
+  });
+}
+
+/** Whether etcd's entry equals the one that the verified records produce. */
+export function isEntryIntact(
+  { entry, epoch }: StoredEntry,
+  verified: Entry | undefined,
+  copy: Pick<RecordSink, "recordAt">,
+): boolean {
+  if (verified === undefined) return false;
+  if (canonicalJson(entry as unknown as Json) !== canonicalJson(verified as unknown as Json)) return false;
+  return entry.state !== "open" || epoch === noEpoch || epoch === copy.recordAt(entry.number.revision)?.epoch;
+}

@@ -1,0 +1,167 @@
+import { isDeepStrictEqual } from "node:util";
+import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
+import type { ClusterId } from "../../ids/ids.ts";
+import type { EtcdApi, Kv, Operation } from "../etcd/etcd-api.ts";
+import { type Damage, damagedError, isEntryIntact } from "./damage.ts";
+import { closedKey, closedPrefix, entryKey, entryPrefix, headKey, recordKey, recordPrefix } from "./keys.ts";
+import { catchUp, type RecordSink } from "./read-records.ts";
+import { hashOf, parseRecordText, signedText } from "./record.ts";
+import { decodeEntry, decodeHead, encodeEntry, encodeHead, headOf, noEpoch } from "./stored.ts";
+import type { Entry, JournalRecord } from "./types.ts";
+
+export interface JournalAuditDeps {
+  readonly cluster: ClusterId;
+  readonly etcd: EtcdApi;
+  readonly copy: RecordSink & { entries(): Entry[] };
+  readonly signRecord: (text: string) => Promise<string>;
+  readonly signal: AbortSignal;
+}
+
+const keysPerRead = 200;
+const attempts = 3;
+
+/**
+ * Compares the journal in this voter's etcd with the verified copy. Old records and closed entries are compared only if
+ * `isFull`. Finds nothing in an etcd that was rolled back, because that needs a recovery. Throws NO_QUORUM, and
+ * NOT_READY if the journal keeps growing meanwhile.
+ */
+export async function auditJournal(deps: JournalAuditDeps, isFull: boolean): Promise<Damage[]> {
+  for (let attempt = 0; attempt < attempts; attempt += 1) {
+    const found = await auditOnce(deps, isFull);
+    if (found !== "moved") return found;
+  }
+  throw new MicrocephError("NOT_READY", "the decision journal changed while it was being checked");
+}
+
+async function auditOnce(deps: JournalAuditDeps, isFull: boolean): Promise<Damage[] | "moved"> {
+  const { cluster, etcd, copy, signal } = deps;
+  const revision = copy.head()?.revision ?? 0;
+  const entries = copy.entries();
+  const wrong = isFull ? await compareHistory(deps, revision, entries) : [];
+  // This read comes last. If it finds no next record, then every read has seen the journal at `revision`.
+  const nextKey = recordKey(revision + 1);
+  const reads = [headKey, recordKey(revision), nextKey].map((key): Operation => ({ do: "range", key }));
+  const { responses } = await etcd.txn(
+    { compare: [], success: [...reads, { do: "range", key: entryPrefix, prefix: true }], failure: [] },
+    { signal },
+  );
+  const [headKv, lastKv, nextKv] = responses.map(({ kvs }) => kvs[0]);
+  if (nextKv !== undefined) {
+    await catchUp(etcd, copy, { signal }).catch((error: unknown) => {
+      if (!isMicrocephError(error, "STATE_CORRUPT")) throw error;
+    });
+    return copy.head()?.revision === revision ? refusedRecord(deps, nextKv, headKv) : "moved";
+  }
+  const last = copy.recordAt(revision);
+  if (last === undefined) return [];
+  const head = headOf(cluster, last);
+  const isHeadIntact = isDeepStrictEqual(decoded(decodeHead, headKv), head);
+  const isLastIntact = isRecordIntact(lastKv, last);
+  if (!isHeadIntact && !isLastIntact) return [];
+
+  const putHead: Operation = { do: "put", key: headKey, value: encodeHead(head) };
+  if (!isHeadIntact) wrong.push(putHead);
+  if (!isLastIntact) wrong.push(putRecord(last));
+  const open = new Map(
+    entries.flatMap((entry) => (entry.state === "open" ? [[entryKey(entry.id), entry]] : [])),
+  );
+  for (const kv of responses[3]?.kvs ?? []) {
+    if (!open.has(kv.key)) wrong.push({ do: "delete", key: kv.key });
+    else if (holdsEntry(kv, open.get(kv.key), copy)) open.delete(kv.key);
+  }
+  for (const [key, entry] of open) wrong.push(putEntry(key, entry));
+  return wrong.map((operation) => ({
+    key: operation.key,
+    repair: () =>
+      etcd.txn({
+        compare: [{ key: nextKey, target: "create", result: "equal", revision: 0 }],
+        // With a put, etcd's revision rises on every voter, including those that have nothing to delete.
+        success: operation.do === "delete" ? [operation, putHead] : [operation],
+        failure: [],
+      }),
+  }));
+}
+
+/** Returns the writes that correct the records before `revision` and the closed entries. */
+async function compareHistory(
+  { etcd, copy, signal }: JournalAuditDeps,
+  revision: number,
+  entries: readonly Entry[],
+): Promise<Operation[]> {
+  const wrong: Operation[] = [];
+  const readPage = async (prefix: string, from: string): Promise<readonly Kv[]> =>
+    (await etcd.range(prefix, { prefix: true, from, limit: keysPerRead, signal })).kvs;
+  let page = new Map<string, Kv>();
+  for (let each = 1; each < revision; each += 1) {
+    const key = recordKey(each);
+    if (!page.has(key)) page = new Map((await readPage(recordPrefix, key)).map((kv) => [kv.key, kv]));
+    const record = copy.recordAt(each);
+    if (record === undefined || isRecordIntact(page.get(key), record)) continue;
+    // The copy's file can be the damaged one.
+    if (copy.isSigned(record)) wrong.push(putRecord(record));
+  }
+  const closed = entries.filter(({ state }) => state !== "open");
+  const byKey = new Map(closed.map((entry) => [closedKey(entry.id), entry]));
+  for (const key of [...byKey.keys()].sort()) {
+    if (!page.has(key)) page = new Map((await readPage(closedPrefix, key)).map((kv) => [kv.key, kv]));
+    const entry = byKey.get(key);
+    if (entry !== undefined && !holdsEntry(page.get(key), entry, copy)) wrong.push(putEntry(key, entry));
+  }
+  return wrong;
+}
+
+/**
+ * Examines a record that the copy refuses. If the head has the record's hash, the record is stored as it was committed:
+ * a leader of an earlier version signed it with a damaged key. No copy has accepted it and no record can follow it, but
+ * the leader may have acted on it. The record therefore keeps its number and contents, and only gets a valid signature.
+ * Signatures are deterministic, so every voter makes the same repair.
+ */
+function refusedRecord(deps: JournalAuditDeps, kv: Kv, headKv: Kv | undefined): Damage[] {
+  const { cluster, etcd, copy } = deps;
+  const { key } = kv;
+  const record = parseRecordText(kv.value);
+  // A valid record is refused if the copy has another history, which is not damage in etcd.
+  if (record !== undefined && copy.isSigned(record)) return [];
+  const isCommitted =
+    record !== undefined &&
+    decoded(decodeHead, headKv)?.hash === hashOf(record) &&
+    record.previous === copy.hashAt(record.revision - 1);
+  // The copy will get the intact record from another member, if one has it.
+  if (!isCommitted || headKv === undefined) return [{ key, repair: null }];
+  const repair = async (): Promise<void> => {
+    const signed = { ...record, signature: await deps.signRecord(signedText(record)) };
+    if (!copy.isSigned(signed)) throw damagedError(key);
+    await etcd.txn({
+      compare: [{ key: headKey, target: "mod", result: "equal", revision: headKv.modRevision }],
+      success: [putRecord(signed), { do: "put", key: headKey, value: encodeHead(headOf(cluster, signed)) }],
+      failure: [],
+    });
+  };
+  return [{ key, repair, isCommitted }];
+}
+
+function isRecordIntact(kv: Kv | undefined, verified: JournalRecord): boolean {
+  if (kv === undefined) return false;
+  return kv.value === JSON.stringify(verified) || isDeepStrictEqual(parseRecordText(kv.value), verified);
+}
+
+function holdsEntry(kv: Kv | undefined, verified: Entry | undefined, copy: RecordSink): boolean {
+  const stored = decoded(decodeEntry, kv);
+  return stored !== undefined && isEntryIntact(stored, verified, copy);
+}
+
+function putRecord(record: JournalRecord): Operation {
+  return { do: "put", key: recordKey(record.revision), value: JSON.stringify(record) };
+}
+
+function putEntry(key: string, entry: Entry): Operation {
+  return { do: "put", key, value: encodeEntry({ epoch: noEpoch, entry }) };
+}
+
+function decoded<T>(decode: (text: string) => T, kv: Kv | undefined): T | undefined {
+  try {
+    return kv && decode(kv.value);
+  } catch {
+    return undefined;
+  }
+}

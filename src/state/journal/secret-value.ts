@@ -1,0 +1,47 @@
+import { createHash } from "node:crypto";
+import { canonicalJson } from "../../ids/canonical-json.ts";
+import type { Json } from "../../ids/json.ts";
+
+export interface StoredSecret {
+  readonly value: Json;
+  /** False for a value that is not an object, and for a secret that an earlier version wrote. */
+  readonly hasChecksum: boolean;
+}
+
+/** etcd does not checksum its values. The checksum is a field of the secret, which earlier versions ignore. */
+export function encodeSecret(value: Json): string {
+  return JSON.stringify(isObject(value) ? { ...value, checksum: checksumOf(value) } : value);
+}
+
+/** Returns undefined if the text is not JSON or does not match its checksum. */
+export function decodeSecret(text: string): StoredSecret | undefined {
+  try {
+    const parsed = JSON.parse(text) as Json;
+    if (!isObject(parsed) || !("checksum" in parsed)) return { value: parsed, hasChecksum: false };
+    const { checksum, ...value } = parsed;
+    return checksum === checksumOf(value) ? { value, hasChecksum: true } : undefined;
+  } catch {
+    // The parser's message would quote the secret.
+    return undefined;
+  }
+}
+
+/** Every ASCII text that one flipped bit can have turned into `text`. A secret has only a few thousand of them. */
+export function* oneBitAway(text: string): Generator<string> {
+  const singleBits = [1, 2, 4, 8, 16, 32, 64];
+  for (let index = 0; index < text.length; index += 1) {
+    const code = text.charCodeAt(index);
+    // A byte with a flipped top bit is not UTF-8, so decoding has replaced it, and it may have been any character.
+    const codes = code < 128 ? singleBits.map((bit) => code ^ bit) : Array(128).keys();
+    for (const other of codes)
+      yield text.slice(0, index) + String.fromCharCode(other) + text.slice(index + 1);
+  }
+}
+
+function isObject(value: Json): value is { [key: string]: Json } {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+function checksumOf(value: Json): string {
+  return createHash("sha256").update(canonicalJson(value)).digest("hex").slice(0, 32);
+}
