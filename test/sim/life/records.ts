@@ -26,6 +26,10 @@ export class SimDocument {
     return this.#view;
   }
 
+  storedApprovals(): never[] {
+    return [];
+  }
+
   setSetting(name: string, value: string | null): void {
     this.#change({ settings: withValue(this.#view.settings, name, value) });
   }
