@@ -24,7 +24,7 @@ import { CephRuntime } from "./ceph-runtime.ts";
 import type { DaemonHost } from "./daemon-host.ts";
 import type { DuplicateGuard } from "./duplicates/duplicate-guard.ts";
 import type { EventLog } from "./events/event-log.ts";
-import { entriesOf, kindsOf } from "./feature.ts";
+import { declarationsOf, kindsOf } from "./feature.ts";
 import { InstanceLock } from "./instance-lock.ts";
 import { recentInterfaceFacts } from "./interface-facts.ts";
 import type { Jobs } from "./jobs.ts";
@@ -97,7 +97,7 @@ export class Daemon implements NodeContext {
           interfaces: () => this.#interfaces(),
           inject: async (request) => ({ ...(await api.inject(request)) }),
           restartIfIdle: deps.restartIfIdle,
-          entries: entriesOf(features),
+          declarations: declarationsOf(features),
           upkeep: [...features.flatMap(({ upkeep = [] }) => upkeep), this.#residents.upkeep],
           decisions: features.flatMap(({ decisions = [] }) => decisions),
         };

@@ -5,6 +5,7 @@ import { KindRegistry } from "../control/services/registry.ts";
 import type { ServiceKind } from "../control/services/service-kind.ts";
 import type { Endpoints } from "../features/routes.ts";
 import type { EntryKind } from "../state/document/entry-kind.ts";
+import type { Declarations } from "../state/document/key-rules.ts";
 import type { Call, HandlersOf } from "./call.ts";
 import type { JobKind } from "./define-job.ts";
 import { firstMonitorEntry } from "./member/genesis.ts";
@@ -29,6 +30,8 @@ export interface AnyFeature {
   readonly services?: readonly ServiceKind[];
   /** The kinds of entries that the feature stores in the document, apart from the desired state of its `services`. */
   readonly entries?: readonly EntryKind[];
+  /** The settings by which the feature records its operations. A name that ends with a dot is a prefix. */
+  readonly operationSettings?: readonly string[];
   /** The jobs that the feature starts, and that resume after a crash. */
   readonly jobs?: readonly JobKind<never>[];
   /** The components that run on every node for as long as the daemon does. */
@@ -66,10 +69,13 @@ export function kindsOf(features: readonly AnyFeature[]): KindRegistry {
   return new KindRegistry(features.flatMap(({ services = [] }) => services));
 }
 
-export function entriesOf(features: readonly AnyFeature[]): EntryKind[] {
-  return [
-    firstMonitorEntry,
-    ...countedTypes.map(countedEntry),
-    ...features.flatMap(({ entries = [], services = [] }) => [...entries, ...services.map(serviceEntry)]),
-  ];
+export function declarationsOf(features: readonly AnyFeature[]): Required<Declarations> {
+  return {
+    entries: [
+      firstMonitorEntry,
+      ...countedTypes.map(countedEntry),
+      ...features.flatMap(({ entries = [], services = [] }) => [...entries, ...services.map(serviceEntry)]),
+    ],
+    operationSettings: features.flatMap(({ operationSettings = [] }) => operationSettings),
+  };
 }

@@ -33,7 +33,7 @@ interface LifeDeps {
   /** What a member has of the daemon beside the node's context. */
   readonly cluster: () => Pick<
     ClusterDeps,
-    "sights" | "interfaces" | "inject" | "restartIfIdle" | "entries" | "upkeep" | "decisions"
+    "sights" | "interfaces" | "inject" | "restartIfIdle" | "declarations" | "upkeep" | "decisions"
   >;
   readonly lookForPrograms: () => Promise<void>;
   readonly checkSoleMonitor: () => Promise<void>;

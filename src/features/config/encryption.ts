@@ -17,7 +17,7 @@ import { type EncryptionReply, encryptionRequest } from "./contract.ts";
 const callMs = 30_000;
 const namedClients = 10;
 /** This setting names the requested mode from the first changed option until every daemon has restarted. */
-const pendingSetting = "ceph.encryption-pending";
+export const pendingSetting = "ceph.encryption-pending";
 
 type Document = Pick<MemberContext, "document">;
 

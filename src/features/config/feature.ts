@@ -4,7 +4,13 @@ import { appliedClientConfig, setClientConfig } from "./client-config.ts";
 import { keepOlderKey, rekeyClient } from "./client-keys.ts";
 import { listLocalClients } from "./connected-clients.ts";
 import { configEndpoints } from "./contract.ts";
-import { encryptionConditions, encryptionJob, setNetworkEncryption, showEncryption } from "./encryption.ts";
+import {
+  encryptionConditions,
+  encryptionJob,
+  pendingSetting,
+  setNetworkEncryption,
+  showEncryption,
+} from "./encryption.ts";
 import { createKernelKey, removeKernelKey } from "./kernel-key.ts";
 import { narrowCapabilities } from "./narrow-capabilities.ts";
 import { reconcileOlderKeys } from "./older-key-upkeep.ts";
@@ -18,6 +24,7 @@ const change: Handler<"resetConfig"> = async (request, { cluster, signal, start 
 /** Options of Ceph and its clients. */
 export const feature: Feature<typeof configEndpoints> = {
   endpoints: configEndpoints,
+  operationSettings: [pendingSetting],
   jobs: [changeConfigJob, encryptionJob],
   conditions: ({ cluster }) => (cluster === null ? [] : encryptionConditions(cluster)),
   upkeep: (member) => [

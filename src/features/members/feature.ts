@@ -1,4 +1,5 @@
 import { notInitialized } from "../../api/not-initialized.ts";
+import { renewSetting, revokePrefix } from "../../control/monitors/rekey.ts";
 import { refuse } from "../../errors/microceph-error.ts";
 import { hostPort } from "../../ids/host-port.ts";
 import type { PeerId } from "../../ids/ids.ts";
@@ -11,16 +12,19 @@ import { bootstrapFormedJob, meetsCluster } from "./bootstrap-formed.ts";
 import { memberConditions } from "./conditions.ts";
 import { type ClusterMember, clusterEndpoints } from "./contract.ts";
 import { memberDecisions } from "./decisions.ts";
+import { requestKey } from "./formed-cluster.ts";
 import { issueToken, listTokens, revokeToken } from "./join-tokens.ts";
 import { cancelRemoval, planRemoval, removeMemberJob } from "./member-removal.ts";
 import { checkMigration, migrateJob } from "./migration.ts";
 import { renameMember } from "./rename-member.ts";
 import { followStandbyMonitors } from "./standby-monitors.ts";
 import { checkTokenJoin, tokenJoinJob } from "./token-join.ts";
+import { unrotatedPrefix } from "./unrotated-keys.ts";
 
 /** How a cluster is founded, and how members come, move and go. */
 export const feature: Feature<typeof clusterEndpoints> = {
   endpoints: clusterEndpoints,
+  operationSettings: [requestKey, unrotatedPrefix, revokePrefix, renewSetting],
   jobs: [bootstrapJob, bootstrapFormedJob, tokenJoinJob, removeMemberJob, migrateJob],
   conditions: memberConditions,
   decisions: memberDecisions,

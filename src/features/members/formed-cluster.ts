@@ -10,7 +10,7 @@ import type { Entry } from "../../state/journal/types.ts";
 export const lateBootstrapKind = "cluster.bootstrap-formed";
 
 /** The setting that holds the request until the journal has the decision. */
-const requestKey = "cluster.bootstrap-formed";
+export const requestKey = "cluster.bootstrap-formed";
 const requestBody = z.object({ request: z.string().max(64) });
 
 export function hasFormedAutomatically(entries: readonly Entry[]): boolean {

@@ -4,7 +4,7 @@ import type { WritesDocument } from "../../node/member/member-roles.ts";
 import { warning } from "../status/condition.ts";
 
 /** The document has one such setting for each revoked member, until the keys of all daemons have been replaced. */
-const prefix = "unrotated-keys.";
+export const unrotatedPrefix = "unrotated-keys.";
 
 interface RevocationFacts {
   readonly document: { view(): { readonly settings: Readonly<Record<string, string>> } };
@@ -13,15 +13,15 @@ interface RevocationFacts {
 
 /** Records that the member with this handle knows the daemons' keys. With null, the record is deleted. */
 export function recordUnrotated({ document }: WritesDocument, handle: string, peer: PeerId | null): void {
-  const name = `${prefix}${handle}`;
+  const name = `${unrotatedPrefix}${handle}`;
   if ((document.view().settings[name] ?? null) !== peer) document.setSetting(name, peer);
 }
 
 /** The handles of revoked members that have been removed, and that still know a valid key of some daemon. */
 export function unrotatedFor({ document, journal }: RevocationFacts): string[] {
   return Object.entries(document.view().settings).flatMap(([name, peer]) =>
-    name.startsWith(prefix) && isPeerId(peer) && journal.tombstones().has(peer)
-      ? [name.slice(prefix.length)]
+    name.startsWith(unrotatedPrefix) && isPeerId(peer) && journal.tombstones().has(peer)
+      ? [name.slice(unrotatedPrefix.length)]
       : [],
   );
 }

@@ -6,12 +6,13 @@ import { checkNetworksChange, networksJob, showNetworks } from "./ceph-networks.
 import { networkConditions } from "./conditions.ts";
 import { networkEndpoints } from "./contract.ts";
 import { followMove } from "./follow-move.ts";
-import { networksPlanner } from "./planner.ts";
+import { moveKey, networksPlanner, specKey } from "./planner.ts";
 import { followClusterNetwork } from "./publish-cluster-network.ts";
 
 /** Ceph's networks. */
 export const feature: Feature<typeof networkEndpoints> = {
   endpoints: networkEndpoints,
+  operationSettings: [specKey, moveKey],
   jobs: [networksJob],
   conditions: networkConditions,
   upkeep: (member) => [...followMove(member), ...followClusterNetwork(member)],

@@ -9,10 +9,10 @@ import type { Entry } from "../../state/journal/types.ts";
 import { planMonitorMove } from "./monitor-move.ts";
 
 /** Setting that holds the request until the journal has it. */
-const specKey = "ceph.networks";
+export const specKey = "ceph.networks";
 
 /** Holds a request that also moves the monitors. Earlier versions ignore it instead of carrying out half of it. */
-const moveKey = "ceph.networks-move";
+export const moveKey = "ceph.networks-move";
 
 export type NetworksRequest = z.infer<typeof networksBody>;
 

@@ -7,6 +7,7 @@ export const nobody = "100::1";
 /** A list that admits only clients that both lists admit. An empty list admits everybody. */
 export function commonClients(a: readonly string[], b: readonly string[]): string[] {
   if (a.length === 0 || b.length === 0) return [...a, ...b];
+  if (a.join() === b.join()) return [...a];
   const within = (inner: readonly string[], outer: readonly string[]): string[] =>
     inner.filter((one) => outer.some((other) => covers(other, one)));
   const common = [...new Set([...within(a, b), ...within(b, a)])].sort().slice(0, maxClients);

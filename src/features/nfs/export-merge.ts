@@ -4,10 +4,13 @@ import type { NfsExport } from "./ganesha-config.ts";
 
 const strictestFirst = ["all", "root", "none"] as const;
 
+const fields = byProperty<NfsExport>({ directory: ["id", "pseudo", "fs", "path", "ofShare"] });
+
 /** Of concurrent edits of one field, the one that allows less wins. */
-export const exportMerge: MergeRule<NfsExport> = byProperty<NfsExport>(
-  { directory: ["id", "pseudo", "fs", "path", "ofShare"] },
-  (merged, edits) => {
+export const exportMerge: MergeRule<NfsExport> = {
+  ...fields,
+  split: (one) => fields.split({ ...one, clients: one.clients.toSorted() }),
+  restrict: (merged, edits) => {
     const rivals = <Field extends keyof NfsExport>(field: Field): NfsExport[Field][] =>
       rivalsFor(field, merged, edits).map((one) => one[field]);
     return {
@@ -17,4 +20,4 @@ export const exportMerge: MergeRule<NfsExport> = byProperty<NfsExport>(
       clients: rivals("clients").reduce(commonClients),
     };
   },
-);
+};

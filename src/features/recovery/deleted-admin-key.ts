@@ -17,7 +17,7 @@ const callTimeoutMs = 15_000;
 const noSuchEntity = 2;
 const hasAnotherKey = 17;
 /** This setting holds the fingerprint of the last admin key that was deleted and restored. */
-const restoredSetting = "recovery.restored-admin-key";
+export const restoredSetting = "recovery.restored-admin-key";
 
 const fingerprintOf = (key: string): string => createHash("sha256").update(key).digest("hex").slice(0, 16);
 

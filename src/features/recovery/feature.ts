@@ -5,10 +5,10 @@ import type { Feature } from "../../node/feature.ts";
 import { monitorReportOf } from "../../node/member/monitor-report.ts";
 import { restartBlocklisted } from "./blocklisted.ts";
 import { recoveryEndpoints } from "./contract.ts";
-import { adminKeyConditions, restoreAdminKey } from "./deleted-admin-key.ts";
+import { adminKeyConditions, restoreAdminKey, restoredSetting } from "./deleted-admin-key.ts";
 import { repairDaemonKeys } from "./deleted-keys.ts";
-import { DiskKeyWatch, diskKeyConditions } from "./lost-disk-keys.ts";
-import { monitorRebuildPlanner } from "./monitor-rebuild.ts";
+import { DiskKeyWatch, diskKeyConditions, lostKeyPrefix } from "./lost-disk-keys.ts";
+import { monitorRebuildPlanner, specKey } from "./monitor-rebuild.ts";
 import { planMonitorRebuild, rebuildJob, rebuildMonitors } from "./monitor-recovery.ts";
 import { monitorSurvivorPlanner } from "./monitor-survivor.ts";
 import { watchOsds } from "./osd-watch.ts";
@@ -18,6 +18,7 @@ import { tellKeys } from "./tell-keys.ts";
 /** When most of what decides is lost, or all monitors; and a node that starts afresh. */
 export const feature: Feature<typeof recoveryEndpoints> = {
   endpoints: recoveryEndpoints,
+  operationSettings: [lostKeyPrefix, specKey, restoredSetting],
   jobs: [recoverJob, rebuildJob],
   resident: DiskKeyWatch,
   conditions: (node) => [...adminKeyConditions(node), ...diskKeyConditions(node)],

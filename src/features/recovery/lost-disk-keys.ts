@@ -9,8 +9,8 @@ import { commandsOf } from "../../node/runtime-of.ts";
 import { fault } from "../status/condition.ts";
 import { DiskKeyCheck } from "./disk-key-check.ts";
 
-/** The document has one such setting for each OSD that no stored key opens. The OSD's UUID follows the prefix. */
-const prefix = "lost-disk-key.";
+/** The document has one such setting for each OSD that no stored key opens. The OSD's UUID follows the lostKeyPrefix. */
+export const lostKeyPrefix = "lost-disk-key.";
 const callTimeoutMs = 15_000;
 
 type Node = Pick<NodeContext, "cluster" | "diskTurns" | "events" | "log">;
@@ -58,7 +58,7 @@ export class DiskKeyWatch extends Poller implements Resident {
         return osds.some((osd) => osd.uuid === uuid) && !purgedOsds(journal.entries()).has(uuid);
       },
       record: (uuid, isLost) => {
-        const name = `${prefix}${uuid}`;
+        const name = `${lostKeyPrefix}${uuid}`;
         const isRecorded = name in document.view().settings;
         if (isRecorded !== isLost) document.setSetting(name, isLost ? "true" : null);
       },
@@ -92,10 +92,10 @@ export function lostKeyText(osd: number, host: string): string {
 export function diskKeyConditions({ cluster }: Pick<NodeContext, "cluster">): Condition[] {
   if (cluster === null) return [];
   const { settings } = cluster.document.view();
-  if (!Object.keys(settings).some((name) => name.startsWith(prefix))) return [];
+  if (!Object.keys(settings).some((name) => name.startsWith(lostKeyPrefix))) return [];
   return namedMembers(cluster).flatMap(({ id, name }) =>
     osdsOf(cluster, id)
-      .filter(({ uuid }) => `${prefix}${uuid}` in settings)
+      .filter(({ uuid }) => `${lostKeyPrefix}${uuid}` in settings)
       .map(({ osd }) => fault("DISK_KEY_LOST", lostKeyText(osd, name))),
   );
 }

@@ -13,7 +13,7 @@ import type { Entry } from "../../state/journal/types.ts";
 import { epochAheadOfMonitors } from "../rollback/halt-record.ts";
 
 /** Setting that holds the request until the journal has it. */
-const specKey = "monitors.rebuild";
+export const specKey = "monitors.rebuild";
 
 const specSchema = z.object({
   /** Names the request: at most one decision follows from it. */

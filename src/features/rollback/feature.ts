@@ -4,7 +4,7 @@ import type { Feature, Handler } from "../../node/feature.ts";
 import { namedMembers } from "../../node/member/cluster-report.ts";
 import { resolveNode } from "../../node/resolve-node.ts";
 import { rollbackEndpoints } from "./contract.ts";
-import { publishedWitnesses } from "./halt-record.ts";
+import { haltSetting, publishedWitnesses } from "./halt-record.ts";
 import { MonitorGuard } from "./monitor-guard.ts";
 import { osdEpochs } from "./osd-epochs.ts";
 import { rollbackJob } from "./rollback-job.ts";
@@ -44,6 +44,7 @@ const recoverFromRollback: Handler<"recoverFromRollback"> = async (request, call
 /** Reports and repairs a monitor's host that was restored to a snapshot while the other hosts went on. */
 export const feature: Feature<typeof rollbackEndpoints> = {
   endpoints: rollbackEndpoints,
+  operationSettings: [haltSetting],
   jobs: [rollbackJob],
   resident: MonitorGuard,
   conditions: ({ cluster }) => {

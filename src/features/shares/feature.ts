@@ -1,4 +1,5 @@
 import type { Feature } from "../../node/feature.ts";
+import { warning } from "../status/condition.ts";
 import { checkChange, checkCreation, checkRemoval, shareNamed } from "./checks.ts";
 import { shareEndpoints } from "./contract.ts";
 import { checkVirtualIp } from "./gateways.ts";
@@ -15,6 +16,15 @@ export const feature: Feature<typeof shareEndpoints> = {
   entries: [shareEntry],
   jobs: [createShareJob, setShareJob, removeShareJob],
   upkeep: (member) => [...keepReadsWorking(member), ...keepExportsAligned(member)],
+  conditions: ({ cluster }) =>
+    sharesOf(cluster?.document.view().services ?? {})
+      .filter(({ smb, nfs }) => !smb && !nfs)
+      .map(({ name }) =>
+        warning(
+          "SHARE_NOT_OFFERED",
+          `no client can reach the share ${name}, because SMB and NFS were turned off on two members at the same time; to offer it again, run: microceph share set ${name} --smb`,
+        ),
+      ),
   guards: {
     createExport: ({ pseudo_path: pseudo, fs, path, read_only: readOnly }, { cluster }) => {
       const { services } = cluster.document.view();

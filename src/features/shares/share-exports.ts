@@ -17,12 +17,14 @@ export function isExportOf(share: Share, { pseudo, fs, path }: NfsExport): boole
  */
 export function alignExports({ document }: Pick<WritesDocument, "document">): void {
   const { services } = document.view();
-  for (const one of exportsOf(services).filter(({ ofShare }) => ofShare)) {
+  for (const one of exportsOf(services)) {
     const name = one.pseudo.slice(1);
     const share = findShare(services, name);
     const isUnreadable = share === undefined && services[shareEntry.keyOf(shareId(name))] !== undefined;
-    if (isUnreadable) continue;
-    if (share === undefined || !share.nfs || !isExportOf(share, one)) {
+    const belongs = share !== undefined && isExportOf(share, one);
+    // An export from an earlier version has no mark, and is recognised only while its share exists.
+    if (isUnreadable || !(belongs || one.ofShare)) continue;
+    if (!belongs || !share.nfs) {
       removeStoredExport(document, one.pseudo);
       continue;
     }

@@ -40,10 +40,15 @@ export const shareMerge: MergeRule<Share> = {
   restrict: (merged, edits) => {
     const isOn = (protocol: "smb" | "nfs"): boolean =>
       rivalsFor(protocol, merged, edits).every((one) => one[protocol]);
+    // Whoever has turned a protocol on has done so for the clients that the list had then.
     const clientsOf = (protocol: "smb" | "nfs"): string[] =>
-      rivalsFor(clientFields[protocol], merged, edits)
-        .map((one) => clientListsOf(one)[protocol])
-        .reduce(commonClients);
+      edits
+        .filter(
+          ({ value, changed }) =>
+            changed.includes(clientFields[protocol]) || (changed.includes(protocol) && value[protocol]),
+        )
+        .map(({ value }) => clientListsOf(value)[protocol])
+        .reduce(commonClients, clientListsOf(merged)[protocol]);
     const share = { ...merged, smb: isOn("smb"), nfs: isOn("nfs"), ...commonUsers(merged, edits) };
     return withClientLists(share, { smb: clientsOf("smb"), nfs: clientsOf("nfs") });
   },

@@ -4,6 +4,7 @@ import { connectedClients } from "../config/connected-clients.ts";
 import { shutdownConditions } from "./conditions.ts";
 import { shutdownEndpoints } from "./contract.ts";
 import { MemberShutdown, stageOf } from "./member-shutdown.ts";
+import { nooutSetting, recordPrefix } from "./records.ts";
 import {
   cancelShutdownJob,
   reachableMembers,
@@ -15,6 +16,7 @@ import {
 /** Shuts the whole cluster down in order, and ends the shutdown when the hosts have started again. */
 export const feature: Feature<typeof shutdownEndpoints> = {
   endpoints: shutdownEndpoints,
+  operationSettings: [recordPrefix, nooutSetting],
   jobs: [shutdownJob, shutdownStepJob, cancelShutdownJob],
   resident: MemberShutdown,
   conditions: shutdownConditions,

@@ -11,7 +11,7 @@ const schema = z.object({
 export type ShutdownRecord = z.infer<typeof schema>;
 
 const owner = "shutdown";
-const prefix = "shutdown.member.";
+export const recordPrefix = "shutdown.member.";
 /** This setting exists while a shutdown owns Ceph's `noout` flag. */
 export const nooutSetting = "shutdown.noout";
 
@@ -19,8 +19,8 @@ export const nooutSetting = "shutdown.noout";
 export function shutdownRecords(document: Pick<Settings, "view">): Map<string, ShutdownRecord> {
   return new Map(
     Object.entries(document.view().settings).flatMap(([name, text]): [string, ShutdownRecord][] => {
-      const record = name.startsWith(prefix) ? schema.safeParse(jsonIn(text)).data : undefined;
-      return record === undefined ? [] : [[name.slice(prefix.length), record]];
+      const record = name.startsWith(recordPrefix) ? schema.safeParse(jsonIn(text)).data : undefined;
+      return record === undefined ? [] : [[name.slice(recordPrefix.length), record]];
     }),
   );
 }
@@ -37,18 +37,18 @@ export function isMaintainedByShutdown(document: Pick<Settings, "view">, handle:
 export function enterShutdown(document: Settings, handle: string, at: string): void {
   const isMaintained = maintainedOf(document, handle) !== null;
   const maintenance = shutdownRecords(document).get(handle)?.maintenance || !isMaintained;
-  document.setSetting(prefix + handle, JSON.stringify({ returned: false, maintenance }));
+  document.setSetting(recordPrefix + handle, JSON.stringify({ returned: false, maintenance }));
   if (!isMaintained) setMaintained(document, handle, { at, noout: false, stopped: [], owner });
 }
 
 export function recordReturn(document: Settings, handle: string): void {
   const record = shutdownRecords(document).get(handle);
   if (record?.returned === false)
-    document.setSetting(prefix + handle, JSON.stringify({ ...record, returned: true }));
+    document.setSetting(recordPrefix + handle, JSON.stringify({ ...record, returned: true }));
 }
 
 /** Undo `enterShutdown`. A maintenance that the operator began, before the shutdown or after it, is kept. */
 export function leaveShutdown(document: Settings, handle: string): void {
   if (isMaintainedByShutdown(document, handle)) setMaintained(document, handle, null);
-  document.setSetting(prefix + handle, null);
+  document.setSetting(recordPrefix + handle, null);
 }

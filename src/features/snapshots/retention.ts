@@ -58,6 +58,16 @@ export function formatKeep(keep: Keep): string {
   return units.flatMap(({ unit }) => (unit in keep ? `${keep[unit]}${unit}` : [])).join(",");
 }
 
+/** Keeps what either policy keeps. If that is more than a policy may keep, the shortest units give way. */
+export function longerKeep(a: Keep, b: Keep): Keep {
+  const keep: Record<string, number> = {};
+  for (const { unit } of units.toReversed()) {
+    const count = Math.min(Math.max(a[unit] ?? 0, b[unit] ?? 0), mostKept - totalKept(keep));
+    if (count > 0) keep[unit] = count;
+  }
+  return keep;
+}
+
 /** The counts by the letters of Ceph's snap_schedule module. */
 export function cephRetention(keep: Keep): Record<string, number> {
   return Object.fromEntries(

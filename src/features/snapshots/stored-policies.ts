@@ -8,7 +8,7 @@ import type { Share } from "../shares/share-schema.ts";
 import { findShare, shareId } from "../shares/stored-shares.ts";
 import type { PolicyRow } from "./contract.ts";
 import { defaultKeep, timeMachineKeep } from "./default-keep.ts";
-import { intervalOf, keepText, parseKeep, totalKept } from "./retention.ts";
+import { formatKeep, intervalOf, keepText, longerKeep, parseKeep } from "./retention.ts";
 import { slowedTo } from "./stored-outage.ts";
 import { parseTarget, snapshotTarget, type Target, targetText } from "./target.ts";
 
@@ -46,14 +46,11 @@ export const policyEntry = new EntryKind<Policy>({
   key: "snapshot-policy.",
   schema: policySchema,
   merge: byProperty<Policy>({}, (merged, edits) => {
-    // A removed policy stays removed, and removes no snapshots. Otherwise the policy that keeps more snapshots wins.
-    const kept = (keep: string | null): number =>
-      keep === null ? Number.MAX_VALUE : totalKept(parseKeep(keep));
+    // A removed policy stays removed, and removes no snapshots.
     const keeps = rivalsFor("keep", merged, edits).map(({ keep }) => keep);
-    return {
-      ...merged,
-      keep: keeps.reduce((a, b) => (kept(b) > kept(a) ? b : a)),
-    };
+    const longer = (a: string | null, b: string | null): string | null =>
+      a === null || b === null ? null : formatKeep(longerKeep(parseKeep(a), parseKeep(b)));
+    return { ...merged, keep: keeps.reduce(longer) };
   }),
   title: ({ target }) => `the snapshot policy of ${target}`,
 });

@@ -6,7 +6,7 @@ import type { Entry } from "../../state/journal/types.ts";
 import { sessionMs } from "./logins.ts";
 
 /** The document has one setting for each session that was logged out. Its value is the time when the session expires. */
-const prefix = "ui.logout.";
+export const logoutPrefix = "ui.logout.";
 
 /** Ends a session on every member, and forgets the sessions that have expired by themselves. */
 export function endSession(node: NodeContext, id: string, until: number): void {
@@ -14,18 +14,18 @@ export function endSession(node: NodeContext, id: string, until: number): void {
   const isExpired = (value: unknown): boolean => Number(value) <= node.now();
   if (cluster === null) {
     // A node without a cluster has no document.
-    for (const [key, value] of store.list(prefix)) if (isExpired(value)) store.delete(key);
-    store.put(prefix + id, until);
+    for (const [key, value] of store.list(logoutPrefix)) if (isExpired(value)) store.delete(key);
+    store.put(logoutPrefix + id, until);
     return;
   }
   const expired = Object.entries(cluster.document.view().settings).flatMap(([name, value]) =>
-    name.startsWith(prefix) && isExpired(value) ? [[name, null] as const] : [],
+    name.startsWith(logoutPrefix) && isExpired(value) ? [[name, null] as const] : [],
   );
-  cluster.document.setSettings({ ...Object.fromEntries(expired), [prefix + id]: String(until) });
+  cluster.document.setSettings({ ...Object.fromEntries(expired), [logoutPrefix + id]: String(until) });
 }
 
 export function hasEnded({ cluster, store }: NodeContext, id: string): boolean {
-  return (cluster?.document.view().settings[prefix + id] ?? store.get(prefix + id)) !== undefined;
+  return (cluster?.document.view().settings[logoutPrefix + id] ?? store.get(logoutPrefix + id)) !== undefined;
 }
 
 type JournalEntry = Pick<Entry, "kind" | "state" | "body" | "openedAt">;

@@ -9,6 +9,7 @@ import { lanHostName } from "../lan-name/spec.ts";
 import { warning } from "../status/condition.ts";
 import { accountHandlers } from "./account-handlers.ts";
 import { type openPageRequest, type PageLinks, uiEndpoints } from "./contract.ts";
+import { logoutPrefix } from "./ended-sessions.ts";
 import { sharedHostsOf } from "./page-addresses.ts";
 import { PageHost } from "./page-host.ts";
 import { pageEntry } from "./page-spec.ts";
@@ -19,6 +20,7 @@ const requestTimeoutMs = 5_000;
 /** The web page of the mesh. */
 export const feature: Feature<typeof uiEndpoints> = {
   endpoints: uiEndpoints,
+  operationSettings: [logoutPrefix],
   entries: [pageEntry],
   resident: PageHost,
   conditions: (node) => {

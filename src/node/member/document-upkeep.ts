@@ -5,8 +5,8 @@ import type { Upkeep, UpkeepTask } from "./upkeep-task.ts";
 
 /** A history of this length takes about 100 MB, which only a new process gives back. */
 const changesWorthRestart = 5_000;
-/** Members restart this far apart, so that the voters keep their quorum. */
-const restartGapMs = 20_000;
+/** The voters take turns by the wall clock, so that they keep their quorum. A restart begins in the first half of a turn. */
+const turnMs = 30_000;
 
 export const documentUpkeep: Upkeep = (member) => [convertDocument(member), releaseMemory(member)];
 
@@ -26,7 +26,6 @@ function convertDocument(member: MemberContext): UpkeepTask {
 
 /** Restarts the daemon once after a long history was discarded, at a moment when the cluster can spare it. */
 function releaseMemory(member: MemberContext): UpkeepTask {
-  let calmSince: number | null = null;
   return {
     follows: [],
     trouble: "could not restart to release memory",
@@ -37,9 +36,9 @@ function releaseMemory(member: MemberContext): UpkeepTask {
       const isCalm =
         journal.openEntries().length === 0 &&
         voters.every((peer) => peer === self || presence.stateOf(peer) === "alive");
-      calmSince = isCalm ? (calmSince ?? deps.steadyNow()) : null;
-      if (calmSince === null || deps.steadyNow() - calmSince < (voters.indexOf(self) + 1) * restartGapMs)
-        return;
+      const turn = (deps.now() / turnMs) % voters.length;
+      const hasTurn = !voters.includes(self) || (Math.floor(turn) === voters.indexOf(self) && turn % 1 < 0.5);
+      if (!isCalm || !hasTurn) return;
       deps.restartIfIdle("to release the memory of the shared configuration's history");
     },
   };

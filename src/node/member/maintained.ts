@@ -21,7 +21,8 @@ const schema = z.object({
 export type Maintained = z.infer<typeof schema>;
 
 /** Name of the setting that remembers it. */
-const settingOf = (handle: string): string => `maintenance.${handle}`;
+export const maintenancePrefix = "maintenance.";
+const settingOf = (handle: string): string => maintenancePrefix + handle;
 
 /** Null for a member that is not in maintenance. */
 export function maintainedOf(document: Pick<Settings, "view">, handle: string): Maintained | null {

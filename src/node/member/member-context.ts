@@ -21,7 +21,7 @@ import type { Presence } from "../../mesh/presence/presence.ts";
 import type { EtcdFacts, FailedProbe, MemoryFacts } from "../../state/document/cluster-document.ts";
 import type { DocumentStore } from "../../state/document/document-store.ts";
 import type { DocumentSync } from "../../state/document/document-sync.ts";
-import type { EntryKind } from "../../state/document/entry-kind.ts";
+import type { Declarations } from "../../state/document/key-rules.ts";
 import type { JournalCopy } from "../../state/journal/journal-copy.ts";
 import type { JournalSync } from "../../state/journal/journal-sync.ts";
 import type { DecisionNumber, Draft } from "../../state/journal/types.ts";
@@ -69,8 +69,8 @@ export interface ClusterDeps {
   readonly steadyNow: () => number;
   /** Restarts the daemon, unless a job is running. The reason completes the log's "restarting". */
   readonly restartIfIdle: (reason: string) => void;
-  /** The kinds of entries that the features store in the document. */
-  readonly entries: readonly EntryKind[];
+  /** What the features store in the document. */
+  readonly declarations: Declarations;
   /** The features' reconcilers. */
   readonly upkeep: readonly Upkeep[];
   /** The features' planners and executors. */

@@ -67,13 +67,13 @@ export function journalSyncOf(member: MemberContext): JournalSync {
 
 export function documentOf(member: MemberContext): DocumentStore {
   const { self, options, deps } = member;
-  const { store, now, log, entries } = deps;
+  const { store, now, log, declarations } = deps;
   return new DocumentStore(
-    { self, cluster: options.cluster.id, refetch: options.founded === null, entries },
+    { self, cluster: options.cluster.id, refetch: options.founded === null, ...declarations },
     {
       ...{ store, now, log, sign: nodeSigner(options.identity), verify: nodeVerifier() },
       isEverywhere: () =>
-        member.documentSync.isSettled([...member.journal.members().keys()].filter((peer) => peer !== self)),
+        member.documentSync.isEqualOn([...member.journal.members().keys()].filter((peer) => peer !== self)),
       onAbort: (error) => {
         log.fatal(
           { error: messageOf(error) },

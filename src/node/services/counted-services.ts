@@ -173,8 +173,8 @@ const without = (peers: readonly PeerId[], excluded: readonly PeerId[]): PeerId[
 
 function put(cluster: WritesDocument, type: NamedDaemon, targets: PeerId[], off: PeerId[]): void {
   const sorted = (peers: PeerId[]): PeerId[] => [...new Set(peers)].sort();
-  const isNothing = targets.length === 0 && off.length === 0;
-  countedEntry(type).put(cluster.document, isNothing ? null : { targets: sorted(targets), off: sorted(off) });
+  // An empty entry is stored, because a removal would overrule concurrent choices for other members.
+  countedEntry(type).put(cluster.document, { targets: sorted(targets), off: sorted(off) });
   cluster.wake(type);
 }
 

@@ -16,6 +16,7 @@ export function countedEntry(type: (typeof countedTypes)[number]): EntryKind<Cou
     schema: countedSchema,
     title: () => `the placement of ${type}`,
     merge: {
+      isSparse: true,
       split: ({ targets, off }: CountedSpec) =>
         Object.fromEntries([
           ...targets.map((peer) => [peer, "enabled"]),

@@ -69,7 +69,7 @@ export function storedAdmissionEnd({ specs }: Admission): string | null {
 }
 
 /** The record that a period has ended yields to an owner who has opened a new period since that end. */
-function reopens(request: AdmissionRequest, ended: AdmissionRequest): boolean {
+export function reopens(request: AdmissionRequest, ended: AdmissionRequest): boolean {
   if (request.mode !== "auto" || ended.mode !== "approve" || ended.until === null) return false;
   return Date.parse(request.at) >= Date.parse(ended.until);
 }

@@ -17,7 +17,6 @@ import type {
 } from "./cluster-document.ts";
 import type { SyncSession } from "./durable-document.ts";
 import { type Entries, keyOf, labelNames, readEntries } from "./entries.ts";
-import type { EntryKind } from "./entry-kind.ts";
 import {
   admissionRequest,
   joinToken,
@@ -31,15 +30,15 @@ import {
   tokenId,
 } from "./entry-schemas.ts";
 import { FactsWriter } from "./facts-writer.ts";
-import { KeyRules } from "./key-rules.ts";
-import { type LostEdit, lostEdits } from "./lost-edits.ts";
+import { type Declarations, KeyRules } from "./key-rules.ts";
+import { type LostEdit, lostEdits, noteLosses } from "./lost-edits.ts";
 import { OwnFacts } from "./own-facts.ts";
 import { Replica } from "./replica.ts";
 import { encodeDocument } from "./saved-document.ts";
 import { type DecodedFacts, decodeFacts, type Sign, type Verify } from "./signed-facts.ts";
 import { type LastingView, lastingView, resolveView } from "./view.ts";
 
-export interface DocumentOptions {
+export interface DocumentOptions extends Declarations {
   readonly self: PeerId;
   readonly cluster: ClusterId;
   /**
@@ -47,8 +46,6 @@ export interface DocumentOptions {
    * looked at when nothing is stored yet.
    */
   readonly refetch?: boolean;
-  /** The kinds of entries that the features store. */
-  readonly entries?: readonly EntryKind[];
 }
 
 export interface DocumentDeps {
@@ -95,7 +92,7 @@ export class DocumentStore {
     this.cluster = options.cluster;
     this.#options = options;
     this.#deps = deps;
-    this.#rules = new KeyRules(options.entries ?? []);
+    this.#rules = new KeyRules(options);
     this.#ownFacts = new OwnFacts(options, deps);
     this.#factsWriter = new FactsWriter<NodeFacts>({
       write: (facts) => this.#ownFacts.write(this.replica, facts, this.#read().nodes.get(this.self)),
@@ -199,6 +196,9 @@ export class DocumentStore {
 
   /** There is nobody to fetch from, or it was fetched: what is here is the document. */
   endRefetch(): void {
+    if (!this.refetching) return;
+    // Conflicts from before this member had a copy are not news.
+    noteLosses(this.#deps.store, this.replica.losses(), ({ at }) => at);
     this.replica.automerge.endRefetch();
   }
 

@@ -182,9 +182,15 @@ export class DocumentSync {
     );
   }
 
-  /** Whether the last exchange with each connected member has succeeded, and all of `required` are connected. */
-  isSettled(required: readonly PeerId[] = []): boolean {
-    return [...this.#deps.connected(), ...required].every((id) => this.#peers.get(id)?.isCaughtUp === true);
+  /** Whether the last exchange with each connected member has succeeded. */
+  isSettled(): boolean {
+    return this.#deps.connected().every((id) => this.#peers.get(id)?.isCaughtUp === true);
+  }
+
+  /** Whether each of these members is connected, and has last reported exactly this copy. */
+  isEqualOn(members: readonly PeerId[]): boolean {
+    const heads = this.#deps.document.heads();
+    return members.every((id) => sameHeads(this.#peers.get(id)?.heads, heads));
   }
 
   /** Totals since the start, for metrics. */

@@ -13,6 +13,21 @@ export interface Content {
 /** Hexadecimal digits of an actor's name. */
 export const actorLength = 12;
 
+/** For each actor, the counter of its last edit of a setting that a change includes or depends on. */
+type Clock = ReadonlyMap<string, number>;
+
+interface Operation {
+  readonly counter: number;
+  readonly actor: string;
+}
+
+interface ConvertedEdit {
+  readonly counter: number;
+  readonly version: Version;
+  /** The operation of Automerge that holds the version's text; null after a removal. */
+  readonly holder: Operation | null;
+}
+
 /**
  * Converts a document of the first epoch, whose values are plain texts, by repeating its edits with versions. Every
  * member gives the same edit the same version, so a member that was offline can convert its own copy at any later time.
@@ -20,10 +35,12 @@ export const actorLength = 12;
 export class HistoryConversion {
   readonly #document: DurableDocument;
   readonly #rules: KeyRules;
-  /** The version of each edit, by key and by Automerge's ID of the operation. */
-  readonly #versions = new Map<string, Map<string, Version>>();
-  /** The last edit of each key by each actor. */
-  readonly #lastEdits = new Map<string, Version>();
+  /** The edits by key and by actor, in the order in which they were made. */
+  readonly #edits = new Map<string, Map<string, ConvertedEdit[]>>();
+  /** By the hash of the change. Most changes edit no setting, and share the clock of the change before them. */
+  readonly #clocks = new Map<string, Clock>();
+  /** By the ID of an operation: the operations that have overwritten or deleted its value. */
+  readonly #successors = new Map<string, Operation[]>();
   readonly #stamps = new Map<string, number>();
   #heads: readonly string[] = [];
   #waiting: string[] = [];
@@ -54,59 +71,103 @@ export class HistoryConversion {
   finish(keepsMerges: boolean): Content {
     this.advance(Number.POSITIVE_INFINITY);
     const settings = new Map<string, readonly Version[]>();
-    for (const [key, versions] of this.#versions) {
-      const current = this.#current([...versions.values()]);
-      settings.set(key, keepsMerges ? this.#withMergeKept(key, current) : current);
+    for (const key of this.#edits.keys()) {
+      const current = this.#currentEdits(key, null);
+      settings.set(key, keepsMerges ? this.#inEffect(key, current) : current.map(({ version }) => version));
     }
-    const observations = [...this.#stamps].map(([key, stamp]) => ({ key, stamp, text: this.#textOf(key) }));
+    const observations = [...this.#stamps].map(([key, stamp]) => {
+      const text = this.#document.values(key).find((value) => typeof value === "string") ?? null;
+      return { key, stamp, text };
+    });
     return { settings, observations };
   }
 
   #convert(change: string): void {
-    const { actor, startOp, time, ops } = this.#document.inspect(change);
+    const { actor, startOp, time, ops, deps } = this.#document.inspect(change);
+    let clock = latestOf(deps.flatMap((dep) => this.#clocks.get(dep) ?? []));
     for (const [offset, { obj, key, action, value, pred }] of ops.entries()) {
-      const isEntry = obj === "_root" && (key.includes("/") || key === "admission");
-      if (!isEntry) continue;
+      if (obj !== "_root" || !(key.includes("/") || key === "admission")) continue;
       const counter = startOp + offset;
       if (this.#rules.isObserved(key)) {
         this.#stamps.set(key, Math.max(counter, this.#stamps.get(key) ?? 0));
         continue;
       }
-      const versions = this.#versions.get(key) ?? new Map<string, Version>();
-      // Automerge does not link an edit to the removal before it, but a version has seen all earlier edits of its actor.
-      const replaced = [...pred.map((id) => versions.get(id)), this.#lastEdits.get(`${actor} ${key}`)];
+      const seen = this.#currentEdits(key, clock);
+      // Automerge records a write of the value that has won a conflict as a deletion of the values that have lost.
+      const kept = winnerOf(seen.filter(({ holder }) => !pred.includes(idOf(holder))));
+      const isWrite = action === "set" && typeof value === "string";
       const version = nextVersion(
-        currentVersions(replaced.filter((one) => one !== undefined)),
-        action === "set" && typeof value === "string" ? value : null,
+        this.#inEffect(key, seen),
+        isWrite ? value : (kept?.version.text ?? null),
         { id: `${counter}@${actor.slice(0, actorLength)}`, at: Math.max(0, time * 1000), by: null },
         this.#rules.of(key),
       );
-      this.#versions.set(key, versions.set(`${counter}@${actor}`, version));
-      this.#lastEdits.set(`${actor} ${key}`, version);
+      for (const id of pred)
+        this.#successors.set(id, [...(this.#successors.get(id) ?? []), { counter, actor }]);
+      const byActor = this.#edits.get(key) ?? new Map<string, ConvertedEdit[]>();
+      const own = byActor.get(actor) ?? [];
+      own.push({ counter, version, holder: isWrite ? { counter, actor } : (kept?.holder ?? null) });
+      this.#edits.set(key, byActor.set(actor, own));
+      clock = new Map(clock).set(actor, counter);
     }
+    this.#clocks.set(change, clock);
   }
 
-  /** The versions come in causal order, so the list stays short however long the history is. */
-  #current(versions: readonly Version[]): Version[] {
-    let current: Version[] = [];
-    for (const version of versions) current = currentVersions([...current, version]);
-    return current;
+  /** The edits of a key that nothing had replaced at a clock, or, with null, in the whole history. */
+  #currentEdits(key: string, clock: Clock | null): ConvertedEdit[] {
+    const isPast = ({ counter, actor }: Operation): boolean =>
+      clock === null || counter <= (clock.get(actor) ?? 0);
+    let current: ConvertedEdit[] = [];
+    for (const [actor, edits] of this.#edits.get(key) ?? []) {
+      const last = edits.findLast(({ counter }) => isPast({ counter, actor }));
+      if (last === undefined) continue;
+      const candidates = [...current, last];
+      const versions = currentVersions(candidates.map(({ version }) => version));
+      current = versions.flatMap((version) => candidates.filter((edit) => edit.version === version));
+    }
+    // An edit that only repeated a value does not protect that value against a concurrent edit.
+    return current.map((edit) =>
+      this.#successors.get(idOf(edit.holder))?.some(isPast) ? { ...edit, holder: null } : edit,
+    );
   }
 
-  #withMergeKept(key: string, current: readonly Version[]): readonly Version[] {
+  /**
+   * The versions that stand for what the first epoch made of these edits. If the merge rule would come to another
+   * result, that is one additional version, which every member derives alike.
+   */
+  #inEffect(key: string, edits: readonly ConvertedEdit[]): readonly Version[] {
+    const current = edits.map(({ version }) => version);
+    if (current.length < 2) return current;
     const rule = this.#rules.of(key);
     const { texts, losses } = resolveVersions(current, rule);
-    const text = this.#textOf(key);
+    const text = winnerOf(edits)?.version.text ?? null;
     // The first epoch, too, gave readers all values of an entry with a rank.
-    const isKept =
+    const isSame =
       texts.length > 1 ? texts.includes(text ?? "") : (texts[0] ?? null) === text && losses.length === 0;
-    if (isKept) return current;
+    if (isSame) return current;
     const actor = hash("sha256", current.map(({ id }) => id).join()).slice(0, actorLength);
     const author = { id: `1@${actor}`, at: Math.max(...current.map(({ at }) => at)), by: null };
     return [nextVersion(current, text, author, rule)];
   }
+}
 
-  #textOf(key: string): string | null {
-    return this.#document.values(key).find((value) => typeof value === "string") ?? null;
+/** The value that Automerge shows: a write beats a deletion, and the highest operation beats other writes. */
+function winnerOf(edits: readonly ConvertedEdit[]): ConvertedEdit | undefined {
+  const rank = ({ holder }: ConvertedEdit): string => `${holder?.counter}`.padStart(16, "0") + holder?.actor;
+  return edits.filter(({ holder }) => holder !== null).sort((a, b) => (rank(a) < rank(b) ? 1 : -1))[0];
+}
+
+function idOf(operation: Operation | null): string {
+  return operation === null ? "" : `${operation.counter}@${operation.actor}`;
+}
+
+function latestOf([first = new Map(), ...others]: readonly Clock[]): Clock {
+  if (others.every((clock) => clock === first)) return first;
+  const latest = new Map(first);
+  for (const [actor, counter] of others.flatMap((clock) => [...clock])) {
+    latest.set(actor, Math.max(counter, latest.get(actor) ?? 0));
   }
+  const isLatest = (clock: Clock): boolean =>
+    [...latest].every(([actor, counter]) => clock.get(actor) === counter);
+  return [first, ...others].find(isLatest) ?? latest;
 }

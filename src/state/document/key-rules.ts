@@ -1,5 +1,5 @@
 import type { z } from "zod";
-import type { AdmissionRequest } from "./admission-policy.ts";
+import { type AdmissionRequest, reopens } from "./admission-policy.ts";
 import { parseBoundedJson } from "./bounded-json.ts";
 import type { DocumentProblem } from "./cluster-document.ts";
 import { keyOf } from "./entries.ts";
@@ -35,30 +35,42 @@ function strictest<Value>(
 }
 
 const admissionRule = strictest(admissionRequest, "mode", ["auto", "approve", "closed"]);
+/** A setting by which daemons record an operation. A new record must survive the clearing of an earlier one. */
+const operationRule: KeyRule = { ...textRule, recreates: true, isAutomatic: () => true };
 
 /** By the first part of the key. Settings and labels are plain texts. */
 const coreRules: Readonly<Record<string, KeyRule>> = {
   admission: {
     ...admissionRule,
-    // The stored end of a period of `auto` overrules no edit. `resolveAdmission` weighs it by its time.
-    rank: (value) => ((value as AdmissionRequest).until === null ? admissionRule.rank(value) : 0),
+    rank: (request: AdmissionRequest, all: AdmissionRequest[]) =>
+      all.some((other) => reopens(other, request)) ? 0 : admissionRule.rank(request, all),
+    isAutomatic: (request?: AdmissionRequest) => request?.mode === "approve" && request.until !== null,
     recreates: true,
   },
   // A denial must survive the concurrent withdrawal of an approval.
   approval: { ...strictest(approvalWord, "verdict", ["approve", "deny"]), recreates: true },
   removal: strictest(osdRemoval, "mode", ["now", "replace-now", "fewer-copies", "replace", "drain"]),
-  // Readers need every use of a token.
-  token: { ...jsonRule(joinToken, wholeValue()), rank: () => 0 },
+  // Readers need every use of a token. Only its use can lose, to its deletion.
+  token: { ...jsonRule(joinToken, wholeValue()), rank: () => 0, isAutomatic: () => true },
 };
 
 const servicePrefix = keyOf.service("");
 
+/** What the features declare about the keys that they write. */
+export interface Declarations {
+  readonly entries?: readonly EntryKind[];
+  /** The settings that record an operation rather than the owner's choice. A name that ends with a dot is a prefix. */
+  readonly operationSettings?: readonly string[];
+}
+
 /** What the document knows about each key: where its entry is stored, how it is merged, and what it is called. */
 export class KeyRules {
   readonly #kinds: readonly EntryKind[];
+  readonly #operationKeys: readonly string[];
 
-  constructor(kinds: readonly EntryKind[]) {
-    this.#kinds = kinds;
+  constructor({ entries = [], operationSettings = [] }: Declarations) {
+    this.#kinds = entries;
+    this.#operationKeys = operationSettings.map(keyOf.setting);
   }
 
   isObserved(key: string): boolean {
@@ -68,6 +80,8 @@ export class KeyRules {
   of(key: string): KeyRule {
     const spec = this.#kindOf(key)?.kind.spec;
     if (spec !== undefined && spec.merge !== "observed") return jsonRule(spec.schema, spec.merge);
+    if (this.#operationKeys.some((own) => (own.endsWith(".") ? key.startsWith(own) : key === own)))
+      return operationRule;
     const [section = ""] = key.split("/");
     return (Object.hasOwn(coreRules, section) && coreRules[section]) || textRule;
   }

@@ -1,7 +1,8 @@
 import { isPeerId } from "../../ids/ids.ts";
+import type { Json } from "../../ids/json.ts";
 import type { LocalStore } from "../store/local-store.ts";
 import type { KeyRules } from "./key-rules.ts";
-import type { Loss } from "./versions.ts";
+import type { Loss, Version } from "./versions.ts";
 
 /** An edit that is not in effect, because another member changed the same entry at the same time. */
 export interface LostEdit {
@@ -21,38 +22,55 @@ interface LostEditDeps {
 const noticedKey = "document/lost-edits";
 const maxValueLength = 120;
 
-/** Describes the losses, and remembers when each was first seen: an edit may be a year old when it arrives. */
 export function lostEdits(
   losses: readonly (Loss & { readonly key: string })[],
   deps: LostEditDeps,
 ): LostEdit[] {
-  const { store, now } = deps;
-  // The use of a token that was deleted meanwhile is not an edit by the owner.
-  const shown = losses.filter(({ key }) => !key.startsWith("token/"));
+  const noticed = noteLosses(deps.store, losses, () => deps.now);
+  return losses.map((loss) => ({
+    text: describe(loss, deps),
+    noticedAt: Math.min(deps.now, noticed[loss.version.id] ?? deps.now),
+  }));
+}
+
+/** Remembers when each loss was first seen, because an edit may be a year old when it arrives. Returns these times. */
+export function noteLosses(
+  store: LocalStore,
+  losses: readonly Loss[],
+  timeOf: (version: Version) => number,
+): Record<string, number> {
   const known = store.get<Record<string, number>>(noticedKey) ?? {};
   const noticed = Object.fromEntries(
-    shown.map(({ version: { id } }) => [id, Math.min(now, known[id] ?? now)]),
+    losses.map(({ version }) => [version.id, known[version.id] ?? timeOf(version)]),
   );
   try {
     if (JSON.stringify(noticed) !== JSON.stringify(known)) store.put(noticedKey, noticed);
   } catch {
     // On a full disk, the edit is only shown for longer.
   }
-  return shown.map((loss) => ({ text: describe(loss, deps), noticedAt: noticed[loss.version.id] ?? now }));
+  return noticed;
 }
 
-function describe({ key, version, fields }: Loss & { readonly key: string }, deps: LostEditDeps): string {
+function describe(
+  { key, version, fields, inEffect }: Loss & { readonly key: string },
+  deps: LostEditDeps,
+): string {
   const where = version.by === null ? "" : ` on ${deps.nameOf(version.by)}`;
   const when = `${new Date(version.at).toISOString().slice(0, 16).replace("T", " ")} UTC`;
   const title = deps.rules.titleOf(key, version.text ?? "") ?? coreTitle(key, deps.nameOf);
   const edit = `a change of ${title}, made${where} at ${when},`;
   if (fields === null)
     return `${edit} is not in effect, because another member had removed the entry meanwhile`;
-  const values = Object.entries(fields).map(([name, value]) => {
-    const text = value === undefined ? "none" : JSON.stringify(value);
-    return `${name} = ${text.length > maxValueLength ? `${text.slice(0, maxValueLength)}…` : text}`;
+  const differences = Object.entries(fields).map(([name, value]) => {
+    const field = isPeerId(name) ? deps.nameOf(name) : name;
+    return `${field}: ${shown(inEffect[name])} instead of ${shown(value)}`;
   });
-  return `${edit} conflicts with a change on another member, so this is not in effect: ${values.join(", ")}. If you still want it, make the change again`;
+  return `${edit} conflicts with a change on another member. The result is ${differences.join("; ")}. If you still want your change, make it again`;
+}
+
+function shown(value: Json | undefined): string {
+  const text = value === undefined ? "none" : JSON.stringify(value);
+  return text.length > maxValueLength ? `${text.slice(0, maxValueLength)}…` : text;
 }
 
 function coreTitle(key: string, nameOf: (peer: string) => string): string {

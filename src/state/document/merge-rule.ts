@@ -17,6 +17,8 @@ export interface ConcurrentEdit<Value> {
 export interface MergeRule<Value> {
   split(value: Value): Fields;
   join(fields: Fields): Value;
+  /** True if whoever creates an entry without a field has no opinion on that field. */
+  readonly isSparse?: boolean;
   /** Corrects the merged value, so that it neither widens access nor keeps less data than an edit intended. */
   restrict?(merged: Value, edits: readonly ConcurrentEdit<Value>[]): Value;
 }

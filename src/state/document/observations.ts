@@ -104,8 +104,9 @@ export class Observations {
       const known = next.get(item.key);
       if (known === undefined || newestFirst(item, known) < 0) next.set(item.key, item);
     }
-    const removals = [...next.values()].filter(({ text }) => text === null).sort(newestFirst);
-    for (const { key } of removals.slice(maxRemovals)) next.delete(key);
+    const removals = [...next.values()].filter(({ text }) => text === null);
+    if (removals.length > maxRemovals)
+      for (const { key } of removals.sort(newestFirst).slice(maxRemovals)) next.delete(key);
     const written = [...next.values()].filter((item) => this.#items.get(item.key) !== item);
     const dropped = this.keys().filter((key) => !next.has(key));
     const hasChanged = written.length + dropped.length > 0;

@@ -52,7 +52,13 @@ export class Replica implements EntrySource {
   constructor(options: ReplicaOptions, deps: ReplicaDeps) {
     this.#options = options;
     this.#deps = deps;
-    this.automerge = new DurableDocument(options, deps);
+    this.automerge = new DurableDocument(options, {
+      ...deps,
+      onChange: (local) => {
+        this.#versions.invalidate();
+        deps.onChange(local);
+      },
+    });
     this.observations = new Observations(deps.store, options.cluster);
     this.#versions = new StoredVersions(this.automerge, options.rules);
     if (this.observations.wasDamaged) this.automerge.beginRefetch();
@@ -68,11 +74,9 @@ export class Replica implements EntrySource {
   }
 
   keys(): string[] {
-    const keys = this.automerge.keys();
-    if (!this.hasVersions) return keys;
-    return [...new Set([...keys, ...this.observations.keys()])]
-      .filter((key) => this.values(key).length > 0)
-      .sort();
+    if (!this.hasVersions) return this.automerge.keys();
+    const keys = new Set([...this.#versions.liveKeys(), ...this.observations.keys()]);
+    return [...keys].filter((key) => this.values(key).length > 0).sort();
   }
 
   values(key: string): readonly unknown[] {
@@ -107,8 +111,9 @@ export class Replica implements EntrySource {
       rules.isObserved(key) || this.observations.get(key) !== undefined;
     const settings = edits.flatMap((edit) => (isObserved(edit) ? [] : this.#versioned(edit)));
     if (settings.length > 0) {
-      this.automerge.change(settings);
+      // Compaction comes first, because no other member can have this edit yet.
       this.#compactIfDue();
+      this.automerge.change(settings);
     }
     const observed = edits.flatMap((edit) => (isObserved(edit) ? this.#stamped(edit) : []));
     if (observed.length > 0 && this.observations.merge(observed)) this.#deps.onChange(true);
@@ -151,10 +156,9 @@ export class Replica implements EntrySource {
     try {
       if (this.automerge.changeCount() > maxChanges) this.compact();
     } catch (error) {
-      // The edit itself is stored.
       this.#deps.log.warn(
         { error: messageOf(error) },
-        "could not compact the cluster's shared configuration; retrying after the next change",
+        "could not compact the cluster's shared configuration; retrying at the next change",
       );
     }
   }
@@ -164,6 +168,7 @@ export class Replica implements EntrySource {
     this.automerge.begin(epoch, (storeSettings) => this.observations.merge(observations, storeSettings));
     this.#discardedChanges = Math.max(this.#discardedChanges, changes);
     this.#conversion = undefined;
+    this.#versions.invalidate();
     this.#deps.log.info(
       { epoch: epoch.epoch, changes },
       "discarded the history of the cluster's shared configuration",

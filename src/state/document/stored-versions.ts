@@ -27,10 +27,25 @@ export class StoredVersions {
   readonly #source: EntrySource;
   readonly #rules: KeyRules;
   readonly #resolved = new Map<string, Resolved>();
+  /** The keys that have been resolved since the last change, and those of them that have a value. */
+  #fresh = new Set<string>();
+  #liveKeys: string[] | undefined;
 
   constructor(source: EntrySource, rules: KeyRules) {
     this.#source = source;
     this.#rules = rules;
+  }
+
+  /** The source has changed. */
+  invalidate(): void {
+    this.#fresh = new Set();
+    this.#liveKeys = undefined;
+  }
+
+  /** The keys of the entries that are not removed. */
+  liveKeys(): readonly string[] {
+    this.#liveKeys ??= this.#source.keys().filter((key) => this.valuesOf(key).length > 0);
+    return this.#liveKeys;
   }
 
   /** The current versions of a key. */
@@ -59,12 +74,15 @@ export class StoredVersions {
   }
 
   #resolve(key: string): Resolved {
-    const stored = this.#source.values(key);
     const known = this.#resolved.get(key);
+    if (known !== undefined && this.#fresh.has(key)) return known;
+    this.#fresh.add(key);
+    const stored = this.#source.values(key);
     if (known !== undefined && isDeepStrictEqual(known.stored, stored)) return known;
     const versions = versionsIn(stored);
     const resolved = { stored, versions, ...resolveVersions(versions, this.#rules.of(key)) };
     if (stored.length > 0) this.#resolved.set(key, resolved);
+    else this.#resolved.delete(key);
     return resolved;
   }
 }

@@ -33,7 +33,9 @@ export interface KeyRule {
   parse(text: string): unknown;
   format(value: unknown): string;
   /** If set, concurrent values are not merged. Readers get all of them, the highest rank first. */
-  rank?(value: unknown): number;
+  rank?(value: unknown, all: readonly unknown[]): number;
+  /** True for a value that a daemon has written by itself. Its loss is of no interest to the owner. */
+  isAutomatic?(value: unknown): boolean;
   /** True if every write states the entry afresh, so that a concurrent removal does not cancel it. */
   readonly recreates?: boolean;
 }
@@ -43,6 +45,8 @@ export interface Loss {
   readonly version: Version;
   /** The fields that the merged value does not have as they were set; null if the entry was removed. */
   readonly fields: Fields | null;
+  /** The merged value; empty if the entry was removed. */
+  readonly inEffect: Fields;
 }
 
 export interface Resolution {
@@ -105,18 +109,18 @@ export function nextVersion(
 export function resolveVersions(current: readonly Version[], rule: KeyRule): Resolution {
   const live = liveVersions(current).sort((a, b) => b.at - a.at || byId(a, b));
   const removed = current.flatMap((version) =>
-    version.text === null || live.includes(version) ? [] : [{ version, fields: null }],
+    version.text === null || live.includes(version) ? [] : [{ version, fields: null, inEffect: {} }],
   );
   const valid = (live.length < 2 ? [] : live).flatMap((version) => {
     const value = rule.parse(version.text ?? "");
     return value === undefined ? [] : [{ version, value, fields: rule.merge.split(value) }];
   });
-  if (valid.length < 2) {
-    const text = (valid[0]?.version ?? live[0])?.text;
-    return { texts: text == null ? [] : [text], losses: removed };
-  }
-  const { texts, losses } = rule.rank ? ranked(valid, rule.rank) : merged(valid, rule);
-  return { texts, losses: [...removed, ...losses] };
+  const only = (valid[0]?.version ?? live[0])?.text;
+  let resolution: Resolution = { texts: only == null ? [] : [only], losses: [] };
+  if (valid.length > 1) resolution = rule.rank ? ranked(valid, rule.rank) : merged(valid, rule);
+  const isOwners = ({ version }: Loss): boolean =>
+    rule.isAutomatic?.(rule.parse(version.text ?? "")) !== true;
+  return { texts: resolution.texts, losses: [...removed, ...resolution.losses].filter(isOwners) };
 }
 
 interface Parsed {
@@ -125,14 +129,15 @@ interface Parsed {
   readonly fields: Fields;
 }
 
-function ranked(latestFirst: readonly Parsed[], rank: (value: unknown) => number): Resolution {
-  const highest = Math.max(...latestFirst.map(({ value }) => rank(value)));
-  const sorted = latestFirst.toSorted((a, b) => rank(b.value) - rank(a.value));
+function ranked(latestFirst: readonly Parsed[], rankIn: NonNullable<KeyRule["rank"]>): Resolution {
+  const all = latestFirst.map(({ value }) => value);
+  const rank = ({ value }: Parsed): number => rankIn(value, all);
+  const [winner, ...others] = latestFirst.toSorted((a, b) => rank(b) - rank(a)) as [Parsed, ...Parsed[]];
   return {
-    texts: [...new Set(sorted.map(({ version }) => version.text ?? ""))],
-    losses: sorted.flatMap(({ version, value, fields }) =>
-      rank(value) < highest ? { version, fields } : [],
-    ),
+    texts: [...new Set([winner, ...others].map(({ version }) => version.text ?? ""))],
+    losses: others
+      .filter((other) => rank(other) < rank(winner))
+      .map(({ version, fields }) => ({ version, fields, inEffect: winner.fields })),
   };
 }
 
@@ -142,7 +147,14 @@ function merged(latestFirst: readonly Parsed[], rule: KeyRule): Resolution {
     versions,
     latestFirst.map(({ fields }) => fields),
   );
-  const writers = new Map(names.map((name) => [name, lastWriters(name, versions)]));
+  const statesField = (name: string, { version, fields }: Parsed): boolean =>
+    !rule.merge.isSparse || fields[name] !== undefined || version.edited[name] !== undefined;
+  const writers = new Map(
+    names.map((name) => {
+      const stating = latestFirst.flatMap((edit) => (statesField(name, edit) ? edit.version : []));
+      return [name, lastWriters(name, stating)];
+    }),
+  );
   const isWriter = (name: string, version: Version): boolean => writers.get(name)?.includes(version) === true;
   const edits = latestFirst.map((edit) => ({
     ...edit,
@@ -165,7 +177,7 @@ function merged(latestFirst: readonly Parsed[], rule: KeyRule): Resolution {
     const lost = changed.filter((name) => !isDeepStrictEqual(fields[name], result[name]));
     return lost.length === 0
       ? []
-      : { version, fields: Object.fromEntries(lost.map((name) => [name, fields[name]])) };
+      : { version, fields: Object.fromEntries(lost.map((name) => [name, fields[name]])), inEffect: result };
   });
   return { texts: [text], losses };
 }

@@ -3,7 +3,7 @@ import { pino } from "pino";
 import { features } from "../../../src/features/features.ts";
 import type { ClusterId, PeerId } from "../../../src/ids/ids.ts";
 import { loadOrCreateIdentity, type NodeIdentity } from "../../../src/mesh/identity/node-identity.ts";
-import { entriesOf } from "../../../src/node/feature.ts";
+import { declarationsOf } from "../../../src/node/feature.ts";
 import { nodeSigner, nodeVerifier } from "../../../src/node/node-signature.ts";
 import { DocumentStore } from "../../../src/state/document/document-store.ts";
 import { keyOf } from "../../../src/state/document/entries.ts";
@@ -70,7 +70,7 @@ export class StoppedMember {
   #load(): DocumentStore {
     const cluster = this.store.db.prepare("SELECT cluster FROM document").get()?.cluster as ClusterId;
     const document = new DocumentStore(
-      { self: this.self, cluster, entries: entriesOf(features) },
+      { self: this.self, cluster, ...declarationsOf(features) },
       {
         store: this.store,
         now: Date.now,

@@ -148,7 +148,9 @@ describe("two members", () => {
     b.node.store.db.exec("PRAGMA max_page_count = 1000000");
     await network.pass(40_000);
     expect(conditions()).toEqual([]);
-    expect(b.sync.isSettled([a.node.self])).toBe(true);
+    expect([b.sync.isSettled(), b.sync.isEqualOn([a.node.self])]).toEqual([true, true]);
+    b.node.document.setSetting("x", "1");
+    expect(b.sync.isEqualOn([a.node.self])).toBe(false);
   });
 
   test("a compaction and the edits after it reach the other within a second", async () => {

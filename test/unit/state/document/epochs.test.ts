@@ -1,3 +1,4 @@
+import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { z } from "zod";
 import { EntryKind } from "../../../../src/state/document/entry-kind.ts";
@@ -159,6 +160,75 @@ describe("the conversion of the first epoch", () => {
     expect([away.document.view().services, lostOn(away)]).toEqual([{ pair: { a: 2, b: 2 } }, []]);
   });
 
+  test("does not take the repetition of a value that has won a conflict for a removal", async () => {
+    const [a, away] = [add(), add()];
+    a.document.setSetting("x", "first");
+    await synchronise(a, away);
+    a.document.setSetting("x", "a");
+    away.document.setSetting("x", "b");
+    await synchronise(a, away);
+    const before = settingsOf(away);
+    away.document.setSetting("x", before.x ?? "");
+    await convert(a);
+    await synchronise(a, away);
+    expect([settingsOf(a), lostOn(a)]).toEqual([before, []]);
+  });
+
+  test("keeps an entry that was created again after another member had removed it", async () => {
+    const [a, away] = [add(), add()];
+    away.document.setSetting("x", "first");
+    await synchronise(a, away);
+    a.document.setSetting("x", null);
+    await synchronise(a, away);
+    away.document.setSetting("x", "second");
+    await convert(a);
+    await synchronise(a, away);
+    expect([settingsOf(a), lostOn(a)]).toEqual([{ x: "second" }, []]);
+  });
+
+  test.each([null, "third"])(
+    "lets an offline member write %s over an entry that a merge had revived",
+    async (value) => {
+      const [a, away] = [add(), add()];
+      a.document.setSetting("x", "first");
+      await synchronise(a, away);
+      a.document.setSetting("x", null);
+      away.document.setSetting("x", "second");
+      await synchronise(a, away);
+      away.document.setSetting("x", value);
+      await convert(a);
+      await synchronise(a, away);
+      expect([settingsOf(a).x ?? null, lostOn(a)]).toEqual([value, []]);
+    },
+  );
+
+  test("of any history keeps the view, and then takes the next edit of a member that was offline", async () => {
+    const step = fc.tuple(fc.nat(2), fc.oneof(fc.constantFrom("1", "2", "3", null), fc.nat(2)));
+    const property = fc.asyncProperty(
+      fc.array(step, { maxLength: 25, size: "max" }),
+      step,
+      async (steps, [, last]) => {
+        const members = [add(), add(), add()] as const;
+        const [a, b, c] = members;
+        for (const [who, what] of steps) {
+          const member = members[who] as TestNode;
+          if (typeof what !== "number") member.document.setSetting("x", what);
+          else if (what !== who) await synchronise(member, members[what] as TestNode);
+        }
+        for (const other of [b, c, b]) await synchronise(a, other);
+        const before = settingsOf(a);
+        if (typeof last !== "number") c.document.setSetting("x", last);
+        const after = settingsOf(c);
+        await convert(a);
+        expect([settingsOf(a), lostOn(a)]).toEqual([before, []]);
+        for (const other of [b, c]) await synchronise(a, other);
+        expect([settingsOf(a), lostOn(a)]).toEqual([after, []]);
+      },
+    );
+    const { DOCUMENT_SEED = 75, DOCUMENT_RUNS = 20 } = process.env;
+    await fc.assert(property, { seed: Number(DOCUMENT_SEED), numRuns: Number(DOCUMENT_RUNS) });
+  }, 600_000);
+
   test("makes earlier versions refuse the state", async () => {
     const a = add();
     const version = () => a.store.db.prepare("SELECT max(version) AS version FROM schema").get()?.version;
@@ -280,11 +350,17 @@ describe("an edit that has lost", () => {
     a.document.setSetting("x", "late");
     await synchronise(a, b);
     const [lost] = a.document.lostEdits();
-    expect(lost?.text).toMatch(/^a change of the setting x, made on n2 at 2026-01-01 .* value = "early"/);
+    expect(lost?.text).toMatch(
+      /^a change of the setting x, made on n2 at 2026-01-01 .* value: "late" instead of "early"/,
+    );
     expect(lost?.noticedAt).toBe(clock);
     a.restart();
     expect(a.document.lostEdits()).toEqual([lost]);
     expect(lostOn(b)).toEqual([lost?.text]);
+    const newcomer = add({ refetch: true });
+    await synchronise(a, newcomer);
+    newcomer.document.endRefetch();
+    expect(newcomer.document.lostEdits()[0]?.noticedAt).toBeLessThan(Date.parse("2026-01-02"));
     b.document.setSetting("x", "late");
     await synchronise(a, b);
     expect(lostOn(a)).toEqual([]);

@@ -8,7 +8,7 @@ import type { Edit } from "../../../../src/state/document/automerge-map.ts";
 import type { NodeFacts } from "../../../../src/state/document/cluster-document.ts";
 import { type DocumentOptions, DocumentStore } from "../../../../src/state/document/document-store.ts";
 import { DurableDocument } from "../../../../src/state/document/durable-document.ts";
-import type { EntryKind } from "../../../../src/state/document/entry-kind.ts";
+import type { Declarations } from "../../../../src/state/document/key-rules.ts";
 import { SyncLink } from "../../../../src/state/document/sync-link.ts";
 import { SyncResponder } from "../../../../src/state/document/sync-responder.ts";
 import { LocalStore } from "../../../../src/state/store/local-store.ts";
@@ -66,8 +66,7 @@ export class TestNode {
       now?: () => number;
       refetch?: boolean;
       cluster?: ClusterId;
-      entries?: readonly EntryKind[];
-    } = {},
+    } & Declarations = {},
   ) {
     this.self = peer(n);
     this.path = join(directory, `${n}.db`);
@@ -76,6 +75,7 @@ export class TestNode {
       self: this.self,
       cluster: options.cluster ?? cluster,
       entries: options.entries ?? [],
+      operationSettings: options.operationSettings ?? [],
       ...(options.refetch === undefined ? {} : { refetch: options.refetch }),
     };
     this.store = LocalStore.open(this.path);

@@ -1,24 +1,29 @@
 // Concurrent edits of every kind of entry, on real documents. The expectations use what the features make of a value,
 // and not the merge rules' own idea of fields. DOCUMENT_SEED and DOCUMENT_RUNS vary the search.
+
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { features } from "../../../../src/features/features.ts";
+import { feature as sharesFeature } from "../../../../src/features/shares/feature.ts";
 import { alignExports } from "../../../../src/features/shares/share-exports.ts";
-import { entriesOf } from "../../../../src/node/feature.ts";
-import { exportKey, shareKey } from "../../../support/entry-keys.ts";
+import { declarationsOf } from "../../../../src/node/feature.ts";
+import { exportKey, policyKey, shareKey } from "../../../support/entry-keys.ts";
 import { sampleShare } from "../../features/shares/samples.ts";
 import { convert, peer, synchronise, type TestNode, TestNodes } from "./fixture.ts";
 import { type Sample, sampleExport, samples } from "./merge-samples.ts";
 
-const entries = entriesOf(features);
+const declarations = declarationsOf(features);
+const { entries } = declarations;
 
 async function withMembers(count: number, run: (members: TestNode[]) => Promise<void>): Promise<void> {
   const nodes = new TestNodes();
   let clock = Date.parse("2026-01-01T00:00:00Z");
-  const members = Array.from({ length: count }, () => nodes.add({ entries, now: () => (clock += 1000) }));
+  const members = Array.from({ length: count }, () =>
+    nodes.add({ ...declarations, now: () => (clock += 1000) }),
+  );
   for (const { store } of members) store.db.exec("PRAGMA synchronous = OFF");
   try {
     await run(members);
@@ -197,7 +202,11 @@ test("client lists without a common client admit nobody", () =>
     ({ document }) => {
       expect(document.view().services[shareKey("photos")]).toMatchObject({ clients: ["100::1"] });
       expect(document.lostEdits().map(({ text }) => text)).toEqual(
-        Array(2).fill(expect.stringMatching(/the share photos, .* SMB clients = \["10\.0\.0\.[12]"\]/)),
+        Array(2).fill(
+          expect.stringMatching(
+            /the share photos, .* SMB clients: \["100::1"\] instead of \["10\.0\.0\.[12]"\]/,
+          ),
+        ),
       );
     },
   ));
@@ -289,3 +298,74 @@ test("a deleted token stays deleted although it was used meanwhile", () => {
     ({ document }) => expect([document.view().tokens, document.lostEdits()]).toEqual([{}, []]),
   );
 });
+
+test("NFS that is turned on keeps its clients, although another member has dropped the unused list", () => {
+  const clients = ["10.0.0.0/24"];
+  const narrowed = { clients: ["100::1"], clientsByProtocol: { smb: ["10.0.0.5"], nfs: [] } };
+  return concurrently(photos({ clients }), photos({ clients, nfs: true }), photos(narrowed), ({ document }) =>
+    expect(document.view().services[shareKey("photos")]).toMatchObject({
+      nfs: true,
+      clientsByProtocol: { smb: ["10.0.0.5"], nfs: clients },
+    }),
+  );
+});
+
+test("a share whose two protocols were turned off on two members is reported", () =>
+  concurrently(photos({ nfs: true }), photos({}), photos({ nfs: true, smb: false }), ({ document }) =>
+    expect(sharesFeature.conditions?.({ cluster: { document } } as never, {} as never)).toMatchObject([
+      { code: "SHARE_NOT_OFFERED" },
+    ]),
+  ));
+
+test.each([
+  ["24h,7d,12mo", "48h,7d", "48h,7d,12mo"],
+  ["24h,7d,40mo", "70h,7d", "33h,7d,40mo"],
+])("the snapshot policies %s and %s become %s", (left, right, result) => {
+  const key = policyKey({ kind: "share", name: "photos" });
+  const keeping =
+    (keep: string): Edit =>
+    (document) =>
+      document.setService(key, { target: "share:photos", fs: "shares", keep, notBefore: 0 });
+  return concurrently(keeping("24h,7d"), keeping(left), keeping(right), ({ document }) =>
+    expect(document.view().services[key]).toMatchObject({ keep: result }),
+  );
+});
+
+test("the first choices of monitors for two different members both apply", () =>
+  concurrently(
+    () => undefined,
+    (document) => document.setService("mon", { targets: [peer(1)], off: [] }),
+    (document) => document.setService("mon", { targets: [], off: [peer(2)] }),
+    ({ document }) =>
+      expect([document.view().services.mon, document.lostEdits()]).toEqual([
+        { targets: [peer(1)], off: [peer(2)] },
+        [],
+      ]),
+  ));
+
+test("a new record of an operation survives the clearing of an earlier one, and troubles nobody", () => {
+  const record =
+    (value: string | null): Edit =>
+    (document) =>
+      document.setSetting("shutdown.member.n2", value);
+  return concurrently(record("first"), record("second"), record(null), ({ document }) =>
+    expect([document.view().settings, document.lostEdits()]).toEqual([
+      { "shutdown.member.n2": "second" },
+      [],
+    ]),
+  );
+});
+
+test.each([
+  ["an extension from before the end is reported as lost", "auto", "2027-01-01T00:00:00Z", "approve", 1],
+  ["a new period after the end applies", "auto", "2025-01-01T00:00:00Z", "auto", 0],
+  ["the owner's stricter mode applies", "closed", "2025-01-01T00:00:00Z", "closed", 0],
+] as const)("beside the stored end of automatic admission, %s", (_, mode, end, result, lost) =>
+  concurrently(
+    () => undefined,
+    (document) => document.setAdmission("approve", end),
+    (document) => document.setAdmission(mode, null),
+    ({ document }) =>
+      expect([document.view().admission.mode, document.lostEdits().length]).toEqual([result, lost]),
+  ),
+);

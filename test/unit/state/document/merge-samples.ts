@@ -51,6 +51,7 @@ const shareClients = (protocol: "smb" | "nfs"): Aspect => ({
   get: (share) => clientListsOf(share)[protocol],
   set: (share, list) => withClientLists(share, { ...clientListsOf(share), [protocol]: list }),
   allows: (share) => admitted(clientListsOf(share)[protocol]),
+  yieldsTo: [protocol],
 });
 
 const users = ["alice", "bob", "carol"];
