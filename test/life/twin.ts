@@ -26,6 +26,7 @@ async function buildTwin(twin: Owner, owner: Owner, seen: Observation): Promise<
     if (!isEnabled) await twin.run("enableCounted", { daemon, targets: [nameOf(host)] }, []);
     const route = isEnabled ? "enableCounted" : "disableCounted";
     if ((await twin.run(route, { daemon, targets: [nameOf(host)] }, [])) === null) return false;
+    twin.pins.set(`${daemon} ${nameOf(host)}`, isEnabled);
   }
   await twin.world.settle();
   for (const { name, deviceClass, isErasure } of clientPools(seen)) {

@@ -60,6 +60,16 @@ function example(name: string, hosts: string, test: (cluster: Example) => Promis
   );
 }
 
+/** A life of three plain hosts, with all checks of a generated life. A step that needs a host chooses n3. */
+function shortLife(...names: Step["name"][]): Promise<Owner> {
+  const growth = names.map((name) => ({ name, first: 2, second: 1, confirms: false }));
+  const without = { hasClasses: false, hasDbDevices: false, hasEncryption: false, isFull: false };
+  const traits = { racks: 0, disksPerHost: 1, mostHosts: 4, ...without };
+  return withClusters((newCluster) =>
+    live({ traits, storageHosts: 3, growth, decline: [] }, newCluster(), newCluster),
+  );
+}
+
 const anyRack = "any one host, or any one rack";
 
 example(
@@ -274,23 +284,20 @@ example("a host in maintenance is chosen last, and counted as off", "-1 -1 -1 -0
   );
 });
 
-it("a host that returns during its maintenance has not been chosen for the daemons that it kept", () =>
-  withClusters(async (newCluster) => {
-    const names = ["addHost", "switchMaintenance", "switchPower", "switchPower"] as const;
-    const growth = names.map((name): Step => ({ name, first: 2, second: 0, confirms: false }));
-    const without = { hasClasses: false, hasDbDevices: false, hasEncryption: false, isFull: false };
-    const traits = { racks: 0, disksPerHost: 1, mostHosts: 4, ...without };
-    const { history } = await live(
-      { traits, storageHosts: 3, growth, decline: [] },
-      newCluster(),
-      newCluster,
-    );
-    expect(history.slice(-4, -1)).toEqual([
-      'n1: maintenance {"node":"n3","status":"maintenance"}',
-      "n3 is switched off",
-      "n3 is switched on",
-    ]);
-  }));
+it("a host that returns during its maintenance has not been chosen for the daemons that it kept", async () => {
+  const { history } = await shortLife("addHost", "switchMaintenance", "switchPower", "switchPower");
+  expect(history.slice(-4, -1)).toEqual([
+    'n1: maintenance {"node":"n3","status":"maintenance"}',
+    "n3 is switched off",
+    "n3 is switched on",
+  ]);
+});
+
+it("the new cluster of a comparison needs no standby on a host where it is disabled", async () => {
+  const { fileSystems, pins } = await shortLife("createFileSystem", "createFileSystem", "pinDaemon");
+  expect(fileSystems).toHaveLength(2);
+  expect([...pins]).toEqual([["mds n3", false]]);
+});
 
 example("Ceph's own pool does not hold up the removal of a dead host", "-1 -1 -1 -0 -0", async (cluster) => {
   const { owner, world } = cluster;
