@@ -2,7 +2,7 @@
 // by the product's own store and synchronisation, and the daemons then start from that state and from the first day's.
 import { copyFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
+import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
 import { initialState, stateEntry } from "../../src/features/data-backup/stored-targets.ts";
 import { LabCluster } from "../lab/support/cluster.ts";
 import { daemonCost } from "../lab/support/daemon-cost.ts";
@@ -40,7 +40,12 @@ async function replay(members: readonly StoppedMember[], say: (line: string) => 
     await synchronise(n1, n2);
     if (!isIn(away, day)) await synchronise(n2, n3);
     if (day % 7 === 0) for (const member of members) member.reopen();
-    if (day % 365 === 364) say(`year ${(day + 1) / 365}: ${JSON.stringify(n1.document.size())}`);
+    // WebAssembly's objects are finalised only between two turns of the event loop.
+    await nextTurn();
+    if (day % 365 !== 364) continue;
+    const { changes, bytes } = n1.document.size();
+    const memory = Math.round(process.memoryUsage().rss / 1e6);
+    say(`year ${(day + 1) / 365}: ${changes} changes, ${bytes} bytes; the replay takes ${memory} MB`);
   }
   await synchronise(n1, n2);
   if (n1.document.view().settings["decade.away"] !== "kept")

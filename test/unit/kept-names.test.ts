@@ -5,6 +5,7 @@ import { kinds } from "../../src/control/decisions.ts";
 import { foundKind } from "../../src/control/monitors/origin.ts";
 import { features } from "../../src/features/features.ts";
 import type { PeerId } from "../../src/ids/ids.ts";
+import { declarationsOf } from "../../src/node/feature.ts";
 import { recoveredKind } from "../../src/node/member/cluster-facts.ts";
 import { electorateKind } from "../../src/node/member/electorate.ts";
 import { expelKind, spareKind } from "../../src/node/member/expulsions.ts";
@@ -115,6 +116,19 @@ it("decisions keep their kinds: the journal is read back for as long as the clus
   );
 });
 
+it("the features' entries keep their keys", () => {
+  expectKept(
+    declarationsOf(features).entries.map(({ spec }) => spec.key),
+    [
+      ...["mon", "mgr", "mds", "rgw", "nfs", "smb", "ingress", "rbd-mirror", "cephfs-mirror"],
+      ...["dashboard", "prometheus", "ui", "placement", "first-monitor", "lan-name", "lan-name.renamed"],
+      ...["share.", "user.", "nfs-export.", "connect.", "remote."],
+      ...["snapshot-policy.", "snapshot-problem.", "snapshot-outage", "snapshot-hold."],
+      ...["target", "runner", "state", "removed", "restoring", "restored"].map((name) => `backup.${name}.`),
+    ],
+  );
+});
+
 it("the document keeps its keys: members of two releases share it", () => {
   const peer = "P" as PeerId;
   const made = [
@@ -168,13 +182,7 @@ const keptNames = {
     "voter-seat-clear",
     "voter-seat-lost",
   ],
-  "services and settings in the document": [
-    "ceph.networks",
-    "client-config.",
-    "monitors.rebuild",
-    "nfs-export.",
-    "revoke.",
-  ],
+  "services and settings in the document": ["ceph.networks", "client-config.", "monitors.rebuild", "revoke."],
   etcd: [
     "/microceph/closed/",
     "/microceph/entry/",

@@ -63,7 +63,8 @@ export function warmUpDocument(): void {
 /** What can be read of the stored pieces: each is checked, and each that is whole is used. */
 export function assemble(stored: StoredDocument): { doc: Automerge.Doc<Root>; damage: string[] } {
   const damage: string[] = [];
-  let doc = emptyDocument();
+  const empty = emptyDocument();
+  let doc = empty;
   for (const [n, chunk] of stored.chunks.entries()) {
     const name = n === 0 ? "snapshot" : `change ${n}`;
     if (!chunk.whole) {
@@ -72,6 +73,7 @@ export function assemble(stored: StoredDocument): { doc: Automerge.Doc<Root>; da
     }
     try {
       doc = n === 0 ? Automerge.load<Root>(chunk.bytes) : Automerge.loadIncremental(doc, chunk.bytes);
+      if (n === 0) Automerge.free(empty);
     } catch (error) {
       // The stored bytes are not at fault, and must not be replaced.
       if (hasAborted(error)) throw error;

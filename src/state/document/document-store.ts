@@ -125,6 +125,7 @@ export class DocumentStore {
         "could not store this node's addresses, disks and services",
       );
     }
+    this.#raw.automerge.close();
     this.#raw = undefined;
     this.#entries = undefined;
     this.#decoded.clear();

@@ -182,6 +182,11 @@ export class DurableDocument {
     this.#epoch = epoch;
   }
 
+  /** Frees the document's memory in WebAssembly, which the garbage collector does not count. */
+  close(): void {
+    this.#call(() => Automerge.free(this.#doc));
+  }
+
   /** The whole document, for a copy elsewhere. */
   save(): Uint8Array {
     return this.#call(() => Automerge.save(this.#doc));

@@ -19,6 +19,7 @@ function world(adopter: { readonly leaving: "moving" | null }, founding = {}) {
     self: third,
     document: {
       view: () => ({ nodes, labels: {}, approvals: {}, tokens: {}, removals: {} }),
+      storedApprovals: () => [],
       setRemoval: (uuid: string, spec: unknown) => going.push([uuid, spec]),
     },
     presence: { stateOf: (peer: PeerId) => (peer === former ? "failed" : "alive") },
