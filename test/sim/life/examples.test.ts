@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import type { Capacity } from "../../../src/features/capacity/contract.ts";
 import { diskList, diskListText } from "../../../src/features/disks/disk-lists.ts";
 import type { ZoneReply } from "../../../src/features/failure-domain/contract.ts";
-import { shortfalls } from "../../life/checks.ts";
+import { checkShortfallIsReported, shortfalls } from "../../life/checks.ts";
 import { live, type Step } from "../../life/life.ts";
 import { type DiskTraits, Owner } from "../../life/owner.ts";
 import type { SimWorld } from "./sim-world.ts";
@@ -297,6 +297,20 @@ it("the new cluster of a comparison needs no standby on a host where it is disab
   const { fileSystems, pins } = await shortLife("createFileSystem", "createFileSystem", "pinDaemon");
   expect(fileSystems).toHaveLength(2);
   expect([...pins]).toEqual([["mds n3", false]]);
+});
+
+example("an offline host is reported after Ceph has marked its OSDs out", "-1 -1 -1 -0", async (cluster) => {
+  const { owner, world } = cluster;
+  for (const host of ["n1", "n2", "n4"]) await owner.addDisk(host, { ...plain, deviceClass: "ssd" });
+  await world.settle();
+  await owner.setPower("n4", false);
+  expect(await cluster.refusal("setPoolClass", { pools: ["data"], class: "ssd", consent: true })).toBeNull();
+  await world.simulator.passMinutes(15);
+  await world.settle();
+  const seen = await owner.see();
+  expect(shortfalls(owner, seen)).toHaveLength(1);
+  await checkShortfallIsReported(owner, seen);
+  expect(await cluster.codes()).toEqual(["MEMBER_FAILED"]);
 });
 
 example("Ceph's own pool does not hold up the removal of a dead host", "-1 -1 -1 -0 -0", async (cluster) => {

@@ -206,8 +206,18 @@ export class SimWorld implements World {
       .flatMap((feature) => feature.conditions?.(daemon, {} as never) ?? []);
     // The remedies of these conditions are in the capacity findings, where `status` also takes them from.
     const findings = daemon.resident(CapacityWatch).member?.assessment().findings ?? [];
+    const cluster = daemon.cluster as MemberContext;
+    // `memberConditions` warns of every offline member, but only a member with disks can explain missing replicas.
+    const offline = [...this.#machines.values()].filter(
+      ({ member, known }) =>
+        member !== null &&
+        known.length > 0 &&
+        this.#journal.members().has(member.id) &&
+        cluster.isGone(member.id),
+    );
     return [
-      ...lostSettingConditions(daemon.cluster as MemberContext),
+      ...lostSettingConditions(cluster),
+      ...offline.map(() => ({ code: "MEMBER_FAILED", severity: "warning", text: "" })),
       ...healthChecks(this.#ceph).map((code) => ({ code, severity: "warning", text: "" })),
       ...conditions,
       ...findings.map(({ code, severity, remedy }) => ({ code, severity, text: remedy ?? "" })),
