@@ -62,6 +62,8 @@ export function warmUpDocument(): void {
 
 /** What can be read of the stored pieces: each is checked, and each that is whole is used. */
 export function assemble(stored: StoredDocument): { doc: Automerge.Doc<Root>; damage: string[] } {
+  const whole = loadAtOnce(stored);
+  if (whole !== undefined) return { doc: whole, damage: [] };
   const damage: string[] = [];
   const empty = emptyDocument();
   let doc = empty;
@@ -84,6 +86,20 @@ export function assemble(stored: StoredDocument): { doc: Automerge.Doc<Root>; da
   // Tells Automerge that all of this is saved: only what comes after is incremental.
   Automerge.saveIncremental(doc);
   return { doc, damage };
+}
+
+/** This is much faster than loading the pieces one by one. Undefined if anything is wrong with them. */
+function loadAtOnce({ chunks }: StoredDocument): Automerge.Doc<Root> | undefined {
+  if (!chunks.every(({ whole }) => whole)) return undefined;
+  try {
+    const doc = Automerge.load<Root>(Buffer.concat(chunks.map(({ bytes }) => bytes)));
+    Automerge.saveIncremental(doc);
+    if (Automerge.getMissingDeps(doc, []).length === 0) return doc;
+    Automerge.free(doc);
+  } catch (error) {
+    if (hasAborted(error)) throw error;
+  }
+  return undefined;
 }
 
 export function apply(root: Root, edits: readonly Edit[]): void {

@@ -26,7 +26,7 @@ export interface ReplicaDeps extends DurableDeps {
 }
 
 /** The length of the history at which the next local edit starts a new epoch. */
-export const maxChanges = 1_000;
+export const maxChanges = 100;
 /** A conversion lets other work run after this many changes, which take about 20 ms. */
 const changesPerTurn = 250;
 const rememberedDigests = 32;
