@@ -83,13 +83,14 @@ export class ClusterKeys {
     }
     const replacement = keyReplacementOf(this.#member.journal.entries());
     if (replacement === null) this.#successor = null;
-    else if (this.#successor?.entry !== replacement.entry) {
+    else if (this.#successor?.entry !== replacement.entry || this.#successor.pair === null) {
+      // A missing key is read again, because the voter that derived it may have put it back.
       const { entry, publicKey } = replacement;
       const name = successorSecret(entry);
       const kept = await this.#secrets.getSecret(name);
       const pair = kept === undefined ? this.#derive(entry) : keyPairSchema.parse(verifiedKey(name, kept));
       // Without it decisions are still signed: only proofs of membership are the former ones.
-      if (pair.publicKey !== publicKey)
+      if (pair.publicKey !== publicKey && this.#successor?.entry !== entry)
         this.#member.deps.log.error({ entry }, "the cluster's new key is missing from the secret store");
       this.#successor = { entry, pair: pair.publicKey === publicKey ? pair : null };
     }

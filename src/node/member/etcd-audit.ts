@@ -16,7 +16,7 @@ import { SecretAudit } from "./secret-audit.ts";
 
 type Member = Pick<
   MemberContext,
-  "deps" | "handle" | "journal" | "lostVoters" | "options" | "presence" | "self" | "voters"
+  "deps" | "document" | "handle" | "journal" | "lostVoters" | "options" | "presence" | "self" | "voters"
 >;
 
 export interface EtcdAuditDeps {
@@ -69,12 +69,12 @@ export class EtcdAudit extends Poller {
     return damaged.length > 0 || this.#isKeyLost ? { damaged, keyLost: this.#isKeyLost } : undefined;
   }
 
-  /** Checks and repairs every value now. Returns false if damage is known to remain. */
+  /** Checks and repairs every value now. Returns false if damage remains, or if the audit could not finish. */
   async checkAll(): Promise<boolean> {
     await this.look();
     this.#fullAuditAt = null;
     await this.look();
-    return this.#unrepaired.length === 0;
+    return this.#fullAuditAt !== null && this.#unrepaired.length === 0;
   }
 
   protected async poll(signal: AbortSignal): Promise<void> {
@@ -116,7 +116,8 @@ export class EtcdAudit extends Poller {
     }
     if (found.some(({ repair }) => repair !== null)) found = await this.#find(isFull, signal);
     this.#unrepaired = found.map(({ key }) => key);
-    if (isFull) this.#fullAuditAt = steadyNow();
+    // A new decision can overtake a repair, and only another full audit would find an old record again.
+    if (isFull && found.every(({ repair }) => repair === null)) this.#fullAuditAt = steadyNow();
   }
 
   /** The secrets come first, because the repair of a record may need the cluster's key. */
@@ -146,15 +147,25 @@ export class EtcdAudit extends Poller {
     // A repaired voter is replaced only as a precaution, so two healthy voters must remain meanwhile.
     if (this.#unrepaired.length === 0)
       return others.length >= 2 && others.every((peer) => this.#canLead(peer));
-    return others.length > 0 && others.every((peer) => this.#member.presence.stateOf(peer) === "alive");
+    // etcd refuses to remove a running member while another is down, and that decision would block all others on votes.
+    const { presence, lostVoters } = this.#member;
+    const isVoting = (peer: PeerId): boolean =>
+      presence.stateOf(peer) === "alive" && (!lostVoters.has(peer) || this.#reportsDamage(peer));
+    return others.length > 0 && others.every(isVoting);
   }
 
   #otherVoters(): PeerId[] {
     return this.#member.voters().filter((peer) => peer !== this.#member.self);
   }
 
+  #reportsDamage(peer: PeerId): boolean {
+    return (this.#member.document.view().nodes[peer]?.etcd?.damaged.length ?? 0) > 0;
+  }
+
   #canLead(peer: PeerId): boolean {
     const { presence, lostVoters, journal } = this.#member;
+    // Otherwise two damaged voters would each leave the lease to the other.
+    if (this.#reportsDamage(peer)) return false;
     return (
       presence.stateOf(peer) === "alive" && !lostVoters.has(peer) && !expelledBy(journal.entries()).has(peer)
     );

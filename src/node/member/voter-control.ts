@@ -53,7 +53,7 @@ export interface VoterControlDeps {
   readonly followVoters: () => Promise<void>;
   /** Called once the cluster's key has been read, so that decisions can be signed. */
   readonly onKey: () => void;
-  /** Checks and repairs this voter's etcd. Returns false if damage remains. */
+  /** Checks and repairs this voter's etcd. Returns false if damage remains or cannot be ruled out. */
   readonly isIntact: () => Promise<boolean>;
 }
 

@@ -36,6 +36,7 @@ export async function auditJournal(deps: JournalAuditDeps, isFull: boolean): Pro
 async function auditOnce(deps: JournalAuditDeps, isFull: boolean): Promise<Damage[] | "moved"> {
   const { cluster, etcd, copy, signal } = deps;
   const revision = copy.head()?.revision ?? 0;
+  const hash = copy.hashAt(revision);
   const entries = copy.entries();
   const wrong = isFull ? await compareHistory(deps, revision, entries) : [];
   // This read comes last. If it finds no next record, then every read has seen the journal at `revision`.
@@ -45,6 +46,8 @@ async function auditOnce(deps: JournalAuditDeps, isFull: boolean): Promise<Damag
     { compare: [], success: [...reads, { do: "range", key: entryPrefix, prefix: true }], failure: [] },
     { signal },
   );
+  // A recovery replaces the copy's newest records, possibly with the same number of records.
+  if (copy.hashAt(revision) !== hash) return "moved";
   const [headKv, lastKv, nextKv] = responses.map(({ kvs }) => kvs[0]);
   if (nextKv !== undefined) {
     await catchUp(etcd, copy, { signal }).catch((error: unknown) => {
