@@ -1,4 +1,4 @@
-import { messageOf } from "../../errors/microceph-error.ts";
+import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import { signWithClusterKey } from "../../mesh/identity/cluster-key.ts";
 import type { EtcdFacts } from "../../state/document/cluster-document.ts";
@@ -75,6 +75,19 @@ export class EtcdAudit extends Poller {
     this.#fullAuditAt = null;
     await this.look();
     return this.#fullAuditAt !== null && this.#unrepaired.length === 0;
+  }
+
+  /** Throws BACKUP_REFUSED if damage remains, because the backup would replace the ones that can repair it. */
+  async checkForBackup(): Promise<void> {
+    await this.checkAll();
+    if (this.#unrepaired.length === 0) return;
+    throw new MicrocephError(
+      "BACKUP_REFUSED",
+      "this voter's etcd holds damaged values, which the backup would contain",
+      {
+        hint: "Keep your earlier backups. Run `microceph doctor`, or make the backup on another voter.",
+      },
+    );
   }
 
   protected async poll(signal: AbortSignal): Promise<void> {

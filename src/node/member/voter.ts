@@ -151,7 +151,7 @@ export class Voter {
   async secrets(signal: AbortSignal): Promise<{ readonly key: ClusterKey; readonly snapshot: Buffer }> {
     if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is not a voter");
     const { audit, control } = this.#parts;
-    await audit.checkAll();
+    await audit.checkForBackup();
     const key = await control.keys.read();
     const dir = join(this.#runtime.options.settings.stateDir, "etcd");
     return { key, snapshot: await saveSnapshot(dir, signal) };

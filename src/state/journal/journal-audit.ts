@@ -3,6 +3,7 @@ import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.t
 import type { ClusterId } from "../../ids/ids.ts";
 import type { EtcdApi, Kv, Operation } from "../etcd/etcd-api.ts";
 import { type Damage, damagedError, isEntryIntact } from "./damage.ts";
+import { foldRecords } from "./fold.ts";
 import { closedKey, closedPrefix, entryKey, entryPrefix, headKey, recordKey, recordPrefix } from "./keys.ts";
 import { catchUp, type RecordSink } from "./read-records.ts";
 import { hashOf, parseRecordText, signedText } from "./record.ts";
@@ -73,6 +74,7 @@ async function auditOnce(deps: JournalAuditDeps, isFull: boolean): Promise<Damag
     else if (holdsEntry(kv, open.get(kv.key), copy)) open.delete(kv.key);
   }
   for (const [key, entry] of open) wrong.push(putEntry(key, entry));
+  if (wrong.length > 0 && !matchesRecords(entries, copy, revision)) return [];
   return wrong.map((operation) => ({
     key: operation.key,
     repair: () =>
@@ -83,6 +85,12 @@ async function auditOnce(deps: JournalAuditDeps, isFull: boolean): Promise<Damag
         failure: [],
       }),
   }));
+}
+
+/** The entries are held in memory, where a bit can flip too. A repair would copy that damage to every voter. */
+function matchesRecords(entries: readonly Entry[], copy: RecordSink, revision: number): boolean {
+  const records = Array.from({ length: revision }, (_, index) => copy.recordAt(index + 1) ?? []).flat();
+  return isDeepStrictEqual([...foldRecords(records).entries.values()], entries);
 }
 
 /** Returns the writes that correct the records before `revision` and the closed entries. */

@@ -9,7 +9,7 @@ import { ClusterKeys, successorSecret } from "../../../../src/node/member/cluste
 import { EtcdAudit } from "../../../../src/node/member/etcd-audit.ts";
 import type { EtcdFacts } from "../../../../src/state/document/cluster-document.ts";
 import { JournalCopy } from "../../../../src/state/journal/journal-copy.ts";
-import { recordKey, secretKey } from "../../../../src/state/journal/keys.ts";
+import { entryKey, recordKey, secretKey } from "../../../../src/state/journal/keys.ts";
 import { restoreEtcd } from "../../../../src/state/journal/restore-etcd.ts";
 import { Secrets } from "../../../../src/state/journal/secrets.ts";
 import { LocalStore } from "../../../../src/state/store/local-store.ts";
@@ -161,4 +161,20 @@ test("seals again once another voter has put a lost signing key back", async () 
   for (const { id } of journal.entries())
     await put(secretKey(successorSecret(id)), JSON.stringify(successor));
   expect((await voters.settle(keys.read())).successor).toEqual(successor);
+});
+
+test("does not overwrite an entry in etcd with one that is damaged in this voter's memory", async () => {
+  const { voters, journal, look } = await setUp(chainOf(2));
+  const [entry] = journal.entries();
+  const stored = () => voters.etcd.peek(entryKey(entry?.id as never))?.value;
+  const before = stored();
+  expect(before).toContain(`"kind":"${entry?.kind}"`);
+  Object.assign(entry ?? {}, { kind: "test.flipped" });
+  await look();
+  expect(stored()).toBe(before);
+});
+
+test("refuses a backup that would contain damage", async () => {
+  const { voters, audit } = await damagedVoter();
+  await expect(voters.settle(audit.checkForBackup())).rejects.toMatchObject({ code: "BACKUP_REFUSED" });
 });
