@@ -498,6 +498,14 @@ export const errorCodes = {
     remedy:
       "Change the share with `microceph share set NAME`, or remove it with `microceph share remove NAME`. The share's files are kept.",
   },
+  SHARE_CHANGED: {
+    http: 409,
+    exit: 4,
+    meaning:
+      "Another command changed the same option of the share while this change was waiting, for example for Ceph's monitors.",
+    remedy:
+      "Check the share with `microceph share show NAME`. If you still want the change, run the command again.",
+  },
   SHARE_EXPOSED: {
     http: 409,
     exit: 4,

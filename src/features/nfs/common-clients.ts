@@ -4,6 +4,14 @@ export const maxClients = 64;
 /** No client can connect from this address, because it is in the discard prefix (RFC 6666). */
 export const nobody = "100::1";
 
+export function admitsNobody(clients: readonly string[]): boolean {
+  return clients.join() === nobody;
+}
+
+export function clientsText(clients: readonly string[]): string {
+  return admitsNobody(clients) ? "no client at all" : clients.join(", ") || "all clients";
+}
+
 /** A list that admits only clients that both lists admit. An empty list admits everybody. */
 export function commonClients(a: readonly string[], b: readonly string[]): string[] {
   if (a.length === 0 || b.length === 0) return [...a, ...b];

@@ -1,5 +1,5 @@
 import { byProperty, type MergeRule, rivalsFor } from "../../state/document/merge-rule.ts";
-import { commonClients } from "./common-clients.ts";
+import { clientsText, commonClients } from "./common-clients.ts";
 import type { NfsExport } from "./ganesha-config.ts";
 
 const strictestFirst = ["all", "root", "none"] as const;
@@ -10,6 +10,11 @@ const fields = byProperty<NfsExport>({ directory: ["id", "pseudo", "fs", "path",
 export const exportMerge: MergeRule<NfsExport> = {
   ...fields,
   split: (one) => fields.split({ ...one, clients: one.clients.toSorted() }),
+  isDerived: ({ ofShare }) => ofShare === true,
+  explain: (field, wanted, inEffect) =>
+    field === "clients"
+      ? `access for ${clientsText(inEffect as string[])} instead of ${clientsText(wanted as string[])}`
+      : undefined,
   restrict: (merged, edits) => {
     const rivals = <Field extends keyof NfsExport>(field: Field): NfsExport[Field][] =>
       rivalsFor(field, merged, edits).map((one) => one[field]);

@@ -22,7 +22,7 @@ export const feature: Feature<typeof shareEndpoints> = {
       .map(({ name }) =>
         warning(
           "SHARE_NOT_OFFERED",
-          `no client can reach the share ${name}, because SMB and NFS were turned off on two members at the same time; to offer it again, run: microceph share set ${name} --smb`,
+          `no client can reach the share ${name}, because SMB and NFS were turned off on two members at the same time; to offer it again, run: microceph share set ${name} --smb true`,
         ),
       ),
   guards: {
@@ -50,8 +50,9 @@ export const feature: Feature<typeof shareEndpoints> = {
       });
     },
     setShare: async ({ name, ...change }, call) => {
+      const requestedOn = shareNamed(call.cluster, name);
       await checkChange(name, change, call);
-      return call.start(setShareJob, { name, change });
+      return call.start(setShareJob, { name, change, requestedOn });
     },
     removeShare: async (request, call) => call.join(removeShareJob, await checkRemoval(request, call)),
   },

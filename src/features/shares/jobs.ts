@@ -24,6 +24,7 @@ import { type ShareChange, setShareRequest } from "./contract.ts";
 import { whileDisksSettle } from "./first-disks.ts";
 import { enableGateways, enableVirtualIp } from "./gateways.ts";
 import { refuseConflictingExports, refuseExposure } from "./guards.ts";
+import { refuseOvertaken } from "./overtaken.ts";
 import { changedSettings } from "./settings.ts";
 import { isExportOf } from "./share-exports.ts";
 import { type Share, share, shareSettings } from "./share-schema.ts";
@@ -82,10 +83,20 @@ export const createShareJob = defineJob({
 
 export const setShareJob = defineJob({
   kind: "share.set",
-  request: z.object({ name: z.string(), change: setShareRequest }),
+  request: z.object({
+    name: z.string(),
+    change: setShareRequest,
+    /** The share at the time of the request; absent in a job of an earlier version. */
+    requestedOn: share.optional(),
+  }),
   needs: "ceph",
-  run: async ({ name, change }, work) => {
-    const changed = (): Share => changedSettings(shareNamed(work.cluster, name), change);
+  run: async ({ name, change, requestedOn }, work) => {
+    const changed = (): Share => {
+      const current = shareNamed(work.cluster, name);
+      const result = changedSettings(current, change);
+      if (requestedOn !== undefined) refuseOvertaken(share.parse(requestedOn), current, result);
+      return result;
+    };
     if (change.quota_bytes !== undefined) await setQuota(work.ceph, changed(), work.signal);
     return publish(changed(), change, work);
   },

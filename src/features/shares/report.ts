@@ -20,6 +20,7 @@ import { clientRecords } from "../connect/records.ts";
 import { reachesAllOf } from "../connect/share-access.ts";
 import { ingressKind } from "../ingress/kind.ts";
 import { hostNames } from "../lan-name/member-plan.ts";
+import { admitsNobody } from "../nfs/common-clients.ts";
 import { nfsKind } from "../nfs/kind.ts";
 import { shownExports } from "../nfs/stored-exports.ts";
 import { smbAddress } from "../smb/address.ts";
@@ -129,6 +130,10 @@ function hasSpareHolder(cluster: Member): boolean {
   return fitHolders(cluster).length > 1;
 }
 
+function lockout(share: Share, protocol: "smb" | "nfs"): string | null {
+  return admitsNobody(clientListsOf(share)[protocol]) ? "no client address has access" : null;
+}
+
 function smbGateway(cluster: Member, share: Share, isCurrent: boolean): Gateway {
   const accounts = usableAccounts(accountsOf(cluster.document.view().services));
   const hasUsers = servedShares([share], accounts).length > 0;
@@ -141,6 +146,7 @@ function smbGateway(cluster: Member, share: Share, isCurrent: boolean): Gateway 
       gatewayProblem(placedReport(cluster, smbKind), smbKind.title) ??
       problem ??
       (hasUsers ? null : "no user has access") ??
+      lockout(share, "smb") ??
       (isCurrent ? null : "the SMB gateway has not confirmed the current shares and users"),
   };
 }
@@ -153,6 +159,7 @@ function nfsGateway(cluster: Member, share: Share): Gateway {
     !Object.values(cluster.document.view().nodes).some((node) => node.missingExports?.includes(pseudo));
   const problem =
     gatewayProblem(report, nfsKind.title) ??
+    lockout(share, "nfs") ??
     (isExported ? null : "the NFS gateway does not export the share");
   const ingress = specOf(cluster, ingressKind);
   if (ingress?.nfsPort !== undefined) {

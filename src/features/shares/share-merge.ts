@@ -1,10 +1,12 @@
+import { formatBytes } from "../../ids/byte-size.ts";
+import { fieldsOf, type Json } from "../../ids/json.ts";
 import {
   type ConcurrentEdit,
   type Fields,
   type MergeRule,
   rivalsFor,
 } from "../../state/document/merge-rule.ts";
-import { commonClients } from "../nfs/common-clients.ts";
+import { clientsText, commonClients } from "../nfs/common-clients.ts";
 import { clientListsOf, withClientLists } from "./client-lists.ts";
 import type { Share } from "./share-schema.ts";
 
@@ -37,6 +39,7 @@ export const shareMerge: MergeRule<Share> = {
     } as Share;
     return withClientLists(share, { smb: smb as string[], nfs: nfs as string[] });
   },
+  explain,
   restrict: (merged, edits) => {
     const isOn = (protocol: "smb" | "nfs"): boolean =>
       rivalsFor(protocol, merged, edits).every((one) => one[protocol]);
@@ -53,6 +56,32 @@ export const shareMerge: MergeRule<Share> = {
     return withClientLists(share, { smb: clientsOf("smb"), nfs: clientsOf("nfs") });
   },
 };
+
+export function isUserField(field: string): boolean {
+  return field.startsWith(userPrefix);
+}
+
+function explain(
+  field: string,
+  wanted: Json | undefined,
+  inEffect: Json | undefined,
+): string | null | undefined {
+  const both = (text: (value: Json | undefined) => string): string =>
+    `${text(inEffect)} instead of ${text(wanted)}`;
+  if (isUserField(field))
+    return `${both((level) => `${level ?? "no"} access`)} for ${field.slice(userPrefix.length)}`;
+  if (field === clientFields.smb || field === clientFields.nfs)
+    return `${field}: ${both((list) => clientsText(list as string[]))}`;
+  if (field === "quotaBytes")
+    return both((bytes) => (bytes ? `a quota of ${formatBytes(Number(bytes))}` : "no quota"));
+  if (field === "allUsers")
+    return both((all) => (all ? "access for all users" : "access for the listed users"));
+  if (field !== "directory") return undefined;
+  // Two members have created the same share.
+  const [ours, theirs] = [wanted, inEffect].map((directory) => fieldsOf(directory ?? null));
+  if (ours?.path === theirs?.path && ours?.fs === theirs?.fs && ours?.writer === theirs?.writer) return null;
+  return `the directory ${theirs?.path} of the file system ${theirs?.fs}, which is written by ${theirs?.writer}`;
+}
 
 /** A change of `allUsers` concerns every user, and a share that admits all users cannot exclude one. */
 function commonUsers(

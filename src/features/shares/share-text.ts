@@ -125,6 +125,7 @@ function stateText({ endpoints }: ShareRow): string {
   const problems = endpoints.flatMap(({ protocol, problem }) =>
     problem === null ? [] : `${protocol.toUpperCase()}: ${problem}`,
   );
+  if (endpoints.length === 0) return "offered by neither SMB nor NFS";
   return problems.join("; ") || "served";
 }
 

@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { z } from "zod";
 import type { DesiredServices } from "../../control/services/daemon-kind.ts";
+import type { Json } from "../../ids/json.ts";
 import { EntryKind } from "../../state/document/entry-kind.ts";
 import { byProperty, rivalsFor } from "../../state/document/merge-rule.ts";
 import { fileSystemName } from "../shares/names.ts";
@@ -42,16 +43,25 @@ export function isSameTarget(a: Target, b: Target): boolean {
   return targetId(a) === targetId(b);
 }
 
+function explain(field: string, wanted: Json | undefined, inEffect: Json | undefined): string | null {
+  const text = (keep: Json | undefined): string =>
+    keep ? `a policy that keeps ${keep}` : "no scheduled snapshots";
+  return field === "keep" ? `${text(inEffect)} instead of ${text(wanted)}` : null;
+}
+
 export const policyEntry = new EntryKind<Policy>({
   key: "snapshot-policy.",
   schema: policySchema,
-  merge: byProperty<Policy>({}, (merged, edits) => {
-    // A removed policy stays removed, and removes no snapshots.
-    const keeps = rivalsFor("keep", merged, edits).map(({ keep }) => keep);
-    const longer = (a: string | null, b: string | null): string | null =>
-      a === null || b === null ? null : formatKeep(longerKeep(parseKeep(a), parseKeep(b)));
-    return { ...merged, keep: keeps.reduce(longer) };
-  }),
+  merge: {
+    explain,
+    ...byProperty<Policy>({}, (merged, edits) => {
+      // A removed policy stays removed, and removes no snapshots.
+      const keeps = rivalsFor("keep", merged, edits).map(({ keep }) => keep);
+      const longer = (a: string | null, b: string | null): string | null =>
+        a === null || b === null ? null : formatKeep(longerKeep(parseKeep(a), parseKeep(b)));
+      return { ...merged, keep: keeps.reduce(longer) };
+    }),
+  },
   title: ({ target }) => `the snapshot policy of ${target}`,
 });
 

@@ -24,7 +24,10 @@ export type Account = z.output<typeof account>;
 export const accountEntry = new EntryKind<Account>({
   key: "user.",
   schema: account,
-  merge: byProperty(),
+  merge: {
+    ...byProperty<Account>(),
+    explain: (field) => (field === "passwordSetAt" ? "that only the password that was set last works" : null),
+  },
   title: ({ name }) => `the user ${name}`,
   idOf: ({ name }) => name,
 });

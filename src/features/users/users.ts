@@ -32,6 +32,10 @@ export async function addUser(credentials: Credentials, deps: UserDeps): Promise
       data: { name },
     });
   }
+  // A share can still name a removed user, if another member granted the access without knowing of the removal.
+  const { document } = deps.cluster;
+  for (const one of sharesWithout(name, document.view().services))
+    if (!one.allUsers) shareEntry.put(document, one);
   return storeAccount(credentials, deps);
 }
 

@@ -18,7 +18,12 @@ import type { KeyRule } from "./versions.ts";
 const textRule: KeyRule = { merge: wholeValue(), parse: (text) => text, format: String };
 
 function jsonRule<Value>(schema: z.ZodType<Value>, merge: MergeRule<Value>): KeyRule {
-  return { merge, parse: (text) => schema.safeParse(jsonIn(text)).data, format: JSON.stringify };
+  return {
+    merge,
+    parse: (text) => schema.safeParse(jsonIn(text)).data,
+    format: JSON.stringify,
+    isAutomatic: (value?: Value) => value !== undefined && merge.isDerived?.(value) === true,
+  };
 }
 
 /** A rule under which the value with the latest choice in `order` wins. The owner is shown only that choice. */

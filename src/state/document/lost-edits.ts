@@ -21,16 +21,18 @@ interface LostEditDeps {
 
 const noticedKey = "document/lost-edits";
 const maxValueLength = 120;
+const advice =
+  "If you still want such a change, make it again. Otherwise this warning ends by itself after a day";
 
 export function lostEdits(
   losses: readonly (Loss & { readonly key: string })[],
   deps: LostEditDeps,
 ): LostEdit[] {
   const noticed = noteLosses(deps.store, losses, () => deps.now);
-  return losses.map((loss) => ({
-    text: describe(loss, deps),
-    noticedAt: Math.min(deps.now, noticed[loss.version.id] ?? deps.now),
-  }));
+  return losses.flatMap((loss) => {
+    const text = describe(loss, deps);
+    return text === null ? [] : { text, noticedAt: Math.min(deps.now, noticed[loss.version.id] ?? deps.now) };
+  });
 }
 
 /** Remembers when each loss was first seen, because an edit may be a year old when it arrives. Returns these times. */
@@ -54,18 +56,21 @@ export function noteLosses(
 function describe(
   { key, version, fields, inEffect }: Loss & { readonly key: string },
   deps: LostEditDeps,
-): string {
+): string | null {
   const where = version.by === null ? "" : ` on ${deps.nameOf(version.by)}`;
   const when = `${new Date(version.at).toISOString().slice(0, 16).replace("T", " ")} UTC`;
   const title = deps.rules.titleOf(key, version.text ?? "") ?? coreTitle(key, deps.nameOf);
   const edit = `a change of ${title}, made${where} at ${when},`;
   if (fields === null)
-    return `${edit} is not in effect, because another member had removed the entry meanwhile`;
-  const differences = Object.entries(fields).map(([name, value]) => {
-    const field = isPeerId(name) ? deps.nameOf(name) : name;
-    return `${field}: ${shown(inEffect[name])} instead of ${shown(value)}`;
+    return `${edit} is not in effect, because another member had removed it meanwhile. ${advice}`;
+  const { merge } = deps.rules.of(key);
+  const differences = Object.entries(fields).flatMap(([name, value]) => {
+    const explained = merge.explain?.(name, value, inEffect[name]);
+    if (explained !== undefined) return explained ?? [];
+    return `${isPeerId(name) ? deps.nameOf(name) : name}: ${shown(inEffect[name])} instead of ${shown(value)}`;
   });
-  return `${edit} conflicts with a change on another member. The result is ${differences.join("; ")}. If you still want your change, make it again`;
+  if (differences.length === 0) return null;
+  return `${edit} conflicts with a change on another member. The result is ${differences.join("; ")}. ${advice}`;
 }
 
 function shown(value: Json | undefined): string {

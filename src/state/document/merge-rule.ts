@@ -19,6 +19,13 @@ export interface MergeRule<Value> {
   join(fields: Fields): Value;
   /** True if whoever creates an entry without a field has no opinion on that field. */
   readonly isSparse?: boolean;
+  /** True for a value that follows from another entry, whose own loss is reported. */
+  isDerived?(value: Value): boolean;
+  /**
+   * Completes "The result is" for a field whose edit has lost. Null if the owner need not know, and undefined for a
+   * general text.
+   */
+  explain?(field: string, wanted: Json | undefined, inEffect: Json | undefined): string | null | undefined;
   /** Corrects the merged value, so that it neither widens access nor keeps less data than an edit intended. */
   restrict?(merged: Value, edits: readonly ConcurrentEdit<Value>[]): Value;
 }

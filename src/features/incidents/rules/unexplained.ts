@@ -71,11 +71,15 @@ export function unexplained(situation: Situation, code: string, explains: readon
   const named = (text: string): string => (local ? text.replaceAll("this node", self) : text);
   const { problems, remedy } = describe(situation, code, explains);
   const [title = code, ...evidence] = problems.map((problem) => sentence(named(problem)));
+  const omitted = explains.some(({ isCephs }) => isCephs) ? 0 : evidence.length - mostEvidence;
   return {
     id: sharedIds[code] ?? (local ? `symptom:${code}:${self}` : `symptom:${code}`),
     code,
     title,
-    evidence: evidence.slice(0, mostEvidence),
+    evidence: [
+      ...evidence.slice(0, mostEvidence),
+      ...(omitted > 0 ? [`\`microceph status --format json\` lists ${omitted} more.`] : []),
+    ],
     data: concernsData.test(code) ? situation.data() : null,
     action: actionOf(named(remedy)),
     nodes: local ? [self] : [...new Set(explains.flatMap(({ subject }) => subject?.node ?? []))],

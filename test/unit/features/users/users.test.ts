@@ -56,10 +56,17 @@ it("stores the hash of a password only in the key store, and never replaces it b
 
 it("removes a user from every share, so that a later user with that name inherits nothing", async () => {
   const open = sampleShare({ name: "open", allUsers: true, users: [], readOnlyUsers: ["alice", "bob"] });
-  const { services, secrets, deps } = cluster({ ...servicesWith(sampleShare(), open) });
+  const { services, secrets, deps } = cluster();
   await addUser({ name: "alice", password: "first password" }, deps);
+  Object.assign(services, servicesWith(sampleShare(), open));
   await removeUser("alice", deps);
   expect(sharesOf(services)).toMatchObject([{ readOnlyUsers: ["bob"] }, { users: [], allUsers: false }]);
   expect(listUsers(deps.cluster)).toEqual([]);
   expect(secrets.size).toBe(0);
+});
+
+it("gives a new user no access that a merge has left to a removed user with that name", async () => {
+  const { services, deps } = cluster({ ...servicesWith(sampleShare({ users: ["alice", "bob"] })) });
+  await addUser({ name: "alice", password: "first password" }, deps);
+  expect(sharesOf(services)).toMatchObject([{ users: ["bob"] }]);
 });
