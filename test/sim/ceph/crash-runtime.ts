@@ -33,6 +33,10 @@ export class SharedSpecs {
 
   setFacts(): void {}
 
+  storedApprovals(): never[] {
+    return [];
+  }
+
   forget(peer: PeerId): void {
     delete this.labels[peer];
     delete this.nodes[peer];
