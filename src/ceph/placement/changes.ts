@@ -25,8 +25,8 @@ export type Change =
   | { readonly kind: "out-osds"; readonly osds: readonly number[] }
   /** The OSDs stop, and their data is not moved. */
   | { readonly kind: "stop-osds"; readonly osds: readonly number[] }
-  /** The OSDs run again. */
-  | { readonly kind: "start-osds"; readonly osds: readonly number[] }
+  /** The OSDs run again. With `marksIn`, they also take their data back. */
+  | { readonly kind: "start-osds"; readonly osds: readonly number[]; readonly marksIn?: boolean }
   /** The OSD gets an empty disk of this size, and keeps its ID and CRUSH weight. With `host`, it moves to that host. */
   | { readonly kind: "replace-osd"; readonly osd: number; readonly sizeBytes: number; readonly host?: string }
   /** The host, its rack and its root are created if necessary. A rack that exists stays where it is. */
@@ -95,7 +95,7 @@ function applyChange(snapshot: PlacementSnapshot, change: Change): PlacementSnap
     case "stop-osds":
       return withOsds(change.osds, { up: false });
     case "start-osds":
-      return withOsds(change.osds, { up: true });
+      return withOsds(change.osds, { up: true, ...(change.marksIn && { reweight: 1 }) });
     case "place-host":
       return { ...snapshot, crush: withHostAt(crush, change.host, change) };
     case "replace-osd": {

@@ -47,17 +47,23 @@ export async function judgeChange(
   const after = await predict([...given, ...changes]);
   // Losses are judged as if all OSDs were running, because a current outage would otherwise hide them.
   const down = snapshot.osds.flatMap(({ id, up }) => (up ? [] : id));
-  const started: Change = { kind: "start-osds", osds: down };
+  const started = { kind: "start-osds", osds: down } as const;
   const [whole, wholeAfter] =
     down.length === 0
       ? [before, after]
       : [await predict([started, ...given]), await predict([started, ...given, ...changes])];
+  // Nor may a change take their place from OSDs that Ceph has marked out, because these may come back.
+  const returned: Change = { ...started, marksIn: true };
+  const [full, fullAfter] = snapshot.osds.some(({ up, reweight }) => !up && reweight === 0)
+    ? [await predict([returned, ...given]), await predict([returned, ...given, ...changes])]
+    : [whole, wholeAfter];
+  const obstacles = obstaclesOf(before, after);
   const clientPools = snapshot.pools.filter(({ name, applications }) => !isCephsOwn(name, applications));
   const names = clientPools.map(({ name }) => name);
   return {
     before,
     after,
-    obstacles: obstaclesOf(before, after),
+    obstacles: obstacles.length > 0 ? obstacles : obstaclesOf(full, fullAfter),
     losses: lossesOf(whole, wholeAfter, names, roles),
   };
 }

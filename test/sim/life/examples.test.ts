@@ -363,3 +363,19 @@ example(
     expect(await cluster.codes()).toContain("VOTERS_NOT_RESTORED");
   },
 );
+
+example(
+  "the only host of a rack cannot leave that rack while it is switched off either",
+  "a1 b1 c1 b1 b1",
+  async ({ world, refusal }) => {
+    await world.setPower("n1", false);
+    // The second time, Ceph has marked the host's OSD out.
+    for (const minutes of [0, 15]) {
+      await world.simulator.passMinutes(minutes);
+      await world.settle();
+      expect(await refusal("setZone", { node: "n1", zone: "b", consent: true }, "n2"), `${minutes}`).toBe(
+        "OSD_NEEDED",
+      );
+    }
+  },
+);
