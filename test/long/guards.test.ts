@@ -7,6 +7,7 @@ import { rpcProtocol } from "../../src/mesh/host/rpc.ts";
 import { tunnelProtocol } from "../../src/mesh/host/tunnel.ts";
 import { defaultLobbyLimits, lobbyProtocol } from "../../src/mesh/lobby/lobby-host.ts";
 import { entryIdOf } from "../../src/state/journal/numbers.ts";
+import { newestFormat } from "../../src/version/formats.ts";
 import type { Errand } from "../lab/fixtures/visitor.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { type DaemonCost, daemonCost } from "../lab/support/daemon-cost.ts";
@@ -18,7 +19,7 @@ const lobby = { port: 7443, protocol: lobbyProtocol };
 const meshDoors = [
   rpcProtocol,
   tunnelProtocol,
-  pulseProtocol,
+  `${pulseProtocol}/format/${newestFormat}`,
   "/meshsub/1.2.0",
   "/ipfs/id/1.0.0",
   "/ipfs/ping/1.0.0",
