@@ -22,6 +22,7 @@ function keysOf(value: unknown, path = ""): string[] {
 const meshKeys = [
   "asOf",
   ...["cluster.id", "cluster.name", "cluster.fsid", "cluster.admission.mode", "cluster.admission.until"],
+  ...["cluster.format.inForce", "cluster.format.next", "cluster.format.obstacles"],
   ...["self.id", "self.name", "self.handle", "self.state", "self.window.open", "self.window.until"],
   "self.waitingFor",
   ...["lease.holder", "lease.epoch", "lease.quorum", "lease.lastDecision.number", "lease.lastDecision.at"],
