@@ -4,12 +4,13 @@ import { formatBytes } from "../../ids/byte-size.ts";
 import { isAlive, type NamedMember, namedMembers, osdsOf } from "../../node/member/cluster-report.ts";
 import { electorateOf, votersSetting } from "../../node/member/electorate.ts";
 import type { KnowsMembers, KnowsServices } from "../../node/member/member-roles.ts";
+import { countedTypes } from "../../node/services/service-entries.ts";
 import { configuredBudget } from "../memory/budget-setting.ts";
 import { warning } from "../status/condition.ts";
 
 /** The types of the daemons that an operator can enable or disable on named members. */
 export function pinnableTypes({ deps }: KnowsServices): string[] {
-  return ["mon", "mgr", "mds", ...deps.cephNode.kinds.services.map(({ type }) => type)];
+  return [...countedTypes, ...deps.cephNode.kinds.services.map(({ type }) => type)];
 }
 
 /** What an operator has set for one member, by a key that is the same for all members, in words. */

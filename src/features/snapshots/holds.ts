@@ -24,7 +24,7 @@ export interface KnowsHolds extends Pick<KnowsMembers, "document" | "self" | "pr
   isMember(peer: PeerId): boolean;
 }
 
-/** The ID of a hold is that of its job. */
+/** Each hold is stored under the ID of its restore job. */
 export const holdEntry = new EntryKind<Hold>({
   key: "snapshot-hold.",
   schema: holdSchema,

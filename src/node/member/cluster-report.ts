@@ -63,7 +63,7 @@ export function clusterFacts(runtime: MemberContext): Omit<MeshStatus, "asOf" | 
 }
 
 function formatStatus(runtime: MemberContext): FormatStatus | undefined {
-  // A new member knows nothing of the format until the journal has arrived.
+  // A new member learns the cluster's format from the journal, which it may not have received yet.
   if (runtime.journal.head() === null) return undefined;
   const inForce = formatOf(runtime);
   const { next, obstacles } = formatPlanOf(runtime);

@@ -17,7 +17,7 @@ export function formatOf({ journal, deps }: ReadsJournal & UsesLocalStore): numb
   return Math.max(formatInForce(journal.entries()), deps.store.requiredFormat());
 }
 
-/** Shuts out the versions that lack this member's format: from its connections, and from its local state. */
+/** Prevents versions that lack this member's format from connecting to this member and from opening its local state. */
 export function enforceFormat(
   member: ReadsJournal & UsesLocalStore & WritesLog & Pick<MemberContext, "mesh">,
 ): void {

@@ -45,7 +45,7 @@ export class MemberNews {
     if (before !== undefined && before !== this.#cephEpochs) this.cephChanged();
   }
 
-  /** The answer to another member's `NewsPoll`. */
+  /** This member's own news, which other members poll in case they have missed its gossip. */
   own(): Json {
     const { self, lobby, relay } = this.#member;
     return { lost: this.#losses.has(self), neighbours: lobby.answer(), eventHead: relay.head };

@@ -91,8 +91,8 @@ export class SecretAudit {
   }
 
   /**
-   * Earlier versions stored Ceph's keys without a checksum. If they are the keys that Ceph accepts from this node, they
-   * get one now. Returns the right value if the stored one differs from those keys by one bit.
+   * Earlier versions stored Ceph's keys without a checksum. This adds the checksum if the stored keys equal the keys
+   * with which this node connects to Ceph. If the stored keys differ by one bit, it returns the corrected value.
    */
   async #compareWithCeph(kv: Kv, signal: AbortSignal): Promise<string | undefined> {
     const { deps, handle, journal } = this.#member;

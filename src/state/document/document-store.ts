@@ -198,7 +198,7 @@ export class DocumentStore {
   /** There is nobody to fetch from, or it was fetched: what is here is the document. */
   endRefetch(): void {
     if (!this.refetching) return;
-    // Conflicts from before this member had a copy are not news.
+    // These conflicts are dated by their edits, so that a new member does not warn about old conflicts again.
     noteLosses(this.#deps.store, this.replica.losses(), ({ at }) => at);
     this.replica.automerge.endRefetch();
   }

@@ -55,7 +55,7 @@ const coreRules: Readonly<Record<string, KeyRule>> = {
   // A denial must survive the concurrent withdrawal of an approval.
   approval: { ...strictest(approvalWord, "verdict", ["approve", "deny"]), recreates: true },
   removal: strictest(osdRemoval, "mode", ["now", "replace-now", "fewer-copies", "replace", "drain"]),
-  // Readers need every use of a token. Only its use can lose, to its deletion.
+  // Readers need every use of a token. A use that conflicts with the deletion of the token is not reported.
   token: { ...jsonRule(joinToken, wholeValue()), rank: () => 0, isAutomatic: () => true },
 };
 

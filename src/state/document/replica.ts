@@ -45,7 +45,7 @@ export class Replica implements EntrySource {
   readonly #actor = randomBytes(actorLength / 2).toString("hex");
   #counter = 0;
   #conversion: HistoryConversion | undefined;
-  /** The observations include all that they had under any of these digests. */
+  /** Recent digests of the observations. A peer that reports one of these digests has nothing new. */
   #digests: string[] = [];
   #discardedChanges = 0;
 

@@ -27,7 +27,7 @@ export class StoredVersions {
   readonly #source: EntrySource;
   readonly #rules: KeyRules;
   readonly #resolved = new Map<string, Resolved>();
-  /** The keys that have been resolved since the last change, and those of them that have a value. */
+  /** The keys that have been resolved since the last change. */
   #fresh = new Set<string>();
   #liveKeys: string[] | undefined;
 

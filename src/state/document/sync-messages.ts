@@ -4,7 +4,7 @@ import { observationSchema } from "./observations.ts";
 
 /** Base64 characters in one request or reply, so that a frame stays under 3 MiB. */
 export const partLength = 2 * 1024 * 1024;
-/** Parts of one sync message. `boundedSyncMessage` spreads a longer gap over several messages. */
+/** The most parts that one sync message may have. `boundedSyncMessage` sends further changes in later messages. */
 export const maxParts = 16;
 export const maxMessageBytes = (maxParts * partLength * 3) / 4;
 

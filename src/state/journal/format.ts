@@ -5,7 +5,7 @@ import type { Entry } from "./types.ts";
 /** The kind of the decision that switches the cluster to the format in its body. */
 export const formatKind = "cluster.format";
 
-/** The format that members may store and send: the cluster's first format, or that of its last completed switch. */
+/** The format that members may store and send. It is the cluster's first format until a switch has completed. */
 export function formatInForce(entries: readonly Entry[], { includeOpen = false } = {}): number {
   let inForce = initialFormat;
   for (const { kind, state, body } of entries) {

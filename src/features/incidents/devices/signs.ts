@@ -1,7 +1,7 @@
 import type { DeviceRecord } from "../../../ceph/daemons/osd-device-records.ts";
 import { printable } from "./identify.ts";
 import type { IoError } from "./io-errors.ts";
-import { roughly, type SmartReport } from "./smart.ts";
+import { roughCount, type SmartReport } from "./smart.ts";
 
 /** A loose cable causes I/O errors too, so they are forgotten after a day without any. */
 const ioErrorMemoryMs = 86_400_000;
@@ -23,7 +23,7 @@ export function withSmart(
   const grown = report.defects - baseline;
   const signs = [
     ...report.signs,
-    ...(grown >= suspiciousNewDefects ? [`SMART reports ${roughly(grown, "new defect")}.`] : []),
+    ...(grown >= suspiciousNewDefects ? [`SMART reports ${roughCount(grown, "new defect")}.`] : []),
   ];
   return { ...record, model: printable(report.model ?? record.model), serial, smart: { signs, baseline } };
 }

@@ -30,8 +30,8 @@ export interface SmartReport {
 /** The bit of an NVMe critical warning that only reports the temperature. */
 const temperatureWarning = 0b10;
 
-/** The counters of a dying disk keep growing. From ten on, the text changes only with the order of magnitude. */
-export function roughly(count: number, noun: string): string {
+/** Rounds a count of ten or more down to a power of ten, so that a dying disk's growing counters rarely change the text. */
+export function roughCount(count: number, noun: string): string {
   return count < 10 ? counted(count, noun) : `at least ${counted(10 ** (String(count).length - 1), noun)}`;
 }
 
@@ -55,7 +55,7 @@ export function parseSmart(output: string): SmartReport | null {
     isFailing,
     signs: [
       ...(isFailing ? ["SMART reports that the disk is failing."] : []),
-      ...(unreadable > 0 ? [`SMART reports ${roughly(unreadable, "unreadable sector")}.`] : []),
+      ...(unreadable > 0 ? [`SMART reports ${roughCount(unreadable, "unreadable sector")}.`] : []),
       ...((nvme?.percentage_used ?? 0) >= 100
         ? ["SMART reports that the disk has used up its rated write endurance."]
         : []),

@@ -7,7 +7,7 @@ import { exportKey, policyKey, shareKey } from "../../../support/entry-keys.ts";
 import { alice, sampleShare } from "../../features/shares/samples.ts";
 import { peer } from "./fixture.ts";
 
-// biome-ignore lint/suspicious/noExplicitAny: the samples have many types
+// biome-ignore lint/suspicious/noExplicitAny: one table holds the JSON values of all kinds, and the document checks each against its schema
 type Value = any;
 
 interface Aspect {
